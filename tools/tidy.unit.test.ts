@@ -32,6 +32,17 @@ const mayImport: Record<string, readonly string[]> = {
   streams: ['platform', 'kafka-client'],
   kafkajs: ['kafka-client'],
   registry: ['platform', 'kafka-protocol', 'kafka-client'],
+  backup: [
+    'broker',
+    'bytes',
+    'kafka-client',
+    'kafka-protocol',
+    'log-storage',
+    'platform',
+    'zookeeper-client',
+    'zookeeper-protocol',
+    'zookeeper-server',
+  ],
   testing: [
     'bytes',
     'platform',
@@ -45,6 +56,7 @@ const mayImport: Record<string, readonly string[]> = {
     'registry',
   ],
   'test-support': [
+    'backup',
     'bytes',
     'platform',
     'simulator',
@@ -58,6 +70,7 @@ const mayImport: Record<string, readonly string[]> = {
     'testing',
   ],
   cli: [
+    'backup',
     'streams',
     'bytes',
     'platform',

@@ -1,4 +1,6 @@
 import { resolve } from 'node:path'
+import type { Connections, Reporter } from '@vivarium/backup/internal'
+import { Repository, SnapshotClient } from '@vivarium/backup/internal'
 import { DirectoryStore, persistent, S3Store, Throttle, withPrefix } from '@vivarium/log-storage'
 import { nodeClock, nodeDisk } from '@vivarium/platform/node'
 import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-client'
@@ -9,10 +11,6 @@ import { chosenProfile } from '../tool/profiles.ts'
 import { Progress, transferText } from '../tool/progress.ts'
 import { ToolError } from '../tool/tool-error.ts'
 import { zooKeeperAccess } from '../zookeeper-access.ts'
-import type { Reporter } from './common.ts'
-import type { Connections } from './connections.ts'
-import { Repository } from './repository.ts'
-import { SnapshotClient } from './znode-snapshot.ts'
 
 export const placeOptions = {
   backup: { argument: '<place>', about: 'Where the backups are: a directory, or s3://bucket/prefix.' },
@@ -29,6 +27,8 @@ export const ensembleOptions = {
 
 type PlaceOption = keyof typeof placeOptions
 type EnsembleOption = keyof typeof ensembleOptions | 'cluster'
+
+export const dryRunNotice = 'This was a dry run. To restore, replace --dry-run with --execute.\n'
 
 const progressEveryMs = 2_000
 

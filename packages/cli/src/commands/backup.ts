@@ -1,6 +1,13 @@
 import { existsSync } from 'node:fs'
+import {
+  type Backup,
+  BackupError,
+  holdsPositions,
+  partitionsOf,
+  sizeOf,
+  takeBackup,
+} from '@vivarium/backup/internal'
 import { pathProblem } from '@vivarium/zookeeper-protocol'
-import { type Backup, holdsPositions, partitionsOf, sizeOf } from '../backup/format.ts'
 import {
   ensembleOptions,
   explain,
@@ -9,7 +16,6 @@ import {
   placeOptions,
   reporterOn,
 } from '../backup/options.ts'
-import { takeBackup } from '../backup/take-backup.ts'
 import type { CommandIo } from '../io.ts'
 import { clusterOptions } from '../kafka-tools/client-properties.ts'
 import { changeOptions, dryRunNotice, isDryRun, takesRate } from '../tool/conventions.ts'
@@ -18,7 +24,7 @@ import type { Output } from '../tool/output.ts'
 import { addProfile } from '../tool/profiles.ts'
 import { formatTime, readQuantity } from '../tool/quantities.ts'
 import type { Row } from '../tool/tables.ts'
-import { type Given, ToolError, tool } from '../tool/tool.ts'
+import { type Given, tool } from '../tool/tool.ts'
 
 const defaultThrottle = 50_000_000
 const secrecy = 'A backup holds credentials and all records, unencrypted. Keep it private.'
@@ -120,7 +126,7 @@ async function list(options: Given<typeof spec>, io: CommandIo, out: Output): Pr
       if (!out.isForTerminal) out.result(data, `${id}  ${text}\n`)
       else rows.push([id, formatTime(data.timeMs), data.topics.length, out.size(data.sizeBytes), data.znodes])
     } catch (error) {
-      if (!(error instanceof ToolError)) throw error
+      if (!(error instanceof BackupError)) throw error
       io.stderr.write(`${error.message}\n`)
       exitCode = 1
     }

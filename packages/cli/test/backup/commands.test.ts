@@ -7,10 +7,10 @@ import { Admin, Cluster, Producer, TransactionalProducer } from '@vivarium/kafka
 import { readShareGroupState, writeShareGroupState } from '@vivarium/kafka-protocol'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { pack, unpack } from '../../../test-support/src/packed-folder.ts'
+import { readAll } from '../../../test-support/src/simulation/backup-stage.ts'
 import { until } from '../../../test-support/src/until.ts'
 import { startCluster } from '../../../testing/src/index.ts'
 import { runCommand } from '../run-command.ts'
-import { readAll } from './stage.ts'
 
 const fixture = new URL('../fixtures/backup-1.json.gz', import.meta.url)
 const readOnly = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }]

@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { listKept, purge, undelete } from '@vivarium/kafka-client/internal'
+import { type Stage, stage } from '../../../test-support/src/simulation/backup-stage.ts'
 import { tieredSettings } from '../../../test-support/src/simulation/cluster.ts'
-import { type Stage, stage } from './stage.ts'
-import { at, create, createTiered, restartAll, write } from './topic.ts'
+import {
+  at,
+  create,
+  createTiered,
+  restartAll,
+  write,
+} from '../../../test-support/src/simulation/stage-topic.ts'
 
 const keeping = { 'vivarium.deleted.topic.retention.ms': 600_000 }
 

@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { isDeepStrictEqual } from 'node:util'
+import type { SavedZnode } from '@vivarium/backup/internal'
+import { dataOf } from '@vivarium/backup/internal'
 import { structuredPatch } from 'diff'
-import type { SavedZnode } from '../../backup/format.ts'
-import { dataOf } from '../../backup/znode-creation.ts'
 import { aclLines, hexDump } from '../../zk-shell/format.ts'
 
 /** Znodes by path. */

@@ -1,4 +1,5 @@
 import { basename } from 'node:path'
+import { savedOf } from '@vivarium/backup/internal'
 import { nodeDisk } from '@vivarium/platform/node'
 import { versionFolder } from '@vivarium/zookeeper-server/files'
 import {
@@ -10,7 +11,6 @@ import {
   type NamedFile,
   readLog,
 } from '@vivarium/zookeeper-server/internal'
-import { savedOf } from '../../backup/znode-snapshot.ts'
 import { ToolError } from '../../tool/tool-error.ts'
 import { loadTree } from '../../zookeeper-files/snapshot.ts'
 import type { Change, History, Query } from './history.ts'

@@ -1,4 +1,4 @@
-import { isWithin } from '../../backup/common.ts'
+import { isWithin } from '@vivarium/backup/internal'
 import { explain, reporterOn } from '../../backup/options.ts'
 import { tool } from '../../tool/tool.ts'
 import { describe, iso } from './history.ts'

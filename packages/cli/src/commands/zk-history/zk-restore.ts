@@ -1,11 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
+import {
+  createZnodes,
+  dataOf,
+  isEphemeral,
+  isWithin,
+  kindOf,
+  type LiveZnode,
+  savedOf,
+} from '@vivarium/backup/internal'
 import { paths } from '@vivarium/broker/metadata'
 import { parentOf } from '@vivarium/zookeeper-protocol'
-import { dryRunNotice, isWithin } from '../../backup/common.ts'
-import { kindOf } from '../../backup/kafka-znodes.ts'
-import { ensembleOptions, explain, openEnsemble, reporterOn } from '../../backup/options.ts'
-import { createZnodes, dataOf } from '../../backup/znode-creation.ts'
-import { isEphemeral, type LiveZnode, savedOf } from '../../backup/znode-snapshot.ts'
+import { dryRunNotice, ensembleOptions, explain, openEnsemble, reporterOn } from '../../backup/options.ts'
 import type { CommandIo } from '../../io.ts'
 import { changeOptions, isDryRun, takesTime } from '../../tool/conventions.ts'
 import type { Output } from '../../tool/output.ts'

@@ -1,10 +1,10 @@
 import { Admin, type NewTopic, type TopicInfo } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { restoreRecords } from '@vivarium/kafka-protocol/internal'
-import { ToolError } from '../tool/tool-error.ts'
-import { brokersWith, ifMissing } from './common.ts'
-import { type Connections, clusterIdOf } from './connections.ts'
-import { type Backup, holdsPositions, type SavedTopic } from './format.ts'
+import { BackupError } from '../backup-error.ts'
+import { brokersWith, ifMissing } from '../common.ts'
+import { type Connections, clusterIdOf } from '../connections.ts'
+import { type Backup, holdsPositions, type SavedTopic } from '../repository/format.ts'
 import { type Positions, readPositions } from './positions.ts'
 
 export interface RestoreOptions {
@@ -50,7 +50,7 @@ export async function planRestore(connections: Connections, options: RestoreOpti
   const saved = backup.topics.filter(({ name }) => !holdsPositions(name))
   for (const name of [...(names?.keys() ?? []), ...excludedTopics])
     if (!saved.some(topic => topic.name === name))
-      throw new ToolError(`Backup ${backup.id} has no topic ${name} to restore`)
+      throw new BackupError(`Backup ${backup.id} has no topic ${name} to restore`)
   const positionsOf = await readPositions(repository, backup)
   const present = new Map((await admin.describeTopics()).map(topic => [topic.name, topic]))
   const groups = await admin.listGroups()
@@ -91,7 +91,7 @@ export async function planRestore(connections: Connections, options: RestoreOpti
         target: { name, ...targetOf(connections, source, options, brokers.length) },
       })
   }
-  if (conflicts.size > 0) throw new ToolError(['Nothing was restored.', ...conflicts].join('\n'))
+  if (conflicts.size > 0) throw new BackupError(['Nothing was restored.', ...conflicts].join('\n'))
   const created = topics.filter(({ action }) => action === 'create').map(({ target }) => target)
   await admin.createTopics(created, { validateOnly: true })
   const needed = [

@@ -2,12 +2,12 @@ import { KafkaError } from '@vivarium/kafka-client'
 import { BatchCursor, errorCode, fetch, offsetForLeaderEpoch } from '@vivarium/kafka-protocol'
 import { type EpochStart, type RemotePartition, storeSegment } from '@vivarium/log-storage'
 import { contentOf, epochIndex } from '@vivarium/log-storage/internal'
-import { ToolError } from '../tool/tool-error.ts'
-import { atLeader, checked, DeletedTopicError } from './common.ts'
-import type { Connections } from './connections.ts'
+import { BackupError } from '../backup-error.ts'
+import { atLeader, checked, DeletedTopicError } from '../common.ts'
+import type { Connections } from '../connections.ts'
+import { type SavedSegment, sizeOf } from '../repository/format.ts'
+import { digestOf, objectsOf } from '../repository/repository.ts'
 import type { CutTopic } from './cut.ts'
-import { type SavedSegment, sizeOf } from './format.ts'
-import { digestOf, objectsOf } from './repository.ts'
 
 /** A segment is held in memory until it is stored, and is the most that a kill loses. */
 const segmentBytes = 8 * 1024 * 1024
@@ -199,7 +199,9 @@ function summarize(pieces: readonly Buffer[], where: string) {
       try {
         batch.validate()
       } catch (error) {
-        throw new ToolError(`${where} is corrupt at offset ${batch.baseOffset}: ${(error as Error).message}`)
+        throw new BackupError(
+          `${where} is corrupt at offset ${batch.baseOffset}: ${(error as Error).message}`,
+        )
       }
       const epoch = Math.max(0, batch.partitionLeaderEpoch)
       if (summary.epochs.at(-1)?.epoch !== epoch)

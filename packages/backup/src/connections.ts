@@ -3,10 +3,10 @@ import { paths } from '@vivarium/broker/metadata'
 import type { Cluster } from '@vivarium/kafka-client'
 import type { Throttle } from '@vivarium/log-storage'
 import { acquireLock } from '@vivarium/zookeeper-client/recipes'
-import { ToolError } from '../tool/tool-error.ts'
+import { BackupError } from './backup-error.ts'
 import { ifMissing, type Reporter } from './common.ts'
-import type { Repository } from './repository.ts'
-import type { SnapshotClient } from './znode-snapshot.ts'
+import type { Repository } from './repository/repository.ts'
+import type { SnapshotClient } from './znodes/znode-snapshot.ts'
 
 /** Everything that a backup or a restore talks to, real or simulated. */
 export interface Connections {
@@ -28,7 +28,7 @@ export async function clusterIdOf({ cluster, zk, chroot }: Connections): Promise
   const znode = await zk.retry(() => zk.getData(chroot + paths.clusterId)).catch(ifMissing)
   const id = znode && readClusterId(znode.data)
   if (id !== null && id === cluster.clusterId) return id
-  throw new ToolError(
+  throw new BackupError(
     `The brokers belong to cluster ${cluster.clusterId}, but --zookeeper has ${id ?? 'none'}. Fix: pass their zookeeper.connect, with its chroot`,
   )
 }
@@ -44,6 +44,6 @@ export async function lockCluster(connections: Connections) {
   await createAdminZnode(connections, path)
   return acquireLock(connections.zk, path, { timeoutMs: lockTimeoutMs }).catch((error: Error) => {
     if (error.name !== 'TimeoutError') throw error
-    throw new ToolError(`Another backup or restore of this cluster is running: it holds the lock ${path}`)
+    throw new BackupError(`Another backup or restore of this cluster is running: it holds the lock ${path}`)
   })
 }

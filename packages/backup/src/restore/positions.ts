@@ -15,9 +15,15 @@ import {
   offsetCommitValue,
   writeShareGroupState,
 } from '@vivarium/kafka-protocol'
-import { atLeader, checked, commitRestored, inParallel } from './common.ts'
-import { type Backup, offsetsTopic, partitionsOf, type SavedTopic, shareStateTopic } from './format.ts'
-import type { Repository } from './repository.ts'
+import { atLeader, checked, commitRestored, inParallel } from '../common.ts'
+import {
+  type Backup,
+  offsetsTopic,
+  partitionsOf,
+  type SavedTopic,
+  shareStateTopic,
+} from '../repository/format.ts'
+import type { Repository } from '../repository/repository.ts'
 
 export type Positions = ReturnType<Awaited<ReturnType<typeof readPositions>>>
 

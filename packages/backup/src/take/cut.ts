@@ -1,9 +1,9 @@
 import { paths, readPartitionState } from '@vivarium/broker/metadata'
 import { Admin, type Cluster, KafkaError, type TopicInfo } from '@vivarium/kafka-client'
 import { pauseCommits } from '@vivarium/kafka-protocol/internal'
-import { brokersWith, checked, ifMissing, inParallel } from './common.ts'
-import type { Connections } from './connections.ts'
-import { holdsPositions, retentionKeys, type SavedTopic } from './format.ts'
+import { brokersWith, checked, ifMissing, inParallel } from '../common.ts'
+import type { Connections } from '../connections.ts'
+import { holdsPositions, retentionKeys, type SavedTopic } from '../repository/format.ts'
 
 const transactionTopic = '__transaction_state'
 /** A restored cluster creates its own. */

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Producer, TransactionalProducer } from '@vivarium/kafka-client'
 import { pauseCommits } from '@vivarium/kafka-protocol/internal'
-import { BrokerMetrics } from '../../../monitor/src/collect/kafka/broker-metrics.ts'
-import { tieredSettings } from '../../../test-support/src/simulation/cluster.ts'
-import { takeBackup } from '../../src/backup/take-backup.ts'
-import { type Stage, stage } from './stage.ts'
-import { at, create, createTiered, restartAll, write } from './topic.ts'
+import { BrokerMetrics } from '../../monitor/src/collect/kafka/broker-metrics.ts'
+import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
+import { tieredSettings } from '../../test-support/src/simulation/cluster.ts'
+import { at, create, createTiered, restartAll, write } from '../../test-support/src/simulation/stage-topic.ts'
+import { takeBackup } from '../src/take/take-backup.ts'
 
 const compacted = {
   'cleanup.policy': 'compact',

@@ -10,8 +10,8 @@ import {
 } from '@vivarium/log-storage'
 import { contentOf, objectEndings, objectName, readIndexes } from '@vivarium/log-storage/internal'
 import type { z } from 'zod'
-import { ToolError } from '../tool/tool-error.ts'
-import { inParallel, type Reporter } from './common.ts'
+import { BackupError } from '../backup-error.ts'
+import { inParallel, type Reporter } from '../common.ts'
 import {
   type Backup,
   backupSchema,
@@ -42,7 +42,8 @@ export const objectsOf = (segment: SegmentName): string[] =>
 
 function packed(value: object): Buffer {
   const json = Buffer.from(JSON.stringify({ version, ...value }))
-  if (json.length > maxJsonBytes) throw new ToolError('The metadata exceeds 500 MB. Fix: use --exclude-znode')
+  if (json.length > maxJsonBytes)
+    throw new BackupError('The metadata exceeds 500 MB. Fix: use --exclude-znode')
   return gzipSync(json)
 }
 
@@ -70,12 +71,12 @@ export class Repository {
     if (owner === clusterId) return
     const fix = 'Fix: give --backup an empty directory or prefix'
     if (owner !== null)
-      throw new ToolError(
+      throw new BackupError(
         `${this.address} has the backups of cluster ${owner}, and this is ${clusterId}. ${fix}`,
       )
     for (const folder of ['backups/', 'segments/', 'znodes/'])
       if ((await this.#store.list(folder)).length > 0)
-        throw new ToolError(`${this.address} has files in ${folder}, but no ${markerName}. ${fix}`)
+        throw new BackupError(`${this.address} has files in ${folder}, but no ${markerName}. ${fix}`)
     const marker = JSON.stringify({ format: 'vivarium-backup', version, clusterId })
     await this.#store.put(markerName, contentOf(Buffer.from(marker)))
   }
@@ -83,7 +84,7 @@ export class Repository {
   /** The complete backups, oldest first. */
   async ids(): Promise<string[]> {
     if ((await this.#clusterId()) === null)
-      throw new ToolError(`${this.address} is not a Vivarium backup: it has no ${markerName}`)
+      throw new BackupError(`${this.address} is not a Vivarium backup: it has no ${markerName}`)
     const names = await this.#store.list('backups/')
     return names.flatMap(name => /^backups\/(\w+)\.json\.gz$/.exec(name)?.[1] ?? []).sort()
   }
@@ -93,7 +94,7 @@ export class Repository {
     const id = (await this.ids()).findLast(id => wanted === null || id === wanted)
     if (id !== undefined) return this.read(id)
     const problem = wanted === null ? 'only an incomplete backup' : `no complete backup ${wanted}`
-    throw new ToolError(`${this.address} has ${problem}. vivarium backup list shows the complete ones`)
+    throw new BackupError(`${this.address} has ${problem}. vivarium backup list shows the complete ones`)
   }
 
   async read(id: string): Promise<Backup> {
@@ -198,7 +199,7 @@ export class Repository {
       throw this.#damaged(name, (error as Error).message)
     }
     if (json?.version !== version)
-      throw new ToolError(
+      throw new BackupError(
         `${name} in ${this.address} has format version ${json?.version}, but this release reads version ${version}`,
       )
     const { data, error } = schema.safeParse(json)
@@ -206,8 +207,8 @@ export class Repository {
     return data
   }
 
-  #damaged(name: string, problem: string): ToolError {
-    return new ToolError(
+  #damaged(name: string, problem: string): BackupError {
+    return new BackupError(
       `${name} in ${this.address} is damaged: ${problem}. Fix: choose another backup with --backup-id, or delete this object and back up again`,
     )
   }

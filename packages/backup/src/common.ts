@@ -2,7 +2,7 @@ import { type Cluster, ServerError, type TopicPartition } from '@vivarium/kafka-
 import { errorCode, type Infer } from '@vivarium/kafka-protocol'
 import { restoreOffsets } from '@vivarium/kafka-protocol/internal'
 import { ZooKeeperError, errorCode as znodeCode } from '@vivarium/zookeeper-client'
-import { ToolError } from '../tool/tool-error.ts'
+import { BackupError } from './backup-error.ts'
 
 export interface Reporter {
   /** Tells the user about something that is skipped, changed or retried. */
@@ -51,7 +51,7 @@ export function atLeader<T>(
   })
 }
 
-export class DeletedTopicError extends ToolError {}
+export class DeletedTopicError extends BackupError {}
 
 /** Returns the ids of the live brokers. Rejects if one of them lacks a request. */
 export function brokersWith(cluster: Cluster, { key }: { key: number }, purpose: string): Promise<number[]> {
@@ -60,7 +60,7 @@ export function brokersWith(cluster: Cluster, { key }: { key: number }, purpose:
     const ids = [...cluster.brokers.keys()]
     for (const id of ids)
       if (!(await cluster.connection(id)).versions.has(key))
-        throw new ToolError(
+        throw new BackupError(
           `Broker ${id} cannot ${purpose}. Fix: run this release of Vivarium on all brokers`,
         )
     return ids
@@ -98,5 +98,3 @@ export async function commitRestored(
     })
   }
 }
-
-export const dryRunNotice = 'This was a dry run. To restore, replace --dry-run with --execute.\n'

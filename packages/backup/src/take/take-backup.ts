@@ -3,14 +3,14 @@ import { Admin, type Cluster } from '@vivarium/kafka-client'
 import { folderOf, type RemotePartition, readSegment } from '@vivarium/log-storage'
 import { segmentOfManifest } from '@vivarium/log-storage/internal'
 import { getOrInsert } from '@vivarium/platform/internal/base'
-import { ToolError } from '../tool/tool-error.ts'
-import { inParallel } from './common.ts'
-import { type Connections, clusterIdOf, createAdminZnode, lockCluster } from './connections.ts'
+import { BackupError } from '../backup-error.ts'
+import { inParallel } from '../common.ts'
+import { type Connections, clusterIdOf, createAdminZnode, lockCluster } from '../connections.ts'
+import { type Backup, partitionsOf, sizeOf } from '../repository/format.ts'
+import { objectsOf } from '../repository/repository.ts'
+import { isSaved } from '../znodes/kafka-znodes.ts'
 import { takeCut } from './cut.ts'
-import { type Backup, partitionsOf, sizeOf } from './format.ts'
-import { isSaved } from './kafka-znodes.ts'
 import { PartitionCopy } from './partition-copy.ts'
-import { objectsOf } from './repository.ts'
 
 const maxRounds = 20
 
@@ -35,7 +35,7 @@ export async function takeBackup(
   const checkLock = async () => {
     await zk.retry(() => zk.sync())
     if (zk.sessionId !== sessionId)
-      throw new ToolError('The ZooKeeper session has expired, and with it the lock. Fix: back up again')
+      throw new BackupError('The ZooKeeper session has expired, and with it the lock. Fix: back up again')
   }
   await repository.claim(clusterId)
   const previous = (await repository.ids()).length === 0 ? null : await repository.find(null)
@@ -47,7 +47,7 @@ export async function takeBackup(
   if (round.overtaken !== null) znodes = await saveZnodes(connections, excludedZnodes)
   for (let count = 1; round.overtaken !== null; count++) {
     if (count === maxRounds)
-      throw new ToolError(
+      throw new BackupError(
         `${round.overtaken} loses records faster than they are copied. Fix: raise --throttle, or its retention or min.compaction.lag.ms`,
       )
     round = await copyRound(connections, copyOf)
@@ -55,7 +55,7 @@ export async function takeBackup(
   }
   const { timeMs, topics } = round
   if (previous !== null && timeMs <= previous.timeMs)
-    throw new ToolError(`Backup ${previous.id} is from the future. Fix: correct this machine's clock`)
+    throw new BackupError(`Backup ${previous.id} is from the future. Fix: correct this machine's clock`)
   const id = new Date(timeMs).toISOString().replace(/\W/g, '')
   const backup: Backup = { id, clusterId, timeMs, chroot, znodes, topics }
   await checkLock()

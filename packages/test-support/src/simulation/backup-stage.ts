@@ -1,15 +1,19 @@
 // A simulated cluster with an operator who backs it up, or restores into it.
 import { subscribe } from 'node:diagnostics_channel'
+import {
+  type BackupOptions,
+  planRestore,
+  Repository,
+  type RestoreOptions,
+  restoreBackup,
+  SnapshotClient,
+  takeBackup,
+} from '@vivarium/backup/internal'
 import { Admin, Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
 import { Throttle } from '@vivarium/log-storage'
 import { World } from '@vivarium/simulator'
-import { clusterOf, start } from '../../../test-support/src/simulation/cluster.ts'
-import { SimulatedStore } from '../../../test-support/src/simulation/remote-store.ts'
-import { Repository } from '../../src/backup/repository.ts'
-import { restoreBackup } from '../../src/backup/restore-backup.ts'
-import { planRestore, type RestoreOptions } from '../../src/backup/restore-plan.ts'
-import { type BackupOptions, takeBackup } from '../../src/backup/take-backup.ts'
-import { SnapshotClient } from '../../src/backup/znode-snapshot.ts'
+import { clusterOf, start } from './cluster.ts'
+import { SimulatedStore } from './remote-store.ts'
 
 // Without a subscriber, clients print a warning whenever the simulated brokers are down.
 subscribe('vivarium:kafka-client:warning', () => {})

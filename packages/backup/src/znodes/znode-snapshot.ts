@@ -11,9 +11,9 @@ import {
   writeMultiRequest,
 } from '@vivarium/zookeeper-protocol'
 import { ownerKind } from '@vivarium/zookeeper-server/internal'
-import { ToolError } from '../tool/tool-error.ts'
-import { ifMissing, inParallel } from './common.ts'
-import type { SavedZnode } from './format.ts'
+import { BackupError } from '../backup-error.ts'
+import { ifMissing, inParallel } from '../common.ts'
+import type { SavedZnode } from '../repository/format.ts'
 
 const concurrency = 64
 const maxAttempts = 1_000
@@ -99,7 +99,7 @@ export class SnapshotClient extends ZooKeeper {
       if (unknown.length === 0) return zxid
       busy = [...unknown, ...busy.filter(path => tree.has(path) && hot.has(path))]
     }
-    throw new ToolError(
+    throw new BackupError(
       `${busy[0]} and other znodes change too fast for a snapshot. Fix: use --exclude-znode`,
     )
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { stage } from '../../test-support/src/simulation/backup-stage.ts'
 import { audit, createBank, startBookkeeper, teller } from './bank.ts'
-import { stage } from './stage.ts'
 
 /** `BACKUPS=100` is the long run. */
 const total = Number(process.env.BACKUPS ?? 3)

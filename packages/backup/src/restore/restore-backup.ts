@@ -1,11 +1,11 @@
 import { Admin } from '@vivarium/kafka-client'
 import { BatchCursor, buildBatch } from '@vivarium/kafka-protocol'
 import { headerAt, restoreRecords, sealBatch, writeInt64 } from '@vivarium/kafka-protocol/internal'
-import { ToolError } from '../tool/tool-error.ts'
-import { atLeader, checked, ifMissing, inParallel } from './common.ts'
-import { type Connections, createAdminZnode, lockCluster } from './connections.ts'
-import { type Backup, partitionsOf, sizeOf } from './format.ts'
-import { kindOf, restoreApplications, restoreEntities } from './kafka-znodes.ts'
+import { BackupError } from '../backup-error.ts'
+import { atLeader, checked, ifMissing, inParallel } from '../common.ts'
+import { type Connections, createAdminZnode, lockCluster } from '../connections.ts'
+import { type Backup, partitionsOf, sizeOf } from '../repository/format.ts'
+import { kindOf, restoreApplications, restoreEntities } from '../znodes/kafka-znodes.ts'
 import { restorePositions } from './positions.ts'
 import { actionFor, originOf, type RestorePlan, restorePath, type TopicPlan } from './restore-plan.ts'
 
@@ -78,7 +78,7 @@ async function prepareTopic(connections: Connections, backup: Backup, { source, 
       .filter(({ name }) => name in configs)
       .map(one => [one.name, one.isOwn ? one.value : null])
     await admin.alterConfigs(resource, Object.fromEntries(before))
-    throw new ToolError(
+    throw new BackupError(
       `A client has just written to topic ${target.name}. Fix: stop it, delete the topic, and restore again`,
     )
   }

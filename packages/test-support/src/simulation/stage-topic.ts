@@ -1,6 +1,6 @@
 // The topic `t` on a stage.
 import { Producer } from '@vivarium/kafka-client'
-import type { Stage } from './stage.ts'
+import type { Stage } from './backup-stage.ts'
 
 export const at = (offset: number, partition = 0) => ({ topic: 't', partition, offset })
 const tiered = { 'remote.storage.enable': 'true', 'local.retention.bytes': '0', 'retention.ms': '-1' }

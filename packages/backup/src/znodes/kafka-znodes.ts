@@ -8,9 +8,9 @@ import {
 import { aclOf, paths, readConfig, writeConfig, writeConfigChange } from '@vivarium/broker/metadata'
 import type { Operation } from '@vivarium/zookeeper-client'
 import { parentOf } from '@vivarium/zookeeper-protocol'
-import { ifMissing, inParallel, isWithin } from './common.ts'
-import type { Connections } from './connections.ts'
-import type { SavedZnode } from './format.ts'
+import { ifMissing, inParallel, isWithin } from '../common.ts'
+import type { Connections } from '../connections.ts'
+import type { SavedZnode } from '../repository/format.ts'
 import { createZnodes, dataOf } from './znode-creation.ts'
 
 /** The brokers' znodes. `state` describes one set of brokers, and means nothing to another. */

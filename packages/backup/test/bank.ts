@@ -7,10 +7,10 @@ import {
   KafkaError,
   TransactionalProducer,
 } from '@vivarium/kafka-client'
-import { app, text, topic } from '../../../streams/src/index.ts'
-import { Instance } from '../../../streams/src/runtime/instance.ts'
-import { StateInMemory } from '../../../streams/src/runtime/state-folders.ts'
-import { readAll } from './stage.ts'
+import { app, text, topic } from '../../streams/src/index.ts'
+import { Instance } from '../../streams/src/runtime/instance.ts'
+import { StateInMemory } from '../../streams/src/runtime/state-folders.ts'
+import { readAll } from '../../test-support/src/simulation/backup-stage.ts'
 
 const formats = { key: text, value: text }
 

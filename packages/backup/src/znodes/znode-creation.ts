@@ -1,8 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto'
 import type { Operation, ZooKeeper } from '@vivarium/zookeeper-client'
 import { permission } from '@vivarium/zookeeper-protocol'
-import { inParallel, type Reporter } from './common.ts'
-import type { SavedZnode } from './format.ts'
+import { inParallel, type Reporter } from '../common.ts'
+import type { SavedZnode } from '../repository/format.ts'
 import { sequenceOf } from './znode-snapshot.ts'
 
 const concurrency = 64
