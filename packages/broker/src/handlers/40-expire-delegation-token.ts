@@ -11,8 +11,8 @@ export default handler(
   [0, 2],
   async (request, { client }, { security: { tokens } }) => {
     const refusal = tokenRefusal(tokens, client)
-    const result =
-      refusal ?? (await tokens!.expire(request.hmac, client.principal, request.expiryTimePeriodMs))
+    if (refusal !== null) return { errorCode: refusal, expiryTimestampMs: -1 }
+    const result = await tokens!.expire(request.hmac, client.principal, request.expiryTimePeriodMs)
     if (typeof result === 'number') return { errorCode: result, expiryTimestampMs: -1 }
     return { errorCode: errorCode.NONE, expiryTimestampMs: result.expiryMs }
   },

@@ -5,6 +5,7 @@ import type { LiveShareGroup } from '../groups/share/membership/live-share-group
 import { handler } from '../requests/handler.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
 import { withFewRepeats } from '../requests/repeated-items.ts'
+import type { Client } from '../security/client.ts'
 
 export const permission: Permission = {
   inHandler: ['Describe Topic'],
@@ -30,13 +31,15 @@ export default handler(
           ...{ groupId, errorCode: errorCode.TOPIC_AUTHORIZATION_FAILED },
           errorMessage: 'The group subscribes to topics that you are not authorized to describe.',
         }
-      const operations = includeAuthorizedOperations
-        ? { authorizedOperations: client.operations('Group', groupId) }
-        : {}
+      const operations = includeAuthorizedOperations ? operationsOf(client, groupId) : {}
       return { ...describe(group, broker), ...operations }
     }),
   }),
 )
+
+function operationsOf(client: Client, groupId: string) {
+  return { authorizedOperations: client.operations('Group', groupId) }
+}
 
 function describe({ id: groupId, state: groupState, current }: LiveShareGroup, { metadata }: Broker) {
   return {

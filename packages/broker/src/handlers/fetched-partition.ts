@@ -8,7 +8,7 @@ import type { ResponseMemory } from '../requests/response-memory.ts'
 import { downConvert } from './fetch-formats.ts'
 import { RemoteFetch } from './remote-fetch.ts'
 
-/** From this size on, records are sent from the segment file to the socket (zero-copy). Smaller ones share one write. */
+/** From this size on, records are sent from the segment file to the socket (zero-copy). */
 const minSentFromFile = 32 * 1024
 
 /** The sender of a Fetch request, and how it wants to read. */
@@ -257,6 +257,7 @@ export class FetchedPartition {
     this.#endOffset = slice.endOffset
     // The socket refers to the file until the reader has the records. Those that may still be truncated must be copied.
     const staysInFile = slice.endOffset <= partition.highWatermark && !this.#reader.needsConversion
+    // Several small slices are cheaper to send from memory.
     const records =
       staysInFile && slice.length >= minSentFromFile ? memory.reserve(slice) : await copyOf(slice, memory)
     if (records === null) return

@@ -1,3 +1,24 @@
+/**
+ * Sends a Fetch response whose records are still in segment files, without copying the records through this process.
+ *
+ * An encoded response is a list of pieces. Some pieces hold the encoded fields. The other pieces are placeholders:
+ * memory that is reserved for a slice of a segment, but has not been filled.
+ *
+ *     pieces    [fields] [placeholder] [fields] [placeholder] [fields]
+ *     socket     write    sendfile      write    sendfile      write
+ *
+ * `sendfile` stops when the socket's buffer is full, and Node has no event for "this socket is writable again". We
+ * therefore write a few kilobytes of the slice in the ordinary way, and continue with `sendfile` when that write has
+ * completed. If the client reads too slowly, or the connection cannot use `sendfile` (TLS), the rest of the slice is
+ * read into its placeholder and written from there.
+ *
+ * Invariants:
+ * - Every byte is written once, and in order. A failure in the middle closes the connection, because the client could
+ *   not find the start of the next response.
+ * - We wait at most `maxDrainMs` per response for a slow client, so that the client cannot keep segment files open.
+ * - The memory of the response is released only when the connection no longer refers to it. Otherwise the next response
+ *   could overwrite bytes that are still queued for this client.
+ */
 import type { LogSlice } from '@vivarium/log-storage'
 import type { Clock, Connection } from '@vivarium/platform'
 import { CloseConnection } from '../requests/late-requests.ts'
@@ -23,7 +44,7 @@ export async function sendWithStored(
   const deadlineMs = clock.monotonicMs() + maxDrainMs
   let last: Buffer = nothing
   /** Whether the kernel has accepted everything that was written. */
-  let isTaken = true
+  let isAllInKernel = true
   try {
     for (const piece of pieces) {
       const slice = parts.stored.get(piece)
@@ -33,13 +54,15 @@ export async function sendWithStored(
         if (sentBytes > last.length && sentBytes < totalBytes)
           sentBytes =
             last.length + (await sendRest(connection, slice, sentBytes - last.length, { clock, deadlineMs }))
-        isTaken = sentBytes === totalBytes
-        last = isTaken ? nothing : await readRest(connection, last, piece, slice, sentBytes)
+        isAllInKernel = sentBytes === totalBytes
+        last = isAllInKernel ? nothing : await readRest(connection, last, piece, slice, sentBytes)
         parts.stored.delete(piece)
         slice.release()
       } else {
-        if (last.length > 0) connection.write(last)
-        isTaken &&= last.length === 0
+        if (last.length > 0) {
+          connection.write(last)
+          isAllInKernel = false
+        }
         last = piece
       }
     }
@@ -48,7 +71,10 @@ export async function sendWithStored(
     parts.release()
     throw error
   }
-  if (!isTaken) return void connection.write(last, () => parts.release())
+  if (!isAllInKernel) {
+    connection.write(last, () => parts.release())
+    return
+  }
   if (last.length > 0) connection.writeNow(last)
   parts.release()
 }

@@ -68,10 +68,11 @@ class InspectionThread extends HelperThread<Findings> {
 
   /** The position of free space in the ring; null if it is full. */
   #roomFor(sizeBytes: number): number | null {
-    const [oldest, end] = [this.#held[0]?.[0] ?? 0, this.#held.at(-1)?.[1] ?? 0]
-    const hasWrapped = end > 0 && end <= oldest
+    const oldest = this.#held[0]?.[0]
+    const end = this.#held.at(-1)?.[1] ?? 0
+    const hasWrapped = oldest !== undefined && end <= oldest
     if (end + sizeBytes <= (hasWrapped ? oldest : ringBytes)) return end
-    return !hasWrapped && sizeBytes <= oldest ? 0 : null
+    return !hasWrapped && sizeBytes <= (oldest ?? 0) ? 0 : null
   }
 }
 

@@ -26,8 +26,10 @@ export class HelperThread<Answer> {
       for (const { reject } of this.#pending.takeAll())
         reject(new Error(`the ${name} thread has exited`, { cause }))
     }
-    const warn = ({ message }: Error) => process.emitWarning(`The ${name} thread has failed: ${message}`)
-    this.worker.on('error', warn).on('error', end).on('exit', end)
+    this.worker.on('error', end).on('exit', end)
+    this.worker.on('error', ({ message }: Error) =>
+      process.emitWarning(`The ${name} thread has failed: ${message}`),
+    )
     this.worker.on('message', (answers: 'ready' | readonly Answer[]) => {
       if (answers === 'ready') this.#hasStarted = true
       else for (const answer of answers) this.answer(answer)

@@ -313,7 +313,7 @@ export class LogFollower {
     this.#file = file
     this.#own = { id: seen.id!, inode: seen.inode }
     this.#assembler = this.#assemblerAt(offset)
-    this.#isAmongCopies &&= seen.path !== path
+    if (seen.path === path) this.#isAmongCopies = false
     this.#isInHole = true
     this.#wasAtEnd = false
     this.#quietPolls = 0
