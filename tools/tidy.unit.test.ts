@@ -137,6 +137,19 @@ test('packages import only lower layers, and declare what they import', () => {
   }
 })
 
+test('a relative import does not bypass the layers', () => {
+  // Only test-support may import the private files of other packages, and only from the packages below it.
+  const isAllowed = (path: string, specifier: string) => {
+    const [own, imported] = [packageOf(path), packageOf(join(dirname(path), specifier))]
+    return own === imported || (own === 'test-support' && mayImport[own]!.includes(imported))
+  }
+  assert.equal(isAllowed('packages/test-support/src/a.ts', '../../cli/src/b.ts'), false)
+  assert.equal(isAllowed('packages/cli/src/a.ts', '../../broker/src/b.ts'), false)
+  for (const path of sources)
+    for (const specifier of importsOf(path).filter(name => name.startsWith('.')))
+      assert.ok(isAllowed(path, specifier), `${path} imports ${specifier}`)
+})
+
 test('a package may import only from the rows above its own in ARCHITECTURE.md', () => {
   const [, table] = /^\| layer .*?\n.*?\n(.*?)\n\n/ms.exec(textOf.get('ARCHITECTURE.md')!)!
   const rows = table!.split('\n').map(row => / \| ([\w, -]+\w)/.exec(row)![1]!.split(', '))

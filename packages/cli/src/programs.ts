@@ -18,11 +18,6 @@ export function serverArguments(name: string, isGuarded = false): string[] {
   return [...flags, ...guard, mainOf(name)]
 }
 
-/** Slow syncs could occupy all four of Node's file threads, and block appends. A process cannot reliably resize its own pool. */
-export function serverEnvironment(name: string, env = process.env): NodeJS.ProcessEnv {
-  return name === 'broker' ? { ...env, UV_THREADPOOL_SIZE: env.UV_THREADPOOL_SIZE || '16' } : env
-}
-
 /** Whether a command line runs a server of this installation. That of an editor which has the server's file open does not. */
 export function isServerCommand(line: string, name: string): boolean {
   if (isSea()) return line.startsWith(`${process.execPath} serve ${name} `)

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { serverEnvironment } from '../../cli/src/programs.ts'
+import { serverEnvironment } from '@vivarium/platform/internal'
 
 const keptOutput = 200_000
 

@@ -6,3 +6,11 @@ export function shareOfThreadPool(fraction: number): Semaphore['run'] {
   const threads = new Semaphore(Math.ceil(fraction * size))
   return task => threads.run(task)
 }
+
+/**
+ * Returns the environment in which to start a server. A broker gets a larger thread pool, because slow fsyncs could
+ * occupy all four of Node's default threads and block appends. A process cannot reliably resize its own pool.
+ */
+export function serverEnvironment(name: string, env = process.env): NodeJS.ProcessEnv {
+  return name === 'broker' ? { ...env, UV_THREADPOOL_SIZE: env.UV_THREADPOOL_SIZE || '16' } : env
+}

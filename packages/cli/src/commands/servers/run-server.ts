@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
-import { isWindows } from '@vivarium/platform/internal'
-import { serverArguments, serverEnvironment } from '../../programs.ts'
+import { isWindows, serverEnvironment } from '@vivarium/platform/internal'
+import { serverArguments } from '../../programs.ts'
 import { appenderEnvironment, type LogFiles, type Server } from './log-files.ts'
 
 /** Runs a server until it exits. Except on Windows, the server replaces this process, so signals and the exit code are its own. */
