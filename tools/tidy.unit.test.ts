@@ -25,6 +25,7 @@ const mayImport: Record<string, readonly string[]> = {
     'zookeeper-client',
     'kafka-protocol',
     'kafka-client',
+    'broker',
     'monitor',
     'registry',
     'streams',
@@ -94,6 +95,7 @@ const pure = [
   /^packages\/broker\/src\/groups\/(group\.ts|consumer\/(?!live-group|classic-members)|share\/delivery\/deliveries)/,
   /^packages\/broker\/src\/(transactions\/transaction\.ts|tiering\/remote-retention)/,
   /^packages\/broker\/src\/controller\/(?!control-queues|controller\.ts|controller-election|event-queue|known-changes|znode-effects)/,
+  /^packages\/broker\/src\/planner\//,
   /^packages\/broker\/src\/failover\/verdicts/,
   /^packages\/broker\/src\/replication\/(fetch-plan|fetch-sessions|replica-progress|replica-selector|truncation)/,
   /^packages\/kafka-client\/src\/consumer\/(membership\/(assignors|classic-membership)|progress\/positions|processing\/(partition-task|failures))/,
@@ -221,6 +223,14 @@ test('the dashboard imports only types from the monitor', () => {
     const values = textOf.get(path)!.match(/^import (?!type\b).*'@vivarium\/monitor'/m)
     assert.equal(values, null, `${path}: ${values?.[0]}`)
   }
+})
+
+test('the dashboard imports only the reassignment planner from the broker', () => {
+  const imported = sources
+    .filter(path => packageOf(path) === 'dashboard')
+    .flatMap(path => importsOf(path))
+    .filter(name => name.startsWith('@vivarium/broker'))
+  assert.deepEqual([...new Set(imported)], ['@vivarium/broker/internal/planner'])
 })
 
 test('only the entry points of programs import the real clock, disk and network', () => {

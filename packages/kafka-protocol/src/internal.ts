@@ -18,7 +18,6 @@ export {
 } from './broker-extensions.ts'
 export { lz4 } from './compression/codecs.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
-export { effectOf, type PartitionLoad, Planner, type Target } from './reassignment-planner.ts'
 export { writeInt64 } from './record-batch/batch.ts'
 export { headerAt, sealBatch } from './record-batch/header.ts'
 export { byTopic, partitionKey, partitionName, type TopicPartition } from './topic-partition.ts'

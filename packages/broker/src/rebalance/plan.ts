@@ -1,8 +1,9 @@
-import { effectOf, Planner, partitionKey } from '@vivarium/kafka-protocol/internal'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { replicaSizes } from '../cluster/replica-sizes.ts'
 import type { Controller, ControllerHost } from '../controller/controller.ts'
 import type { ClusterFeatures } from '../metadata/cluster-features.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
+import { effectOf, Planner } from '../planner/index.ts'
 
 /** The parts of its broker that the rebalancer uses. */
 export interface RebalanceHost extends ControllerHost {

@@ -1,4 +1,4 @@
-import { effectOf, type PartitionLoad, Planner, type Target } from '@vivarium/kafka-protocol/internal'
+import { effectOf, type PartitionLoad, Planner, type Target } from '@vivarium/broker/internal/planner'
 import type { MovePlan } from '../../api/moves.ts'
 
 export type { PartitionLoad, Target }
