@@ -1,7 +1,7 @@
 import { errorCode, errorName } from '@vivarium/kafka-protocol'
 import { checkReplicas, resignReplicas } from '@vivarium/kafka-protocol/internal'
 import type { Broker } from '../broker.ts'
-import { isEssential } from '../replication/disk-watch.ts'
+import { rejectsProducers } from '../disk-space/full-disks.ts'
 import type { Partition } from '../replication/partition.ts'
 
 const requestOptions = { timeoutMs: 5_000, purpose: 'resignation' }
@@ -18,20 +18,20 @@ export async function resignWhereUnfit(broker: Broker): Promise<void> {
   const all = [...replicas.partitions()]
   const fit = await fitFollowers(
     broker,
-    all.filter(one => one.isLeader && neededSuccessors(one) > 0),
+    all.filter(replica => replica.isLeader && neededSuccessors(replica) > 0),
   )
-  const successorOf = (one: Partition) => {
-    const candidates = fit.get(one) ?? []
-    if (one.isLeader) return candidates.length >= neededSuccessors(one) ? candidates[0] : undefined
+  const successorOf = (replica: Partition) => {
+    const candidates = fit.get(replica) ?? []
+    if (replica.isLeader) return candidates.length >= neededSuccessors(replica) ? candidates[0] : undefined
     // Followers learn of ISR changes only from the metadata.
-    const isr = metadata.partition(one.topic, one.partition)?.isr ?? []
-    return one.lacksSpace && isr.includes(id) && isr.length > one.effectiveMinIsr
-      ? one.state.leader
+    const isr = metadata.partition(replica.topic, replica.partition)?.isr ?? []
+    return replica.lacksSpace && isr.includes(id) && isr.length > replica.effectiveMinIsr
+      ? replica.state.leader
       : undefined
   }
-  const partitions = all.flatMap(one => {
-    const { topic, partition, leaderEpoch } = one
-    const successor = successorOf(one)
+  const partitions = all.flatMap(replica => {
+    const { topic, partition, leaderEpoch } = replica
+    const successor = successorOf(replica)
     return successor === undefined ? [] : [{ topic, partition, leaderEpoch, successor }]
   })
   if (partitions.length === 0 || metadata.controllerId === null) return
@@ -47,25 +47,27 @@ export async function resignWhereUnfit(broker: Broker): Promise<void> {
 }
 
 /** How many fit followers it takes for a change of leader to help; 0 if this leader is fit. */
-function neededSuccessors(one: Partition): number {
-  if (one.log.isDamaged) return 1
-  return one.log.reserve?.isFull && !isEssential(one.topic) ? one.effectiveMinIsr : 0
+function neededSuccessors(replica: Partition): number {
+  if (replica.log.isDamaged) return 1
+  return rejectsProducers(replica.log) ? replica.effectiveMinIsr : 0
 }
 
-/** The in-sync followers that are fit to lead. One that does not respond is not. */
+/** The in-sync followers that are fit to lead. A follower that does not respond counts as unfit. */
 async function fitFollowers(
   { features, channels }: Broker,
   led: readonly Partition[],
 ): Promise<Map<Partition, number[]>> {
-  const fit = new Map(led.map(one => [one, [] as number[]]))
+  const fit = new Map(led.map(replica => [replica, [] as number[]]))
   const ask = async (peer: number) => {
     const partitions = led.filter(({ isr }) => isr.includes(peer))
     if (partitions.length === 0) return
     const named = partitions.map(({ topic, partition }) => ({ topic, partition }))
     const { areFit } = await channels.request(peer, checkReplicas, 0, { partitions: named }, requestOptions)
-    for (const [at, one] of partitions.entries()) if (areFit[at]) fit.get(one)!.push(peer)
+    for (const [at, replica] of partitions.entries()) if (areFit[at]) fit.get(replica)!.push(peer)
   }
   await Promise.allSettled(features.peers.keys().map(ask))
   // The order of the assignment spreads the leaders over the brokers.
-  return new Map(led.map(one => [one, one.state.replicas.filter(id => fit.get(one)!.includes(id))]))
+  return new Map(
+    led.map(replica => [replica, replica.state.replicas.filter(id => fit.get(replica)!.includes(id))]),
+  )
 }

@@ -1,3 +1,23 @@
+/**
+ * Finds damaged data on this broker's disks while other replicas still have a good copy.
+ *
+ * A broker sends batches to its readers without verifying their checksums, and nobody reads most old segments
+ * or any segment of a follower. Damage can therefore stay unnoticed until the other copies are lost too. The
+ * remedy is scrubbing: reading all data in the background, only to verify it. Four tasks work together:
+ *
+ *     scrub           verifies every segment, starting at a random log, and then rests
+ *     spot check      verifies the batches at which a reader has stopped advancing
+ *     repair          replaces damaged batches from another replica or from remote storage (`repairs.ts`)
+ *     resignation     hands leadership to an undamaged replica in the meantime (`resignations.ts`)
+ *
+ * The tasks do not call each other. A log that finds damage adds itself to `disks.damaged`, which the last two
+ * tasks poll, so damage that recovery or compaction finds is handled in the same way.
+ *
+ * Invariants:
+ * - Scrubs and spot checks share one throttle, so that together they cannot starve clients of disk bandwidth.
+ * - A segment that cannot be read does not end the pass. Otherwise it would hide the damage in later segments.
+ * - Spot checks and repairs also run if scrubbing is disabled.
+ */
 import { type PartitionLog, Throttle } from '@vivarium/log-storage'
 import { sleep } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'

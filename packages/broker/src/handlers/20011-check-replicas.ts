@@ -1,4 +1,5 @@
 import { checkReplicas } from '@vivarium/kafka-protocol/internal'
+import { hasSpaceToLead } from '../disk-space/full-disks.ts'
 import { handler, type Service } from '../requests/handler.ts'
 
 export { permission } from './20003-trace-producers.ts'
@@ -7,7 +8,7 @@ export { permission } from './20003-trace-producers.ts'
 const service = handler(checkReplicas, [0, 0], ({ partitions }, _context, { replicas }) => ({
   areFit: partitions.map(({ topic, partition }) => {
     const log = replicas.partition(topic, partition)?.log
-    return log?.reserve?.isAmple === true && !log.isDamaged
+    return log !== undefined && hasSpaceToLead(log) && !log.isDamaged
   }),
 }))
 

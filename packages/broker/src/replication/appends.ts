@@ -1,8 +1,8 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { type Findings, LogError, type RecordError } from '@vivarium/log-storage'
 import type { Clock } from '@vivarium/platform'
+import { rejectsProducers } from '../disk-space/full-disks.ts'
 import { Acknowledgements, type Appender } from './acknowledgements.ts'
-import { isEssential } from './disk-watch.ts'
 import type { LedPartitions } from './led-partitions.ts'
 import type { Partition } from './partition.ts'
 
@@ -99,7 +99,7 @@ export class Appends {
     const { leaderEpoch: expectedEpoch = partition.leaderEpoch } = request
     if (!partition.isSureLeader || partition.leaderEpoch !== expectedEpoch)
       return refused(errorCode.NOT_LEADER_OR_FOLLOWER, null)
-    if (partition.log.reserve?.isFull && request.origin === 'client' && !isEssential(partition.topic))
+    if (request.origin === 'client' && rejectsProducers(partition.log))
       return refused(errorCode.KAFKA_STORAGE_ERROR, `the disk of the leader of ${partition.log.name} is full`)
     if (acks === -1 && partition.isr.length < partition.effectiveMinIsr) {
       return refused(

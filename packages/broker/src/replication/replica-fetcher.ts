@@ -10,10 +10,11 @@ import {
 import { LogError, type RemotePart } from '@vivarium/log-storage'
 import { background, backoff, type Clock, type Log } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
+import { hasSpaceToFollow, mayAppendFetched } from '../disk-space/full-disks.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopicId } from './by-topic-id.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
-import { hasSpace, hasSpaceFor, plausibleBatches } from './fetched-batches.ts'
+import { plausibleBatches } from './fetched-batches.ts'
 import type { Partition } from './partition.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 import { truncationOffset } from './truncation.ts'
@@ -238,7 +239,7 @@ export class ReplicaFetcher {
       fetchOffset,
       lastFetchedEpoch: partition.log.leaderEpochs.latest,
       logStartOffset: startOffset,
-      partitionMaxBytes: hasSpace(partition) ? this.#options.maxPartitionBytes : 1,
+      partitionMaxBytes: hasSpaceToFollow(partition.log) ? this.#options.maxPartitionBytes : 1,
     }
   }
 
@@ -307,7 +308,7 @@ export class ReplicaFetcher {
       return false
     }
     try {
-      partition.lacksSpace = records !== null && !hasSpaceFor(partition, records)
+      partition.lacksSpace = records !== null && !mayAppendFetched(partition.log, records)
       if (records !== null && records.length > 0 && !partition.lacksSpace) {
         log.appendAsFollower(plausibleBatches(partition, records))
         this.#options.throttle.record(partition, records.length)

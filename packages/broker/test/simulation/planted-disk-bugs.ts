@@ -2,7 +2,7 @@ import type { PlantedBug } from '@vivarium/simulator'
 
 export const diskBugs: Readonly<Record<string, PlantedBug>> = {
   'takes a directory offline when its disk is full': {
-    file: 'broker/src/replication/disk-watch.ts',
+    file: 'broker/src/disk-space/disk-watch.ts',
     right: "whenExhausted: 'wait'",
     wrong: "whenExhausted: 'fail'",
   },

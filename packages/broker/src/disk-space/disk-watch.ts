@@ -6,16 +6,6 @@ import type { BrokerSettings } from '../settings.ts'
 const checkMs = 1_000
 const checkWhileFullMs = 500
 
-/** Whether a topic may use the reserve: groups, transactions and tiered storage keep their state in such topics. */
-export function isEssential(topic: string): boolean {
-  return [
-    '__consumer_offsets',
-    '__transaction_state',
-    '__share_group_state',
-    '__remote_log_metadata',
-  ].includes(topic)
-}
-
 /** Watches the disks of the log directories, and frees what it can on those that are full. */
 export class DiskWatch {
   /** By the path of the log directory. */

@@ -1,0 +1,54 @@
+/**
+ * Decides what a broker may still write when a disk fills up.
+ *
+ * Apache Kafka treats a full disk as a failed disk, and takes the log directory offline. The operator then
+ * cannot even delete a topic to make room. Instead, we keep a reserve of free space on each disk, and stop the
+ * writers one class after another, the least important class first:
+ *
+ *     free space below     consequence                                              decided by
+ *     2 × reserve          the broker takes over from no leader with a full disk    hasSpaceToLead
+ *     1 × reserve          producers are rejected, and leaders try to hand over     rejectsProducers
+ *     ½ × reserve          followers stop appending records, and leave the ISR      mayAppendFetched
+ *     nothing              the ballast file is deleted; after that, writes wait     DiskReserve
+ *
+ * This file holds the decisions. `DiskReserve`, which ZooKeeper servers use too, measures the free space.
+ * `disk-watch.ts` frees space while a disk is full, and `disks/resignations.ts` hands over the roles.
+ *
+ * Invariants:
+ * - A lack of space never takes a log directory offline, and writes resume without a restart.
+ * - Followers stop later than leaders. Otherwise, replicas whose disks fill together would drop out of the ISR.
+ * - Transaction markers and the coordinators' topics may use the whole reserve, so that consumers can go on
+ *   reading and committing offsets.
+ */
+import { BatchCursor } from '@vivarium/kafka-protocol'
+import type { PartitionLog } from '@vivarium/log-storage'
+
+/** Groups, transactions and tiered storage keep their state in these topics, which may use the reserve. */
+const essentialTopics: ReadonlySet<string> = new Set([
+  '__consumer_offsets',
+  '__transaction_state',
+  '__share_group_state',
+  '__remote_log_metadata',
+])
+
+/** Whether the leader of this log must reject the records of producers for lack of space. */
+export function rejectsProducers({ reserve, topic }: PartitionLog): boolean {
+  return reserve?.isFull === true && !essentialTopics.has(topic)
+}
+
+/** Whether a follower has so much space that it would not have to hand over again soon if it became leader. */
+export function hasSpaceToLead({ reserve }: PartitionLog): boolean {
+  return reserve?.isAmple === true
+}
+
+/** Whether a follower has space for records. It may use half of the reserve. */
+export function hasSpaceToFollow({ reserve, topic }: PartitionLog): boolean {
+  return reserve?.isCritical !== true || essentialTopics.has(topic)
+}
+
+/** Whether a follower may append these batches. Transaction markers may use the whole reserve. */
+export function mayAppendFetched(log: PartitionLog, records: Buffer): boolean {
+  if (hasSpaceToFollow(log)) return true
+  for (const batch = new BatchCursor(records); batch.next(); ) if (!batch.isControl) return false
+  return true
+}
