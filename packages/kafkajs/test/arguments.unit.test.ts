@@ -92,7 +92,7 @@ async function refusalOf(
 }
 
 for (const [client, methods] of Object.entries(wrongCalls))
-  test(`wrong calls of ${client} fail as with kafkajs`, async () => {
+  test(`invalid calls of ${client} fail with the same errors as in kafkajs`, async () => {
     const refusalsOf = (library: unknown) =>
       Promise.all(
         Object.entries(methods).flatMap(([method, list]) =>
@@ -121,7 +121,7 @@ test('arguments that kafkajs sends to the brokers unchecked are refused at once'
     assert.match(await refusalOf(adapter, client, method, argument), message)
 })
 
-test('errors have the names, bases and fields of those of kafkajs', () => {
+test('error classes have the same names, base classes and fields as in kafkajs', () => {
   const partitions = [true, false].map(retriable => ({ error: { retriable } }))
   const problem = Object.assign(new Error('problem'), { type: 'TYPE', code: 7, retriable: false, partitions })
   const fields = 'topic partition broker host port memberId retryCount retryTime apiKey correlationId'.split(
@@ -143,7 +143,7 @@ test('errors have the names, bases and fields of those of kafkajs', () => {
   }
 })
 
-test('the errors of brokers have the types of kafkajs, and the common ones its messages', () => {
+test('broker errors have the same types as in kafkajs, and common errors also have the same messages', () => {
   const { errorCodes: known } = createRequire(import.meta.url)('kafkajs/src/protocol/error')
   let withMessage = 0
   for (const { code, type, message } of known) {
@@ -164,7 +164,7 @@ test('the errors of brokers have the types of kafkajs, and the common ones its m
   )
 })
 
-test('events and log lines look like those of kafkajs', t => {
+test('events and log lines have the same format as in kafkajs', t => {
   const lines: string[] = []
   for (const method of ['log', 'info', 'warn', 'error'] as const)
     t.mock.method(console, method, (line: string) => lines.push(`${method} ${line.replace(/\d/g, '0')}`))

@@ -47,7 +47,7 @@ test('autoCommitThreshold and autoCommitInterval commit within a batch', async t
     }
 })
 
-test('resolveOffset goes back or skips ahead, and after its batch only ahead', async t => {
+test('resolveOffset can rewind or skip ahead during a batch, but can only skip ahead after the batch', async t => {
   const { topic, producer, subscribe, committed } = await scene(t)
   await producer.send({ topic, messages: numbered(3) })
   const consumer = await subscribe()
@@ -70,7 +70,7 @@ test('resolveOffset goes back or skips ahead, and after its batch only ahead', a
   assert.deepEqual([starts, await committed()], [['0', '2', '0', '1'], ['3']])
 })
 
-test('each message has its own retries, and pausing before the error postpones it without one', async t => {
+test('each message has its own retry count, and pausing before throwing postpones the message without using a retry', async t => {
   const { topic, producer, subscribe, logged } = await scene(t)
   await producer.send({ topic, messages: numbered(3) })
   const consumer = await subscribe({ retry: { retries: 1, initialRetryTime: 1 } })
@@ -114,7 +114,7 @@ test('bugs and errors that are not retriable crash a consumer for good', async t
   }
 })
 
-test('a restartOnFailure that throws restarts the consumer, and one that stops it does not', async t => {
+test('the consumer restarts if restartOnFailure throws, but not if restartOnFailure stops the consumer', async t => {
   const { topic, producer, subscribe, logged } = await scene(t)
   await producer.send({ topic, messages: numbered(1) })
   const restartOnFailure = (): Promise<boolean> =>
@@ -141,7 +141,7 @@ test('a restartOnFailure that throws restarts the consumer, and one that stops i
   ])
 })
 
-test('a commit that is not allowed crashes the consumer, and one of another partition is refused', async t => {
+test('an unauthorized commit crashes the consumer, and a commit for an unassigned partition is refused', async t => {
   const { topic, producer, subscribe, logged } = await scene(t)
   cluster.broker(1).inject('OffsetCommit', { error: 'GROUP_AUTHORIZATION_FAILED', times: 2 })
   const consumer = await subscribe({}, false)

@@ -44,7 +44,7 @@ function setUp(given: Partial<KafkaConfig> = {}) {
   }
 }
 
-test('every option of kafkajs is known, and each one without effect has a reason', async () => {
+test('every kafkajs option is recognised, and every ignored option has a stated reason', async () => {
   const all = (names: string): Untyped => Object.fromEntries(names.split(' ').map(name => [name, 1]))
   const { lines, config } = setUp()
   const timeouts = all(
@@ -109,7 +109,7 @@ test('every option of kafkajs is known, and each one without effect has a reason
   )
 })
 
-test('the timeouts of connections have the defaults of kafkajs, or longer ones', async () => {
+test('the default connection timeouts are at least as long as in kafkajs', async () => {
   const sasl = { mechanism: 'scram-sha-256', username: 'u', password: 'p' } as const
   const brokers = () => ['b:2']
   for (const [given, expected] of [
@@ -174,7 +174,7 @@ test('a consumer gets the defaults of kafkajs, and its own options', () => {
   })
 })
 
-test('requests and their timeouts are reported, until a listener is removed; its errors are only logged', async t => {
+test('a listener gets request and timeout events until it is removed, and errors that it throws are only logged', async t => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_000 })
   const { connection, translated, lines } = setUp()
   const { onRequest } = await translated()
@@ -201,7 +201,7 @@ test('requests and their timeouts are reported, until a listener is removed; its
   assert.deepEqual([seen.length, lines], [1, ['Failed to execute listener: Fetch']])
 })
 
-test('errors of the client become those on which programs for kafkajs decide', () => {
+test('client errors are converted to the error types that kafkajs programs check for', () => {
   const { connection } = setUp({ retry: { retries: 1, factor: 0 } })
   const refused = new ConnectionError(
     'to host-1:9092 failed',
@@ -240,7 +240,7 @@ test('errors of the client become those on which programs for kafkajs decide', (
   assert.equal(connection.errorOf(bug), bug)
 })
 
-test('connect retries with backoff and then gives up, and disconnect ends it', async () => {
+test('connect retries with backoff until it gives up, and disconnect cancels the retries', async () => {
   let attempts = 0
   const socketFactory = () => {
     throw new Error(`attempt ${++attempts}`)

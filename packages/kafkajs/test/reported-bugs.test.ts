@@ -85,7 +85,7 @@ test('concurrent idempotent sends get offsets of their own, without a warning of
   assert.equal(warnings.mock.callCount(), 0)
 })
 
-test('pausing eachBatch loses no prefetched message, however often (confluent#517, #476)', async t => {
+test('pausing repeatedly inside eachBatch loses no prefetched message (confluent#517, #476)', async t => {
   const { topic, producer, subscribe } = await scene(t)
   for (const message of numbered(40)) await producer.send({ topic, messages: [message] })
   const consumer = await subscribe({ maxBytesPerPartition: 300 })
@@ -191,7 +191,7 @@ test('a pause holds back the rest of its batch until resume (kafkajs#612)', asyn
   assert.deepEqual(seen, valuesOf(5))
 })
 
-test('a group that stops before its first message gets those that are sent meanwhile (kafkajs#590)', async t => {
+test('a group that stops before its first message still gets the messages produced while it was stopped (kafkajs#590)', async t => {
   const { topic, producer, subscribe } = await scene(t)
   await producer.send({ topic, messages: numbered(3) })
   const seen: string[] = []

@@ -14,7 +14,10 @@ export interface Disk {
   readFile(path: string): Promise<Buffer>
   /** Replaces a small file atomically and durably. Only its owner can read a secret file. */
   replaceFile(path: string, content: string | Uint8Array, options?: { isSecret?: boolean }): Promise<void>
-  /** @internal Creates a file that only occupies space. Some disks lack this. */
+  /**
+   * Creates a file whose only purpose is to occupy disk space. Not every implementation supports this.
+   * @internal
+   */
   allocate?(path: string, sizeBytes: number): Promise<void>
   rename(from: string, to: string): Promise<void>
   /** Removes a file, if it exists. */
@@ -46,7 +49,7 @@ export interface Disk {
    */
   isolated?(timeoutMs: number): FileAccess
   /**
-   * Device and inode, in which a copy differs from its original.
+   * Returns the device and inode numbers of a file, which distinguish the file from a copy of it.
    * @internal
    */
   fileId?(path: string): Promise<string>

@@ -61,7 +61,7 @@ test('the first lookup of a name is awaited, however slow it is', () => {
   assert.deepEqual(outcomes, ['10.0.0.1', '10.0.0.2'])
 })
 
-test('an address outlasts a temporary failure, but not the removal of its name', () => {
+test('a cached address is used during a temporary DNS failure, but not after the name has been removed', () => {
   const { ask, answer, fail, outcomes } = nameService()
   ask()
   answer('10.0.0.1')

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { byAge, rotationIn } from '../src/node/monitoring/rotated-files.ts'
 import { type Candidate, generationsOf } from '../src/node/monitoring/rotation-order.ts'
 
-test('the names that rotation gives are recognised, and those of other files in the directory are not', () => {
+test('the names of rotated files are recognised, and other files in the directory are ignored', () => {
   const rotated = [
     ...[
       'server.log.1',

@@ -45,7 +45,10 @@ export const healthyDisk: DiskFaults = {
 /** A machine's disk. It survives crashes. After a power loss, data that was not synced may be missing or incomplete. */
 export class SimulatedDisk {
   faults: DiskFaults = { ...healthyDisk }
-  /** @internal Writes fail that would make `usedBytes` exceed it. */
+  /**
+   * The size of the disk. A write fails if it would make `usedBytes` exceed this size.
+   * @internal
+   */
   capacityBytes = Number.POSITIVE_INFINITY
   readonly #chance: Chance
   readonly #root = new Folder()

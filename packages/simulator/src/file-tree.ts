@@ -12,7 +12,7 @@ export interface Write {
 export class File {
   content: Buffer = Buffer.alloc(0)
   durable: Buffer = Buffer.alloc(0)
-  /** Space that it occupies without content. */
+  /** The disk space that is allocated to the file in addition to its content. */
   allocatedBytes = 0
   /** Dirty writes, which are not durable yet, oldest first. */
   #dirty: Write[] = []

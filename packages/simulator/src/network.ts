@@ -114,8 +114,10 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Until `heal`, breaks a host's connections at this share of its writes, and still delivers the bytes up to `maxMs` later, as a proxy
-   * or a retransmission can. By then the host has usually retried over a new connection.
+   * Simulates requests that arrive after their connection has broken, as they can through a proxy or a
+   * retransmission. Until `heal` is called, the fraction `rate` of the host's writes breaks the connection,
+   * and the bytes are delivered up to `maxMs` later. By then the host has usually retried over a new
+   * connection.
    */
   delayRequestsOf(host: string, delays: { rate: number; maxMs: number }): void {
     this.#late.set(host, delays)

@@ -15,7 +15,7 @@ function write(engine: RocksDbEngine, kibibytes: number): void {
   engine.commit({ changes: new Map([['store', entries]]), expired: new Map(), marks: new Map() })
 }
 
-test('idle tasks give up their memtables when a busy one needs the memory', async t => {
+test('idle tasks release their memtables when a busy task needs the memory', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'idle-tasks-'))
   const engines = Array.from({ length: 7 }, (_, i) => new RocksDbEngine(join(folder, `${i}`)))
   t.after(async () => {

@@ -16,7 +16,7 @@ function without(t: TestContext, name: string, message: string): void {
   t.after(() => hooks.deregister())
 }
 
-test('where RocksDB does not load, all commands do, and applications run with state in memory', async t => {
+test('if RocksDB cannot be loaded, every command still loads, and applications run with in-memory state', async t => {
   without(t, '@harperfast/rocksdb-js', "version `GLIBCXX_3.4.30' not found")
   const { commands } = await import('../../cli/src/commands/index.ts')
   for (const { load } of commands.values()) await load()

@@ -46,8 +46,10 @@ export interface ElectionEffects {
   reconnect(): void
   decided(vote: Vote, state: PeerState): void
   /**
-   * A better candidate has appeared. This server was elected while that voter was unreachable, and now the others may follow it.
-   * Or the server that this one has elected now votes for another. Unless leader and follower are connected, start a new election.
+   * Reports that the result of the election is in doubt, for one of two reasons. Either this server was
+   * elected while a better candidate was unreachable, and the other voters may now follow that candidate. Or
+   * the server that this server elected now votes for another server. The receiver should start a new
+   * election, unless leader and follower are already connected.
    */
   betterCandidateAppeared(): void
 }
@@ -247,11 +249,12 @@ export class Election {
     const isAwaited = (sid: Sid) =>
       sid !== this.#options.myId && !this.#votes.has(sid) && !this.#absent.has(sid)
     if (![...this.#rule.voters].some(isAwaited)) return this.#stand(nowMs)
-    // The other voters wait `finalizeMs` for a better candidate, so this server must stand before that.
+    // The other voters wait only `finalizeMs` for a better candidate, so this server must propose itself
+    // before then.
     this.#standAtMs = Math.min(this.#standAtMs, nowMs + this.#options.finalizeMs / 2)
   }
 
-  /** Stops yielding and votes for this server, because no other candidate has as new a history. */
+  /** Stops yielding and votes for this server, because every other candidate has an older history. */
   #stand(nowMs: number): void {
     this.#yields = false
     this.#voteFor(this.#ownCandidacy(), nowMs)

@@ -50,7 +50,10 @@ const jvmVariables = [
   'JVMFLAGS',
 ]
 
-/** The first member of a cold start waits this long for a quorum before systemd goes on. */
+/**
+ * When the whole ensemble is starting, the first member waits this long for a quorum before it reports to
+ * systemd that it has started.
+ */
 const joinTimeoutMs = 60_000
 
 let myid = ''

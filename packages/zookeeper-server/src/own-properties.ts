@@ -9,8 +9,8 @@ const clientKey =
 const memberPrefix = /^(server|group|weight)(\.|$)/
 
 /**
- * Merges `zoo.cfg` with the JVM's flags, over which it takes precedence, and removes the prefix `zookeeper.`. Properties that are meant
- * for other programs become warnings.
+ * Merges `zoo.cfg` with the JVM's flags, and removes the prefix `zookeeper.` from the keys. The file takes
+ * precedence over the flags. Properties that are meant for other programs cause warnings.
  */
 export function ownProperties(
   file: Properties,
@@ -21,7 +21,8 @@ export function ownProperties(
   for (const source of [flags, file])
     for (const [key, property] of source) {
       const name = key.replace(/^zookeeper\./, '')
-      // In the file, such a key is a mistyped member, and an error. As a flag, such as `-Dgroup.id`, it belongs to another program.
+      // A key that begins like a member's key but is not valid is an error in the file, where it must be a
+      // typo. As a JVM flag, such as `-Dgroup.id`, the key belongs to another program.
       const isForeign = source === flags && memberPrefix.test(name) && !isMemberKey(name)
       if (clientKey.test(key)) warnings.push(`${property.where}: ${key} has no effect: it is for clients`)
       else if (isForeign) warnings.push(`${property.where}: ${key} is unknown and has no effect`)

@@ -10,7 +10,7 @@ function ofZlib(bytes: Buffer): number {
   return stream.readUInt32BE(stream.length - 4)
 }
 
-test('the checksum is that of zlib, for any length and alignment, and also in parts', () => {
+test('the checksum equals zlib’s for any length and alignment, also when it is computed incrementally', () => {
   const chance = new Chance(1)
   for (let length = 0; length < 300; length++)
     for (const bytes of [chance.bytes(length + 3).subarray(length % 4), Buffer.alloc(31 * length, 255)]) {

@@ -27,7 +27,7 @@ test('a heartbeat is read as it was written, also with bytes that a later versio
   assert.deepEqual(decodeHeartbeat(Buffer.concat([frame, Buffer.alloc(5, 1)])), heartbeat)
 })
 
-test('a truncated heartbeat, and one with an impossible value, is malformed', () => {
+test('a heartbeat is rejected as malformed if it is truncated or has an impossible value', () => {
   for (let length = 0; length < frame.length; length++)
     assert.throws(() => decodeHeartbeat(frame.subarray(0, length)), MalformedBytesError)
   const [state, interval, suspects] = [0, 16, 24]

@@ -283,7 +283,7 @@ test('any file is either accepted or refused with key, problem and fix', async (
   )
 })
 
-test('properties that a host shares with its clients are named, and define no member', async () => {
+test('client properties in a server’s flags cause a warning, and are not mistaken for ensemble members', async () => {
   await using folder = await temporaryFolder()
   const file = join(folder.path, 'zoo.cfg')
   const lines = [`dataDir=${folder.path}`, 'clientPort=2181', 'zookeeper.server.realm=EXAMPLE.ORG']

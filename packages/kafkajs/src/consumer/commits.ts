@@ -100,14 +100,17 @@ export class Commits {
     return commit
   }
 
-  /** Commits where the partitions start. A group that starts at the end would otherwise skip all that is sent while it is stopped. */
+  /**
+   * Commits the starting offset of each partition. Without this commit, a group that starts at the log end
+   * would skip every record that is produced while the group is stopped.
+   */
   commitStarts(): void {
     if (this.#config.autoCommit === false) return
     this.#last = this.#last
       .then(() => this.#consumer.commit())
       .catch((error: Error) => {
         const failure = this.#connection.errorOf(error)
-        // The next assignment tries again.
+        // The commit is retried after the next assignment.
         if (isRebalanceError(failure)) return
         this.#connection.logger.warn('Failed to commit the start offsets, so a restart may skip messages', {
           error: failure.message,

@@ -12,7 +12,10 @@ export function pushTo<K, V>(map: Map<K, V[]>, key: K, item: NoInfer<V>): void {
   if (map.get(key)?.push(item) === undefined) map.set(key, [item])
 }
 
-/** Binary search: returns the first index for which `isBefore` is false, or `length`. It must be true for a prefix only. */
+/**
+ * Binary search: returns the first index for which `isBefore` is false, or `length` if there is no such
+ * index. Once `isBefore` is false, it must be false for all later indexes.
+ */
 export function partitionPoint(length: number, isBefore: (index: number) => boolean): number {
   let low = 0
   for (let high = length; low < high; ) {

@@ -1,6 +1,7 @@
 /**
- * The protocol between monitors, servers and agents: requests and their responses on one connection, in any order. A frame is two
- * 32-bit lengths, then JSON of the first length, then bytes of the second.
+ * The protocol between monitors, servers and agents. Several requests may be in flight on one connection, and
+ * their responses may arrive in any order. Each frame has four parts: the length of the JSON, the length of
+ * the binary payload (both 32 bits), the JSON, and the payload.
  */
 
 import { tryParseJson } from '../base/index.ts'
@@ -12,7 +13,10 @@ export interface Reply<T = unknown> {
   bytes?: Buffer
 }
 
-/** Answers the requests of one connection. `closed` is aborted when it ends. The client gets the message of a rejection. */
+/**
+ * Creates the function that answers the requests of one connection. `closed` is aborted when the connection
+ * ends. If the function rejects, the error message is sent to the client.
+ */
 export type ChannelHandler = (closed: AbortSignal) => (request: unknown) => Promise<Reply>
 
 interface Envelope {
@@ -24,7 +28,7 @@ interface Envelope {
 const maxResponseBytes = 32 * 2 ** 20
 const maxConnections = 64
 const maxInFlight = 16
-/** Clients ask more often than this. */
+/** A connection without a request for this long is considered dead. Live clients send requests more often. */
 const idleMs = 30_000
 const connectTimeoutMs = 2_000
 const noBytes = Buffer.alloc(0)
@@ -76,7 +80,7 @@ interface Waiting {
   timer: Timer
 }
 
-/** Connects with its first request, and again after a failure. */
+/** A client of the monitoring protocol. It connects at its first request, and reconnects after a failure. */
 export class ChannelClient {
   readonly #address: Address
   readonly #world: { network: Network; clock: Clock }
@@ -107,7 +111,7 @@ export class ChannelClient {
 
   close(): void {
     this.#isClosed = true
-    // The request that made the connection gets its error.
+    // A connection error is reported to the request that opened the connection, so it is not reported here.
     this.#session?.then(
       ({ connection }) => connection.destroy(),
       () => {},

@@ -23,7 +23,9 @@ export interface FileState {
   gapAfter?: string | undefined
 }
 
-/** The time tells apart files that were rewritten to the same size. */
+/**
+ * Identifies a version of a file. The modification time reveals a file that was rewritten to the same size.
+ */
 type FileVersion = Pick<FileState, 'inode' | 'sizeBytes'> & { modifiedMs: number | null }
 
 export type FeedRequest = { log: LogKind } & (
@@ -33,7 +35,9 @@ export type FeedRequest = { log: LogKind } & (
 )
 
 export interface FeedResponses {
-  /** Comes with the last bytes of the current file: those after `after`, as far as they fit. */
+  /**
+   * The payload of this response is the end of the current file: as many of the bytes beyond `after` as fit.
+   */
   follow: {
     current: FileState | null
     /** When the current file was written to, by the clock of its machine, and the time since then. */
@@ -46,15 +50,19 @@ export interface FeedResponses {
   /** The rotated files, oldest first. */
   list: FileState[]
   /**
-   * Comes with the bytes. The size of a file that no longer exists is 0. `head` shows whether the inode still has
-   * the content that the monitor expects; earlier releases do not send it.
+   * The payload of this response is the requested bytes. `sizeBytes` is 0 if the file no longer exists.
+   * `head` lets the monitor check that the inode still has the expected content; earlier releases do not send
+   * it.
    */
   read: { sizeBytes: number; head?: string }
 }
 
 /** A `follow` request is answered after this time, even if the log has not changed. */
 export const feedHeartbeatMs = 5_000
-/** Network file systems report no changes. */
+/**
+ * The interval for polling the log, which is needed because network file systems send no change
+ * notifications.
+ */
 const pollMs = 1_000
 const maxReadBytes = 2 ** 20
 const headBytes = 256
@@ -63,8 +71,9 @@ const maxRotated = 1_000
 const maxListings = 5
 
 /**
- * Serves log files to monitors. It keeps no position for them, so any number can read, each from where it stopped. Requests name a
- * kind of log and an inode, never a path, so no other file can be read.
+ * Serves log files to monitors. Each monitor keeps its own read position, so any number of monitors can read
+ * independently. A request names a kind of log and an inode, never a path, so a client cannot read any other
+ * file.
  */
 export class LogFeed {
   readonly #logs: ReadonlyMap<string, FedLog>
@@ -206,7 +215,7 @@ async function read(
   const gone = { value: { sizeBytes: 0 } }
   if (tracked !== undefined) return (await readIf(nameByInode(path, inode))) ?? gone
   let found = await readIf(path)
-  // Twice, because a rotation may rename the file during the search.
+  // Search up to twice, because a rotation may rename the file during the first search.
   for (let search = 0; search < 2 && found === null; search++)
     for (const name of (await files.rotated(path)).toReversed()) found ??= await readIf(name)
   return found ?? gone

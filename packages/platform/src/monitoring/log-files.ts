@@ -13,9 +13,12 @@ export interface LogFiles {
   stat?(path: string): { inode: string; sizeBytes: number; modifiedMs: number } | null
   /** Calls `onChange` when the file may have changed, until the returned function is called. */
   watch?(path: string, onChange: () => void): () => void
-  /** Whether the files were written for monitors alone, so that none of them is history from before the monitor's time. */
+  /**
+   * Whether the files are a spool, which a server writes only for monitors. A monitor reads a spool from its
+   * beginning, because no part of it is old history to skip.
+   */
   readonly isSpool?: boolean
-  /** Why the files may have more lines than can be read now. */
+  /** The reason why some lines of the log cannot be read at the moment, if there is such a reason. */
   readonly problem?: string | null
   /** Size of the disk that the file is on; null if there is no such file. */
   disk(path: string): Promise<{ totalBytes: number; freeBytes: number } | null>
@@ -36,7 +39,10 @@ export interface LogFile {
   readonly inode: string
   /** For a rotated file: why lines may be missing between its end and the next file. */
   readonly gapAfter?: string | undefined
-  /** The size of a compressed file is that of its content, and only an upper bound until its end has been read. */
+  /**
+   * Returns the size of the content. For a compressed file, the result is only an upper bound until the file
+   * has been read to its end.
+   */
   size(): Promise<number>
   /** Reads up to `into.length` bytes at `position`; returns how many were read. */
   read(into: Buffer, position: number): Promise<number>

@@ -11,7 +11,7 @@ export const nodeClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   soon: task => void setImmediate(task),
-  // Node cuts off a fraction, and a caller that waits for a deadline would have to wait again.
+  // Round the delay up. Node rounds it down, which would wake a caller just before its deadline.
   after: (delayMs, task) =>
     delayMs > maxDelayMs ? inParts(delayMs, task, false) : cancellable(setTimeout(task, Math.ceil(delayMs))),
   every: (intervalMs, task) =>

@@ -45,8 +45,9 @@ let countedDiskReads = 0
 export const smallReadBytes = 128 * 1024
 
 /**
- * Reads of old records must not block the event loop, nor may reads of recent ones queue behind them in the thread pool. For a small read,
- * asking the page cache is worth its system calls only while some reader needs the disk.
+ * Whether a read may run in the event loop. Reads of old records need the disk and must not block the loop,
+ * while reads of recent records should not queue behind them in the thread pool. Checking the page cache
+ * costs system calls, so a small read is checked only while some reader needs the disk.
  */
 export function isQuickRead(descriptor: number, position: number, length: number): boolean {
   const nowMs = performance.now()

@@ -5,8 +5,8 @@ import { Fifo } from '../fifo.ts'
 const idleMs = 30_000
 
 /**
- * A worker thread that answers requests in order, and keeps the process alive only while some are pending. It posts 'ready' first, and
- * then lists of answers.
+ * A worker thread that answers requests in order. It keeps the process alive only while requests are pending.
+ * The thread's first message is 'ready', and each later message is a list of answers.
  */
 export class HelperThread<Answer> {
   readonly worker: Worker
@@ -15,7 +15,10 @@ export class HelperThread<Answer> {
   #hasStarted = false
   #hasEnded = false
 
-  /** A function runs as text, so that this works from the sources and from a bundle. It must not refer to anything outside itself. */
+  /**
+   * If `program` is a function, the thread evaluates its source text, which works both from the sources and
+   * from a bundle. The function therefore must not refer to anything outside its own body.
+   */
   constructor(name: string, program: URL | (() => void), workerData?: unknown) {
     const { Worker } = process.getBuiltinModule('node:worker_threads')
     const options = program instanceof URL ? {} : { eval: true, execArgv: [] }
@@ -41,7 +44,10 @@ export class HelperThread<Answer> {
     return this.#hasStarted && !this.#hasEnded
   }
 
-  /** Whether another thread should take its place. If it could not even start, the next would fail, too. */
+  /**
+   * Whether this thread has exited and should be replaced. A thread that failed to start is not replaced,
+   * because its replacement would fail in the same way.
+   */
   get isRetired(): boolean {
     return this.#hasStarted && this.#hasEnded
   }
@@ -50,7 +56,7 @@ export class HelperThread<Answer> {
     return this.#pending.length
   }
 
-  /** Call for each request. */
+  /** Registers a request that is sent to the thread, and resolves to its answer. */
   expect(): Promise<Answer> {
     const waiter = Promise.withResolvers<Answer>()
     this.#pending.push(waiter)

@@ -12,7 +12,7 @@ export function loadKoffi(): typeof import('koffi') | null {
   }
 }
 
-/** The path from which another thread can load that package; null if it is missing. */
+/** The path from which another thread can load koffi; null if koffi is not installed. */
 export function koffiPath(): string | null {
   try {
     return require.resolve('koffi')

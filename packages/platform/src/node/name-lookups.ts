@@ -14,7 +14,7 @@ import type { LookupAddress } from 'node:dns'
 import type { LookupFunction } from 'node:net'
 import type { Clock } from '../clock.ts'
 
-/** After this time, a lookup is slow. */
+/** A lookup that takes longer than this counts as slow. */
 const slowLookupMs = 500
 /** Limits the number of answers that are kept. */
 const maxAnswers = 1_000

@@ -4,7 +4,10 @@ import type { Log } from '../log.ts'
 import { maxOpenFiles } from './process-metrics.ts'
 
 const checkMs = 500
-/** The problem outlasts the shortage, during which nobody can connect to ask. */
+/**
+ * A shortage of file descriptors is still reported for this long after it has ended, because no health check
+ * can connect during the shortage.
+ */
 const rememberMs = 60_000
 
 /** Logs when file descriptors run out, because Node then closes new connections silently. The returned function lists the problem. */

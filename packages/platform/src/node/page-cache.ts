@@ -6,10 +6,16 @@ const EAGAIN = 11
 
 /** The kernel reads ahead and evicts in units of about this size, so one byte is representative of its neighbours. */
 const strideBytes = 128 * 1024
-/** The kernel evicts the pages that were used longest ago, so one that was just found stays at least this long. */
+/**
+ * How long we assume that a page stays in the page cache after we have found it there. The kernel evicts the
+ * least recently used pages first.
+ */
 const trustMs = 500
 
-/** The strides that were found lately. A reader continues in the same one, and other readers of a log are often close behind. */
+/**
+ * The file regions (strides) that were recently found in the page cache. A reader usually continues in the
+ * same region, and other readers of the log are often close behind.
+ */
 const found = new Set<number>()
 let foundUntilMs = 0
 

@@ -11,7 +11,8 @@ export function bypassProxy(...hosts: string[]): void {
   if (!proxyVariables.some(name => env[name]) || listed.includes('*')) return
   env.no_proxy = env.NO_PROXY = [...new Set([...listed, ...loopback, ...hosts])].join()
   const http = process.getBuiltinModule('node:http')
-  // The global agents have read the list already. Node 24 can replace them from 24.14 on.
+  // Node's global HTTP agents have already read NO_PROXY, so they must be replaced. That is possible from
+  // Node 24.14 on.
   if ((http.globalAgent as { options?: { proxyEnv?: object } }).options?.proxyEnv)
     http.setGlobalProxyFromEnv?.()
 }

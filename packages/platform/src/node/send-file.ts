@@ -6,7 +6,10 @@ import { shareOfThreadPool } from './thread-pool.ts'
 
 const { closeSync } = process.getBuiltinModule('node:fs')
 
-/** MSG_DONTWAIT, MSG_NOSIGNAL and MSG_MORE of send(2): more bytes follow, so that they leave in one packet. */
+/**
+ * The send(2) flags MSG_DONTWAIT, MSG_NOSIGNAL and MSG_MORE. MSG_MORE lets the kernel put the header and the
+ * following file data into one packet.
+ */
 const headFlags = 0x40 | 0x4000 | 0x8000
 
 /** Each chunk of this size is sent only if it is in the page cache. */
@@ -45,18 +48,21 @@ function sendHead(socket: number, head: Uint8Array): number {
   return Math.max(0, systemCalls()!.send(socket, head, head.length, headFlags))
 }
 
-/** The send thread is used from this rate on, in bytes a second. */
+/** The send rate, in bytes per second, above which the send thread is used. */
 const busyBytes = 256 * 1024 * 1024
-/** The fixed cost of a send, as the number of bytes that take as long. */
+/** The fixed overhead of a send, expressed as the number of bytes that could be sent in the same time. */
 const sendBytes = 128 * 1024
-/** When the thread has this much left to send, the event loop helps. */
+/** When the send thread has this many bytes queued, the event loop performs further sends itself. */
 const maxBacklogBytes = 2 * 1024 * 1024
 const readFromDisk = shareOfThreadPool(1 / 2)
 
 let thread: SendThread | null = null
 const recent = { bytes: 0, atMs: 0, socket: -1 }
 
-/** Returns the send thread if it is worth a hand-off. A lone reader of small parts would only wait for it. */
+/**
+ * Returns the send thread if handing this send to it is likely to save time. For a single reader of small
+ * responses, the hand-off would only add latency.
+ */
 function threadFor(socket: number, head: Uint8Array, { length }: Part): SendThread | null {
   const nowMs = performance.now()
   const isAlone = socket === recent.socket && length < 2 * sendBytes
@@ -69,8 +75,8 @@ function threadFor(socket: number, head: Uint8Array, { length }: Part): SendThre
 }
 
 /**
- * Like `sendFile`, but in another thread if the part must be read from a disk, or if the event loop has many to send. The file must
- * stay open until it resolves.
+ * Like `sendFile`, but uses another thread if the data must be read from disk, or if the event loop is busy
+ * with many sends. The file must stay open until the promise resolves.
  */
 export async function sendFileInBackground(socket: number, head: Uint8Array, file: Part): Promise<number> {
   const calls = systemCalls()

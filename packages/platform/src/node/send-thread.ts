@@ -14,7 +14,10 @@ export interface Part {
 interface Ring {
   submitted: Int32Array
   completed: Int32Array
-  /** `values` are socket, file, position, length, and the length of `head`. The number of sent bytes replaces the last. */
+  /**
+   * `values` holds five numbers: socket, file, position, length, and the length of `head`. The thread
+   * overwrites the fifth number with the number of bytes sent.
+   */
   slots: { values: Float64Array; head: Uint8Array }[]
 }
 
@@ -24,7 +27,7 @@ export class SendThread extends HelperThread<number> {
   #submitted = 0
   #collected = 0
 
-  /** `koffi` is the path of that package, and `flags` are those of send(2) for the head. */
+  /** `koffi` is the path of the koffi package, and `flags` are the send(2) flags for sending `head`. */
   constructor(koffi: string, flags: number) {
     const ring: Ring = {
       submitted: new Int32Array(new SharedArrayBuffer(4)),
@@ -38,7 +41,7 @@ export class SendThread extends HelperThread<number> {
     this.#ring = ring
   }
 
-  /** Whether it runs, and has less than `maxBacklog` sends left to do. */
+  /** Whether the thread is running and has fewer than `maxBacklog` sends queued. */
   accepts(head: Uint8Array, maxBacklog: number): boolean {
     const backlog = (this.#submitted - Atomics.load(this.#ring.completed, 0)) | 0
     return (
@@ -46,7 +49,10 @@ export class SendThread extends HelperThread<number> {
     )
   }
 
-  /** Only if it `accepts`. Resolves to the number of bytes that the socket has taken. Both descriptors must stay open until then. */
+  /**
+   * Queues a send; call it only if `accepts` has returned true. Resolves to the number of bytes that the
+   * socket has accepted. Both descriptors must stay open until then.
+   */
   send(socket: number, head: Uint8Array, { descriptor, position, length }: Part): Promise<number> {
     const { slots, submitted } = this.#ring
     const slot = slots[this.#submitted & (slotCount - 1)]!
@@ -84,7 +90,7 @@ function serveSends(): void {
   const offset = new BigInt64Array(1)
   parentPort!.postMessage('ready')
   for (let count = 0; ; ) {
-    // The notification of an earlier send may end a wait.
+    // Wait in a loop, because a late notification for an earlier send can wake the thread.
     while (Atomics.load(submitted, 0) === count) Atomics.wait(submitted, 0, count)
     const { values, head } = slots[count & (slots.length - 1)]!
     const [socket, file, position, length, headBytes] = values

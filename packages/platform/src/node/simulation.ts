@@ -8,7 +8,10 @@ export interface SimulatedProcess {
   readonly zookeeper: Network
 }
 
-/** The global through which clients find a simulation. They may have been bundled apart from it, so a module would not do. */
+/**
+ * The global key under which clients find a running simulation. A module variable would not work, because a
+ * client may be bundled separately from the simulation.
+ */
 export const simulationKey = Symbol.for('vivarium.simulatedProcess')
 
 /** Returns the simulated process that the calling code belongs to, if any. */

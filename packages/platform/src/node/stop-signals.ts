@@ -31,7 +31,10 @@ export function stopOnSignal(stop: (signal: StopSignal) => Promise<void>, die: (
   })
 }
 
-/** Returns the function that exits after a fatal error, and calls it for uncaught ones. */
+/**
+ * Returns a function that logs a fatal error and exits, and installs that function as the handler of uncaught
+ * errors.
+ */
 export function exitOnError(log: Log): (error: Error) => never {
   const die = (error: Error) => {
     // An operator error's message says what to do. A bug needs its stack trace.

@@ -21,7 +21,11 @@ export interface TlsServer extends TlsIdentity {
   readonly clientAuth: 'none' | 'requested' | 'required'
   /** Whether clients may connect without TLS, too: for a cluster that is migrating to or from TLS. */
   readonly admitsPlain?: boolean
-  /** @internal Certificates that are renewed in place. Default: those of this object. */
+  /**
+   * The identity whose certificates are replaced when they are renewed. If it is not set, this object's own
+   * certificates are used.
+   * @internal
+   */
   readonly current?: TlsIdentity
   /** Called when a connection ends before the handshake is done, with the reason in plain words. */
   onRefused(host: string, problem: string): void

@@ -152,7 +152,10 @@ async function mayWriteTo(cluster: Cluster, name: string): Promise<boolean> {
   throw new ServerError(code, `permission to create ${name}`)
 }
 
-/** A rejected broker certificate says nothing about the user's password. Only Node's errors have a string as their code. */
+/**
+ * Whether the connection failed because the broker's certificate was rejected, which says nothing about the
+ * user's password. Such an error comes from Node, and only Node's errors have a string as their code.
+ */
 function isTlsFailure({ cause }: KafkaError): boolean {
   return typeof (cause as NodeJS.ErrnoException | undefined)?.code === 'string'
 }

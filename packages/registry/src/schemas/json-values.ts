@@ -16,7 +16,7 @@ function checkDepth(value: unknown, depth: number): void {
   for (const part of Object.values(value)) checkDepth(part, depth + 1)
 }
 
-/** Returns a number of `parseSchemaJson` as it was written; null for other values. */
+/** Returns the original text of a number that `parseSchemaJson` has parsed, or null for any other value. */
 export function numberText(value: unknown): string | null {
   if (typeof value === 'number') return String(value)
   return isRawJSON(value) ? value.rawJSON : null

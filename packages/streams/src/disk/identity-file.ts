@@ -20,7 +20,8 @@ export function takeIdentity(folder: string): Identity {
 function identityAt(folder: string, path: string, lock: number): Identity {
   const file = `${path}.json`
   const { ino, birthtimeNs } = statSync(`${path}.lock`, { bigint: true })
-  // Identifies the lock file. A copy of the folder has a different one, and must not take over from the live holder of the original.
+  // Identifies the lock file. A copy of the state directory has a different id, so that an instance on the
+  // copy does not take over the identity of an instance that still runs on the original.
   const lockId = `${ino} ${birthtimeNs}`
   const stored = read(file)
   let isHeld = true
@@ -47,6 +48,7 @@ function identityAt(folder: string, path: string, lock: number): Identity {
 }
 
 function read(file: string): { lockId: string; record: IdentityRecord } | null {
-  // If the file is damaged, a new identity is always safe: the old one's session and transaction time out.
+  // If the file is corrupt, it is safe to use a new identity: the session and the transaction of the old
+  // identity time out.
   return existsSync(file) ? (tryParseJson(readFileSync(file, 'utf8')) ?? null) : null
 }

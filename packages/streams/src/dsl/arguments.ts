@@ -23,10 +23,16 @@ const objects = {
   topic: having('a topic from topic()', 'name', 'value'),
 }
 const aFunction: Kind = { words: 'a function', fits: value => typeof value === 'function' }
-/** A program whose rows never change, or whose sessions never merge, runs without it. */
+/**
+ * An optional function. A program may omit the function if its rows never change, or its sessions never
+ * merge.
+ */
 const ifNeeded: Kind = { ...aFunction, fits: value => value === undefined || aFunction.fits(value) }
 
-/** The types refuse the substitute, but JavaScript programs run with it. */
+/**
+ * Also accepts an argument of the `substitute` kind. The TypeScript types forbid it, but existing JavaScript
+ * programs rely on it.
+ */
 function orSubstitute(kind: Kind, substitute: Kind): Kind {
   return { ...kind, fits: value => kind.fits(value) || substitute.fits(value) }
 }
@@ -40,7 +46,8 @@ const parameters = {
   table: orSubstitute(objects.table, objects.globalTable),
   name: {
     words: 'a string that names the step',
-    // JavaScript programs have state under names that are not strings.
+    // Existing JavaScript programs have stored state under names that are not strings, so these names must
+    // stay valid.
     fits: (value: unknown) => ['string', 'number', 'bigint', 'boolean'].includes(typeof value),
   },
   other: {
@@ -68,7 +75,10 @@ const parameters = {
 
 type Arguments = { readonly [Name in keyof typeof parameters]?: unknown }
 
-/** Throws for the first argument of a wrong kind. `fields` are those of an object that is the last argument. */
+/**
+ * Throws an error that names the first argument of the wrong kind. If the last argument is an options object,
+ * `fields` lists its properties.
+ */
 export function checkArguments(operation: string, positional: Arguments, fields?: Arguments): void {
   for (const [name, value] of Object.entries({ ...positional, ...fields })) {
     const { words, fits } = parameters[name as keyof Arguments]

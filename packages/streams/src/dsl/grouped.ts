@@ -209,7 +209,9 @@ function aggregatedByWindow<K, R, Deleted extends null>(
   return builder.create.table({ ...flow, node, key, value: spec.value }, spec)
 }
 
-/** The fields that every aggregation needs. A JavaScript program may pass none. */
+/**
+ * Returns the fields that every aggregation needs. A JavaScript program may have omitted the whole object.
+ */
 function requiredOf(aggregation: { start: unknown; add: unknown } | undefined) {
   return { start: aggregation?.start, add: aggregation?.add }
 }

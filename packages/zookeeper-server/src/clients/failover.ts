@@ -38,7 +38,10 @@ export class ClientFailover {
     this.#countConnections = countConnections
   }
 
-  /** Returns this server's encoded terms; null while there is no fast failover. */
+  /**
+   * Returns the encoded failover parameters that this server announces to clients; null while fast failover
+   * is inactive.
+   */
   terms(): Buffer | null {
     const timeoutMs = this.ensemble?.timeoutMs ?? null
     if (timeoutMs === null) return null

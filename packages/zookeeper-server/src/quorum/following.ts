@@ -76,7 +76,8 @@ export class Following implements Upstream, LogListener {
     this.#epochs = epochs
     this.#guard = guard
     this.#leader = leader
-    // A refused history may grow to the zxid of this one, and an empty DIFF would not show the difference.
+    // A leader whose history was refused may later reach the same zxid as this server. It would then send an
+    // empty DIFF, which hides that the histories differ, so ask for a snapshot.
     this.#wantsSnapshot = guard.doubted === leader || guard.refusal !== null
     this.isObserver = context.own.isObserver
     const { database, clients } = context
@@ -206,7 +207,7 @@ export class Following implements Upstream, LogListener {
       throw new LearnerError(`the leader sent ${kind} instead of a snapshot`)
   }
 
-  /** The elected server has voted for another, so it will not open its port. */
+  /** The elected leader now votes for another server, so it will never open its quorum port. */
   betterCandidateAppeared(): void {
     if (this.#connecting !== null) this.leave(`the elected server ${this.#leader} has voted for another`)
   }
@@ -291,7 +292,7 @@ export class Following implements Upstream, LogListener {
   }
 
   /**
-   * Resolves with the first connection: one that this server has opened, or one from a leader that calls
+   * Resolves with the first connection that succeeds, whether this server opened it or the leader called
    * back.
    */
   async #connect(masters: readonly Master[]): Promise<PeerStream> {

@@ -25,7 +25,7 @@ export interface MemberContext extends RoleContext, MemberLimits {
    */
   sessionGraceMs(): number
   /**
-   * Lets a learner ask its leader to open the connection, if it cannot open one itself; null without fast
+   * Lets a learner that cannot connect to its leader ask the leader to open the connection; null without fast
    * failover.
    * @internal
    */

@@ -84,7 +84,10 @@ export class QuorumPeer implements Voter {
   #masterTurn: number
   #lostQuorumAtMs: number
   readonly #guard: HistoryGuard
-  /** Whether this server has served clients in its current role, and until when in an earlier one. */
+  /**
+   * Whether this server has served clients in its current role, and the time at which it stopped serving in
+   * its previous role.
+   */
   #hasServed = false
   #servedUntilMs = Number.NEGATIVE_INFINITY
 

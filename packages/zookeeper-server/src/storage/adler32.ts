@@ -6,7 +6,8 @@ export function adler32(bytes: Uint8Array, seed = 1): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, length)
   let at = 0
   while (at + 4 <= length) {
-    // Each of the four bytes of a word is summed in a lane of 16 bits, as are the running sums. Those of 22 words fit.
+    // Each byte of a 32-bit word is added in its own 16-bit lane, and so are the running sums. A lane can
+    // hold the sums of 22 words without overflowing.
     const words = Math.min(22, (length - at) >> 2)
     let even = 0
     let odd = 0

@@ -5,7 +5,10 @@ import type { ServerWorld } from '../world.ts'
 
 const checkMs = 5_000
 
-/** The reserves of `dataDir` and `dataLogDir`. A server that has used them up exits, because one that waited would stall its clients. */
+/**
+ * The disk space reserves of `dataDir` and `dataLogDir`. A server exits when it has used up a reserve,
+ * because waiting for space would stall its clients.
+ */
 export class Reserves {
   /** The disk, with writes that may use the reserves. */
   readonly disk: Disk

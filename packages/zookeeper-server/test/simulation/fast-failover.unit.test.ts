@@ -183,7 +183,7 @@ test('a leader survives pauses that are shorter than the timeout, again and agai
   })
 })
 
-test('one follower cannot depose a leader that the other hears', async () => {
+test('one follower cannot depose a leader that the other follower still hears', async () => {
   for (const isOneWay of [false, true]) {
     const site = await Site.start(7)
     await assertNoElection(site, async () => {
@@ -275,7 +275,7 @@ test('a leader without a quorum steps down at once for a follower that has resta
   await site.serving([restarted], 2_500)
 })
 
-test('a server that has joined by reconfiguration takes part, and one that lacks fast failover disables it', async () => {
+test('a server that joins by reconfiguration takes part in fast failover, or disables it if the server lacks the feature', async () => {
   for (const isEnabled of [true, false]) {
     const settings = { ...shippedTimeouts, reconfigEnabled: 'true', skipACL: 'yes' }
     const site = await Site.start(16, { settings })

@@ -20,7 +20,7 @@ import { nodeLogFiles } from './log-files.ts'
 export interface SpoolLimits {
   maxFileBytes: number
   maxTotalBytes: number
-  /** Each start of the process begins a file. */
+  /** The maximum number of spool files. Every start of the process creates a new file. */
   maxFiles: number
 }
 
@@ -38,9 +38,10 @@ export const spoolFiles: LogFiles = {
 }
 
 /**
- * Opens a copy of a log that is kept for monitors, and returns its sink. Rotated files are numbered upwards and never renamed again.
- * A process never appends to the file of an earlier one: after a power loss, its lines would get the positions of lines that a
- * monitor has read already.
+ * Opens the spool, which is a copy of the log that is kept for monitors, and returns its sink. Rotated files
+ * get increasing numbers and are never renamed again. A process never appends to the file of an earlier
+ * process: a power loss may have shortened that file, and new lines would then land at positions that a
+ * monitor has already read.
  */
 export async function openLogSpool(
   path: string,
@@ -62,7 +63,7 @@ export async function openLogSpool(
     }
     if (file.reservedBytes - file.sizeBytes < reserveBytes / 2) {
       file.reservedBytes = file.sizeBytes + reserveBytes
-      // Where this fails, the lines go to what has been reserved before.
+      // If no more space can be reserved, the lines are written into the space that was reserved earlier.
       systemCalls()?.reserve(file.descriptor, file.sizeBytes, reserveBytes)
     }
     const bytes = Buffer.from(isTorn ? `\n${text}` : text)

@@ -28,7 +28,10 @@ const infix = /^[._-]\d[\d._:T-]*$/
 /** logback gives a file such an ending while it compresses it. */
 const temporary = /\d+\.tmp$/
 
-/** Whether `name` is that of a rotated file of the log `own`, and where it has its number or date. */
+/**
+ * If `name` is the name of a rotated file of the log `own`, returns where the name has its number or date.
+ * Otherwise returns null.
+ */
 export function rotationIn(own: string, name: string): 'suffix' | 'infix' | null {
   if (name === own) return null
   const bare = name.replace(compression, '')
@@ -41,7 +44,10 @@ export function rotationIn(own: string, name: string): 'suffix' | 'infix' | null
   return infix.test(middle) ? 'infix' : null
 }
 
-/** The rotated files that have a name beside `path`, or beside its target if it is a symbolic link, in no particular order. */
+/**
+ * Returns the rotated files in the directory of `path`, in no particular order. If `path` is a symbolic link,
+ * the directory of its target is searched as well.
+ */
 export function scanRotated(path: string): RotatedFile[] {
   const summaryOf = (files: RotatedFile[]) => files.map(file => `${file.inode} ${file.path}`).join()
   let files = scanOnce(path)
@@ -83,7 +89,10 @@ function filesBeside(path: string): RotatedFile[] {
   })
 }
 
-/** The numbers are bigints because on Windows, a number would drop the bits in which neighbouring inodes differ. */
+/**
+ * The statistics use bigints, because inode numbers on Windows are too large for a number to represent
+ * exactly.
+ */
 export function factsOf({ ino, size, mtimeNs, birthtimeNs }: BigIntStats): FileFacts {
   return {
     inode: String(ino),

@@ -77,7 +77,7 @@ export class RotationTracker implements TrackedLog {
   readonly #path: string
   readonly #timer: NodeJS.Timeout
   #watcher: FSWatcher | null = null
-  /** By inode. An inode cannot be reused while it is open. */
+  /** The open files, by inode. The file system cannot reuse an inode while its file is open. */
   readonly #open = new Map<string, OpenFile>()
   /**
    * `#latest` is the file that was most recently seen at the log's path. `#checkedMs` is the last time at
@@ -312,7 +312,10 @@ function headOf({ path, inode, format }: RotatedFile): { text: string; isReadabl
   }
 }
 
-/** logrotate may give rotated files another owner. One such file must not keep the reader from all others. */
+/**
+ * logrotate may give a rotated file to another owner. A file that we may not read must not prevent reading
+ * the other files.
+ */
 function isPermitted(path: string): boolean {
   try {
     accessSync(path, constants.R_OK)

@@ -11,14 +11,17 @@ export const secretFix = `set ${secretVariable} for the monitors, servers and ag
 
 /** A short secret is unsafe: one attempted handshake lets an attacker test guesses offline. */
 const minSecretLength = 16
-/** Used by all processes that have no secret, so that there is one protocol. It protects nothing. */
+/**
+ * The key of processes that have no secret configured. It gives no protection, and exists so that all
+ * processes speak the same protocol.
+ */
 const publicSecret = 'a cluster without credentials'
 const handshakeTimeout = 5_000
 /** Includes connections that have not finished their handshake. */
 const maxSockets = 256
 /**
- * Both sides prove that they know the secret, and the keys are ephemeral. In TLS 1.3 a server may answer with a certificate instead,
- * which is not what a client should accept here.
+ * TLS settings with which both sides prove that they know the secret, and which use ephemeral keys. TLS 1.3
+ * is excluded, because it lets a server present a certificate instead of proving that it knows the secret.
  */
 const protocol = {
   minVersion: 'TLSv1.2',
@@ -27,8 +30,8 @@ const protocol = {
 } as const
 
 /**
- * The secrets of monitoring, separated by commas or lines; empty if there is none. A process connects with the first, and accepts
- * all, so that they can be rotated.
+ * Returns the configured monitoring secrets, which are separated by commas or line breaks. A process connects
+ * with the first secret and accepts every secret, so that secrets can be rotated without downtime.
  */
 export function readMonitorSecrets(env: NodeJS.ProcessEnv = process.env): string[] {
   const path = env[fileVariable]

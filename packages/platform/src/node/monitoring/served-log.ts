@@ -14,7 +14,10 @@ const spoolVariable = 'VIVARIUM_LOG_SPOOL'
 
 /** A process that exits waits this long for the connected monitors to confirm its last lines. */
 const lastLinesMs = 500
-/** A process that fails this soon after its start waits longer, for a monitor to connect at all. */
+/**
+ * A process that fails within this time of its start waits longer before it exits, because no monitor may
+ * have connected yet.
+ */
 const startupMs = 15_000
 const startupLastLinesMs = 3_000
 const listenAgainMs = 5_000
@@ -29,8 +32,9 @@ type Notice = [level: 'info' | 'warn', message: string]
 const threads = () => process.getBuiltinModule('node:worker_threads')
 
 /**
- * Makes a server's log readable for monitors on other machines, if VIVARIUM_LOG_LISTEN is set. A thread serves it, so that the last
- * lines leave while the main thread hangs, or has stopped serving clients and is about to exit.
+ * Makes a server's log readable for monitors on other machines, if VIVARIUM_LOG_LISTEN is set. A separate
+ * thread serves the log, so that monitors get the last lines even while the main thread hangs or is about to
+ * exit.
  */
 export class ServedLog {
   readonly #kind: LogKind
@@ -47,13 +51,17 @@ export class ServedLog {
   /** Returns a sink that also writes to the spool. */
   tee(sink: (line: string) => void): (line: string) => void {
     return line => {
-      // First the spool, so that a kill between the two loses nothing that the sink has.
+      // Write to the spool first. If the process is killed between the two writes, monitors still get every
+      // line that the ordinary log has.
       this.#spool(line)
       sink(line)
     }
   }
 
-  /** Call it first of all. With a secret, even errors in the configuration reach the monitors. */
+  /**
+   * Opens the spool. Call this before reading the configuration: if a secret is set, configuration errors
+   * then reach the monitors, too.
+   */
   async open(log: Log): Promise<void> {
     const { [listenVariable]: listen, [spoolVariable]: folder = 'log-spool' } = process.env
     if (!listen) return
@@ -91,7 +99,9 @@ export class ServedLog {
     }
   }
 
-  /** Without a secret, only a server that has no credentials either serves its log. */
+  /**
+   * If no monitoring secret is set, the log is served only when the server itself requires no authentication.
+   */
   onConfigured({ isSecured }: { isSecured: boolean }): void {
     this.#serveWithoutSecret?.(isSecured)
   }

@@ -65,7 +65,8 @@ class AvroSchema implements Schema {
 const stringOrComment = /"[^"\\]*(?:\\.[^"\\]*)*"?|(\/\/[^\r\n]*|\/\*.*?\*\/)|\/\*.*/gs
 
 function jsonOf(source: string): unknown {
-  // Java's parser accepts comments. Spaces in their place keep the positions in errors right.
+  // Java's parser accepts comments. Replace each comment with spaces, so that error messages still give the
+  // right position.
   const text = source.replace(stringOrComment, (all, comment) => (comment ? ' '.repeat(all.length) : all))
   try {
     return parseSchemaJson(text)

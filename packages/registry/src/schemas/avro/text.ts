@@ -35,7 +35,10 @@ function written(type: AvroType, namespace: string, state: State): unknown {
   return type.attributes.length === 0 ? type.kind : { type: type.kind, ...attributes }
 }
 
-/** The order of the keys is Java's. JSON leaves out those that are undefined. */
+/**
+ * The keys are in the order in which Java prints them. Keys whose value is undefined are left out of the
+ * JSON.
+ */
 function defined(type: NamedType, namespace: string, state: State): unknown {
   state.known.add(type)
   return {

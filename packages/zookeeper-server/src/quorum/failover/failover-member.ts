@@ -52,13 +52,16 @@ export class FailoverMember {
     return nextRule === null ? [currentRule] : [currentRule, nextRule]
   }
 
-  /** Whether this server is synchronised with a leader, or is one, and serves clients. */
+  /**
+   * Whether this server serves clients, either as the leader or as a learner that has synchronised with the
+   * leader.
+   */
   isServing(): boolean {
     const { role } = this.#parts.clients
     return role !== null && role.name !== 'read-only'
   }
 
-  /** The server to which this one is connected as a learner; null if there is none. */
+  /** The leader or observer master to which this server is connected; null if it is connected to neither. */
   master(): Sid | null {
     const role = this.#parts.role()
     return role instanceof Following ? role.master : null

@@ -43,9 +43,9 @@ export interface DetectorOptions {
 
 /** The state of another member. */
 interface Watched {
-  /** Its newest heartbeat. */
+  /** The member's most recent heartbeat. */
   last: Heartbeat
-  /** Intervals that have ended since that heartbeat. */
+  /** The number of intervals that have ended since the most recent heartbeat. */
   age: number
   /** Consecutive intervals without a heartbeat that has `hearsReceiver` set. */
   missed: number
@@ -58,10 +58,12 @@ interface Watched {
    * leader and has been silent since.
    */
   deposedUntilMs: number | null
-  /** Recent false suspicions, and the end of the backoff after the newest. */
+  /**
+   * The number of recent false suspicions of the member, and the time at which the resulting backoff ends.
+   */
   falseSuspicions: number
   backoffUntilMs: number
-  /** The factor by which its timeout is extended during that backoff; otherwise 1. */
+  /** The factor by which the member's timeout is extended after a false suspicion; 1 outside that backoff. */
   tolerance: number
 }
 

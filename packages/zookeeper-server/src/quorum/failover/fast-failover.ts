@@ -161,7 +161,7 @@ export class FastFailover implements Greeter {
     this.#checkOutsiders()
   }
 
-  /** Enables suspicions only while no member is known to be an outsider. */
+  /** Enables failure detection only while no member is known to lack fast failover. */
   #checkOutsiders(): void {
     const outsider = [...this.#outsiders].find(sid => this.#member.elections.isMember(sid))
     if (this.#detector.isEnabled === (outsider === undefined)) return

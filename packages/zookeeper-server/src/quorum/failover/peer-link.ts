@@ -39,7 +39,7 @@ export class PeerLink {
   #outgoing: Channel | null = null
   #incoming: Channel | null = null
   #isDialling = false
-  /** Attempts to connect since the peer last answered one. */
+  /** The number of connection attempts since the last attempt that the peer answered. */
   #attempts = 0
   #nextDialMs = Number.NEGATIVE_INFINITY
   #isClosed = false

@@ -36,12 +36,12 @@ export function readGreeting(bytes: Buffer): Greeting | null | undefined {
   return bytes.length < greetingBytes ? null : { purpose, sid: bytes.readBigInt64BE(8) }
 }
 
-/** A server's place in the ensemble. */
+/** A server's current role in the ensemble, and its leader. */
 export interface Standing {
   readonly state: PeerState
-  /** The server that it has elected. Meaningless while it is LOOKING. */
+  /** The leader that the server has elected. The value has no meaning while the server is LOOKING. */
   readonly leader: Sid
-  /** Whether it cannot connect to its leader, and asks the leader to open the connection. */
+  /** Whether the server cannot connect to its leader, and asks the leader to open the connection instead. */
   readonly wantsCallBack: boolean
 }
 

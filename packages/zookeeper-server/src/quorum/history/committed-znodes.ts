@@ -2,12 +2,17 @@ import { formatZxid, parentOf } from '@vivarium/zookeeper-protocol'
 import type { DataTree } from '../../tree/data-tree.ts'
 import type { Znode } from '../../tree/znodes/znode.ts'
 
-/** Two ensembles assign the same zxids, but not in the same millisecond. */
+/**
+ * Identifies a znode across ensembles. Two ensembles can assign the same zxid to a path, but practically
+ * never in the same millisecond.
+ */
 const identityOf = ({ czxid, ctimeMs, path }: Znode) => `${czxid} ${ctimeMs} ${path}`
 
 /**
- * A sample of a server's committed znodes: those at the top level, and those beside its newest change. Every rightful leader has them
- * too, or has deleted them. Zab's packets identify no ensemble, so this also works with Apache's leaders. Pure.
+ * A sample of a server's committed znodes: the top-level znodes, and the siblings of the most recently
+ * changed znode. A legitimate leader either has these znodes or has deleted them, so the sample reveals a
+ * leader with a foreign history. Zab's packets carry no ensemble id, and comparing znodes also works with
+ * Apache's leaders. This class does no I/O.
  */
 export class CommittedZnodes {
   #newest = { zxid: 0n, path: '/' }
@@ -48,14 +53,14 @@ export class CommittedZnodes {
     return null
   }
 
-  /** Whether there were znodes, and `tree` has none of them. */
+  /** Whether the sample is not empty, and `tree` contains none of the sampled znodes. */
   areAllGoneIn(tree: DataTree): boolean {
     const { children } = this.#parents[0]!
     return children.size > 0 && children.isDisjointFrom(childrenOf(tree, '/', tree.lastProcessedZxid))
   }
 }
 
-/** Whether a client created this znode up to `zxid`, and it outlives the session. */
+/** Whether a client created this znode at or before `zxid`, and the znode outlives the client's session. */
 function isLasting({ czxid, kind }: Znode, zxid: bigint): boolean {
   return czxid > 0n && czxid <= zxid && kind !== 'session'
 }

@@ -6,15 +6,29 @@ import type { Database } from '../../storage/database.ts'
 import type { ServerWorld } from '../../world.ts'
 import { CommittedZnodes } from './committed-znodes.ts'
 
-/** The first commits are stored promptly, because without them a young ensemble has no history to defend. */
+/**
+ * The interval between writes of the committed zxid. It starts short, because a new ensemble is unprotected
+ * until its first commits are recorded.
+ */
 const storeBackoff = { initialMs: 2, maxMs: 5_000 }
 
 /**
- * Refuses leaders that lack committed history. Zab assumes that there are none, but a majority of servers with empty disks elects one.
- * A log does not show how much of it is committed, so the file `committedZxid` keeps a lower bound. Apache's servers ignore it.
+ * Refuses to follow a leader that lacks transactions which this server knows to be committed.
+ *
+ * Zab assumes that disks keep their data, so that every quorum contains a server with all committed
+ * transactions. If a majority of the servers starts with empty disks, that majority elects an empty leader,
+ * and synchronising with this leader would erase the last copy of the data.
+ *
+ * A transaction log does not show how much of it is committed, so the guard keeps a lower bound in the file
+ * `committedZxid`. Apache's servers ignore that file.
+ *
+ * Invariants:
+ * - The stored zxid never exceeds the committed zxid. Otherwise this server would refuse a legitimate leader
+ *   that truncates uncommitted proposals.
+ * - A leader's snapshot is checked in memory before it replaces any file.
  */
 export class HistoryGuard {
-  /** Why the last leader was refused; null once this server has joined one. */
+  /** The reason why the last leader was refused; null once this server has joined a leader. */
   refusal: string | null = null
   /** A leader whose transactions did not fit this server's tree. It is asked for a snapshot, which can be compared. */
   doubted: Sid | null = null
@@ -85,7 +99,10 @@ export class HistoryGuard {
     this.#refuseFor(new CommittedZnodes(this.#database.tree, this.#committedZxid).missingAfter(zxid))
   }
 
-  /** Runs `restore`, which replaces the tree in memory with the leader's. Rejects with a LearnerError if that must not be stored. */
+  /**
+   * Runs `restore`, which replaces the in-memory tree with the leader's snapshot. Rejects with a LearnerError
+   * if the snapshot lacks committed history and therefore must not be stored.
+   */
   async checkSnapshot(restore: () => Promise<void>): Promise<void> {
     const { tree } = this.#database
     const own = new CommittedZnodes(tree, this.#committedZxid)
@@ -94,7 +111,8 @@ export class HistoryGuard {
     this.#refuseFor(own.missingIn(tree))
     if (!own.areAllGoneIn(tree)) return
     if (wasStandalone) this.#refuseFor('all znodes from the time as a standalone server')
-    // Clients may have deleted them all while this server was down, but nothing proves that.
+    // Clients may have deleted all sampled znodes while this server was down. That cannot be proven, so keep
+    // the old files.
     this.#world.log.warn('The leader has none of this server’s znodes: keeping the old files as replaced.*')
     this.#database.keepsReplacedFiles = true
   }
