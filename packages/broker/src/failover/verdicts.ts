@@ -1,6 +1,30 @@
 /**
- * The decisions of fast failover. A broker that has failed refuses connections or misses heartbeats, and does not respond through
- * ZooKeeper. A firewall causes only the first, and a lost ZooKeeper server only the second. So a broker is fenced when both hold.
+ * Decides when a broker has failed, and is fenced so that its partitions get new leaders.
+ *
+ * Apache Kafka notices a failed broker when its ZooKeeper session expires, by default after 18 seconds. A
+ * shorter session would expire during every long pause. Instead, our brokers watch each other, and require
+ * two independent signs of a failure:
+ *
+ * 1. The broker refuses connections or misses heartbeats. A firewall alone can cause this.
+ * 2. The broker does not answer through ZooKeeper. The loss of its ZooKeeper server alone can cause this.
+ *
+ * Each broker has a suspicion znode, which the other brokers (the observers) and the suspect both write:
+ *
+ *     from        to          written by    when
+ *     cleared     suspected   an observer   it sees the first sign; a second observer then adds its id
+ *     suspected   fenced      an observer   two observers agree, and `gracePeriodMs` pass without an answer
+ *     suspected   refuted     the suspect   it is running, and its disks work
+ *     refuted     cleared     the suspect   its immunity ends; until then only the session timeout applies
+ *
+ * A broker that finds itself fenced stops leading, and registers again with a new broker epoch.
+ *
+ * Invariants:
+ * - Every write is conditional on the znode's version, so a refutation and a fencing cannot both succeed.
+ * - A suspicion names a broker epoch, so it never applies to a later registration of the same broker.
+ * - A single observer cannot fence another broker, and an observer that was paused counts no missed heartbeat.
+ * - A wrong verdict costs availability, but no `acks=all` record: new leaders are elected by the ordinary rules.
+ *
+ * This file does no I/O. `peer-watch.ts` acts for an observer, and `refutation.ts` for a suspect.
  */
 import { backoff } from '@vivarium/platform'
 import type { Suspicion } from '../metadata/suspicion-znode.ts'

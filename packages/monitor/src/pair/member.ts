@@ -6,7 +6,7 @@ import type { View } from '../rules/view.ts'
 import type { StatusBoard } from '../status-board.ts'
 import type { PairMember } from './pair.ts'
 
-/** All that a standby mirrors. */
+/** The state that the standby copies from the active monitor. */
 export interface Shared {
   handover: Handover
   history: readonly AlertRecord[]
@@ -16,7 +16,7 @@ export interface Shared {
 interface Publishing {
   /** Transitions that have not reached the topics. */
   unpublished(): readonly AlertRecord[]
-  /** Replaces the publisher by one for the new role. */
+  /** Restarts the publisher for the monitor's new role. */
   republish(isActive: boolean, unpublished: readonly AlertRecord[]): void
   /** Makes the topic of open alerts agree with this monitor. */
   reconcile(): void

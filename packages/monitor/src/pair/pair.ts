@@ -9,7 +9,7 @@ import { Role, type Standing, silenceMs } from './role.ts'
 /** The rest of a monitor, as its pairing sees it. `T` is what the standby needs in order to take over. */
 export interface PairMember<T> {
   report(): Pick<Standing, 'reach' | 'isUndelivering'> & Pick<Message<T>, 'problems' | 'silences'>
-  /** Changes whenever `share` does, apart from details. */
+  /** Changes whenever the result of `share` changes in a way that the standby must learn at once. */
   readonly version: string
   share(): T
   mirror(shared: T): void
@@ -19,7 +19,7 @@ export interface PairMember<T> {
   onRejoined(): void
 }
 
-/** Request and response have this shape, so one direction of the network is enough. */
+/** Both requests and responses have this shape, so the pair works even if only one monitor can connect. */
 interface Message<T> extends Standing {
   protocol: typeof protocol
   cluster: string
@@ -27,7 +27,7 @@ interface Message<T> extends Standing {
   sequence: number
   /** Why the sender could not do the whole job, by the part that has the problem. */
   problems: [string, string][]
-  /** Those that the dashboard has given to a monitor directly. */
+  /** The silences that the dashboard has sent to a monitor directly, instead of through Kafka. */
   silences: [string, Silence][]
   /** The version of the receiver's state that the sender holds. */
   holds: string | null
@@ -37,14 +37,14 @@ interface Message<T> extends Standing {
 interface Link {
   address: string
   client: ChannelClient
-  /** Whether this monitor itself has responded there. */
+  /** Whether the address turned out to be this monitor's own. */
   isOwn: boolean
   error: string
 }
 
 const protocol = 1
 const tickMs = 250
-/** An unchanged monitor sends a message in every fourth tick. */
+/** The interval between messages while a monitor's state does not change. */
 const heartbeatMs = 1_000
 const maxMessageBytes = 32 * 2 ** 20
 const ownAddressMs = 10_000
@@ -81,7 +81,7 @@ export class Pair<T> {
 
   /** Why the other monitor could not take over; null if it could. */
   get problem(): string | null {
-    // A problem that both have gets an alert of its own.
+    // Ignore a problem that both monitors have, because a separate alert reports it.
     const own = new Map(this.#member.report().problems)
     if (this.role.hasPeer(this.#world.clock.monotonicMs()))
       return this.#last?.problems.find(([part]) => !own.has(part))?.[1] ?? null

@@ -1,28 +1,48 @@
-/** The state that a monitor reports to the other of its pair. */
+/**
+ * Decides which monitor of a pair is active. Only the active monitor sends notifications.
+ *
+ * The monitors cannot use ZooKeeper or a quorum for this election, because they must report the very outage
+ * in which nothing else works. A duplicate notification is better than a missing notification, so both
+ * monitors are active while they cannot hear each other. A monitor takes a new, higher term whenever it
+ * becomes active. The higher term outranks the lower, and the random process ids break a tie.
+ *
+ *     the peer is               this monitor
+ *     silent for `silenceMs`    becomes active
+ *     on standby                becomes active if it outranks the peer
+ *     active                    goes on standby unless it outranks the peer
+ *     active, but impaired      takes over after `impairedMs`, at most once per `cooldownMs`
+ *
+ * A monitor is impaired if it cannot reach a receiver, or reaches fewer servers than its standby does.
+ *
+ * Invariants:
+ * - A running monitor never stays on standby without hearing from its peer.
+ * - Two monitors that hear each other agree on who outranks whom, so exactly one of them stays active.
+ * - A monitor that was suspended resumes on standby. Its peer has probably taken over, and has newer alerts.
+ */
+
+/** The state that a monitor reports to its peer. */
 export interface Standing {
-  /** Random, for each process. */
+  /** A random id of the monitor's process. */
   id: string
-  /** Chosen when it last became active: higher than every term that it knew then. */
+  /** The term in which the monitor last became active. */
   term: number
   isActive: boolean
-  /** The number of servers and brokers that respond to it. */
+  /** The number of servers and brokers that respond to the monitor. */
   reach: number
-  /** Whether one of its receivers does not respond. */
+  /** Whether one of the monitor's notification receivers does not respond. */
   isUndelivering: boolean
 }
 
 /** A standby takes over when it has heard nothing for this long. */
 export const silenceMs = 4_000
-/** It also takes over from a monitor that has been impaired for this long, but not again soon: the fault may be a common one. */
+/** A standby also takes over from a monitor that has been impaired for this long. */
 const impairedMs = 15_000
+/** The minimum time between such takeovers. If both monitors have the same fault, swapping does not help. */
 const cooldownMs = 10 * 60_000
 /** `decide` is called several times a second. A longer gap means that this process was suspended. */
 const pauseMs = 2_000
 
-/**
- * Decides which monitor of a pair is active. There is no quorum, because either must work alone while everything else is down: in
- * doubt, both are active. Pure.
- */
+/** The role of one monitor. This state machine does no I/O; `pair.ts` exchanges the messages. */
 export class Role {
   isActive = false
   term: number
