@@ -36,7 +36,7 @@ export declare class Admin {
         listInternal?: boolean | undefined;
     }): Promise<string[]>;
     describeTopics(names?: readonly string[] | null): Promise<TopicInfo[]>;
-    createTopics(newTopics: readonly NewTopic[], options?: CreateOptions): Promise<void>;
+    createTopics(newTopics: readonly NewTopicInput[], options?: CreateOptions): Promise<void>;
     deleteTopics(names: readonly string[]): Promise<void>;
     createPartitions(topic: string, totalCount: number, options?: {
         replicas?: Replicas | null;
@@ -442,6 +442,7 @@ export declare class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDispo
     eachRecord(process: (record: ReceivedRecord<K, V>, attempt: Attempt) => unknown, options?: ProcessingOptions): Promise<void>;
     eachBatch(process: (records: ReceivedRecord<K, V>[], attempt: BatchAttempt) => unknown, options?: ProcessingOptions): Promise<void>;
     poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]>;
+    [Symbol.asyncIterator](): AsyncGenerator<ReceivedRecord<K, V>, void, void>;
     commit(offsets?: readonly PartitionOffset[]): Promise<void>;
     get groupMetadata(): Membership | null;
     get lag(): PartitionLag[];
@@ -670,6 +671,9 @@ export interface NewTopic {
     replicas?: Replicas;
     configs?: Readonly<Record<string, string>>;
 }
+export type NewTopicInput = Omit<NewTopic, 'partitions'> & {
+    partitions?: number;
+};
 export declare class NonRetriableError extends Error {
     name: string;
 }
@@ -682,6 +686,7 @@ export type OffsetSpec = keyof typeof specialTimes | number;
 export type OneEach<Ids extends readonly string[], Result> = {
     -readonly [I in keyof Ids]: Result;
 };
+export type OneOrMany<T> = T | readonly T[];
 export interface OngoingReassignment extends $kafka_protocol.TopicPartition {
     replicas: number[];
     adding: number[];
@@ -801,10 +806,10 @@ export declare class Producer implements AsyncDisposable {
     ready(): Promise<void>;
     add(topic: string, partition: number, key: Content, value: Content, timestampMs: number, headers?: readonly OutgoingHeader[]): void;
     protected accepted: number;
-    send(records: readonly OutgoingRecord[]): Promise<void>;
-    send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>;
-    produce<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<RecordMetadata[]>;
-    sendBatch(records: readonly OutgoingRecord[], { compression }?: {
+    send(records: OneOrMany<RecordInput<OutgoingRecord>>): Promise<void>;
+    send<K = never, V = never>(records: RecordsInput<K, V>): Promise<void>;
+    produce<K = never, V = never>(records: RecordsInput<K, V>): Promise<RecordMetadata[]>;
+    sendBatch(records: readonly RecordInput<OutgoingRecord>[], { compression }?: {
         compression?: Compression;
     }): Promise<PartitionResult[]>;
     lastOffsetOf(topic: string, partition: number): number | null;
@@ -911,6 +916,9 @@ export declare class RecordCursor {
     get value(): Buffer | null;
     get headers(): readonly Header[];
 }
+export type RecordInput<R> = Omit<R, 'headers'> & {
+    headers?: readonly OutgoingHeader[] | Readonly<Record<string, Content>>;
+};
 export interface RecordMetadata extends Omit<PartitionOffset, 'metadata'> {
     offset: number;
     timestampMs: number;
@@ -918,6 +926,7 @@ export interface RecordMetadata extends Omit<PartitionOffset, 'metadata'> {
 export interface RecordsConsumed extends GroupEvent, $kafka_protocol.TopicPartition {
     records: number;
 }
+export type RecordsInput<K, V> = OneOrMany<RecordInput<OutgoingRecord> | RecordInput<TypedRecord<K, V>>>;
 export interface Refusal {
     readonly topic: string;
     readonly partition: number;
@@ -1134,10 +1143,10 @@ export declare class TransactionalProducer extends Producer {
     constructor(cluster: Cluster, options: TransactionOptions);
     start(): Promise<void>;
     transaction<T>(work: (transaction: Transaction) => T | PromiseLike<T>): Promise<T>;
-    send(records: readonly OutgoingRecord[]): Promise<void>;
-    send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>;
-    produce<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<RecordMetadata[]>;
-    sendBatch(records: readonly OutgoingRecord[], options?: {
+    send(records: OneOrMany<RecordInput<OutgoingRecord>>): Promise<void>;
+    send<K = never, V = never>(records: RecordsInput<K, V>): Promise<void>;
+    produce<K = never, V = never>(records: RecordsInput<K, V>): Promise<RecordMetadata[]>;
+    sendBatch(records: readonly RecordInput<OutgoingRecord>[], options?: {
         compression?: Compression;
     }): Promise<PartitionResult[]>;
     add(topic: string, partition: number, key: Content, value: Content, timestampMs: number, headers?: readonly OutgoingHeader[]): void;
@@ -1222,7 +1231,7 @@ export declare function createDelegationToken(cluster: Cluster, { owner, renewer
     owner?: string | null | undefined;
     renewers?: readonly string[] | undefined;
 }): Promise<DelegationToken>;
-export declare function createTopics(cluster: Cluster, topics: readonly NewTopic[], { mustBeNew, awaitsLeaders, validateOnly }?: CreateOptions): Promise<void>;
+export declare function createTopics(cluster: Cluster, topics: readonly NewTopicInput[], { mustBeNew, awaitsLeaders, validateOnly }?: CreateOptions): Promise<void>;
 export declare function decodeAssignment(bytes: Buffer): Assignment;
 export declare function decodeSubscription(bytes: Buffer): Subscription;
 export declare function deleteAcls(cluster: Cluster, filter: AclFilter): Promise<Acl[]>;

@@ -54,8 +54,8 @@ test('wrong arguments that a type checker would find are refused at once, with t
       /option topics is the string a/,
     ],
     [
-      () => producer.send(loose({ topic: 'a', value: 'x' })),
-      /send takes an array such as \[\{ topic, value \}\]/,
+      () => producer.send(loose('x')),
+      /send takes a record such as \{ topic, value \}, or an array of records, not the string x/,
     ],
     [
       () => readTopics(cluster, loose(['a'])).next(),

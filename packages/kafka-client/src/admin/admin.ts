@@ -88,7 +88,7 @@ export class Admin {
   }
 
   /** Creates topics and waits until their partitions have leaders. Existing topics are left as they are, unless `mustBeNew`. */
-  createTopics(newTopics: readonly topics.NewTopic[], options?: topics.CreateOptions): Promise<void> {
+  createTopics(newTopics: readonly topics.NewTopicInput[], options?: topics.CreateOptions): Promise<void> {
     return topics.createTopics(this.#cluster, newTopics, options)
   }
 

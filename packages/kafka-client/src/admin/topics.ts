@@ -29,6 +29,9 @@ export interface NewTopic {
   configs?: Readonly<Record<string, string>>
 }
 
+/** A topic for `createTopics`. Without `partitions`, the topic gets the brokers' `num.partitions`. */
+export type NewTopicInput = Omit<NewTopic, 'partitions'> & { partitions?: number }
+
 const newTopicNames: OptionNames<NewTopic> = {
   name: true,
   partitions: true,
@@ -64,7 +67,7 @@ export async function describeTopics(
 /** Creates topics and waits until their partitions have leaders. Existing topics are not changed. */
 export async function createTopics(
   cluster: Cluster,
-  topics: readonly NewTopic[],
+  topics: readonly NewTopicInput[],
   { mustBeNew = false, awaitsLeaders = true, validateOnly = false }: CreateOptions = {},
 ): Promise<void> {
   checkList(topics, 'name', "[{ name: 'orders', partitions: 3 }]")
@@ -126,22 +129,22 @@ async function defaultCounts(cluster: Cluster) {
 
 async function create(
   cluster: Cluster,
-  topics: readonly NewTopic[],
+  topics: readonly NewTopicInput[],
   mustBeNew: boolean,
   validateOnly = false,
 ): Promise<void> {
-  for (const { name, partitions, replicas } of topics)
+  for (const { name, partitions = -1, replicas } of topics)
     if (replicas !== undefined && partitions >= 0 && partitions !== replicas.length)
       throw new KafkaError(`topic ${name}: \`replicas\` has ${replicas.length} partitions, not ${partitions}`)
   const needsDefaults = topics.some(
-    ({ partitions, replicationFactor = -1, replicas }) =>
+    ({ partitions = -1, replicationFactor = -1, replicas }) =>
       replicas === undefined && (partitions < 0 || replicationFactor < 0),
   )
   const defaults = needsDefaults ? await defaultCounts(cluster) : { partitions: -1, replicationFactor: -1 }
   const answer = await cluster.controller(
     createTopicsApi,
     {
-      topics: topics.map(({ name, partitions, replicationFactor = -1, replicas, configs = {} }) => ({
+      topics: topics.map(({ name, partitions = -1, replicationFactor = -1, replicas, configs = {} }) => ({
         name,
         // Brokers refuse counts beside chosen replicas.
         numPartitions: replicas !== undefined ? -1 : partitions < 0 ? defaults.partitions : partitions,

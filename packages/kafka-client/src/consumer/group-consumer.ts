@@ -25,11 +25,14 @@ import {
 } from './processing/options.ts'
 import { type Processor, RecordLoop } from './processing/record-loop.ts'
 import { OffsetCommits } from './progress/offset-commits.ts'
-import { abortWork, nameOf, Positions } from './progress/positions.ts'
+import { abortWork, nameOf, type Position, Positions } from './progress/positions.ts'
 import { undecodable } from './read-topics.ts'
 
 /** Time that `close` allows for the commit and for leaving the group, after its timeout. */
 const leaveGraceMs = 2_000
+
+/** Timeout of each poll that a `for await` loop makes. The loop polls again, so any value works. */
+const iterationPollMs = 10_000
 
 /** The loop from which the program's function is called. */
 const calling = new AsyncLocalStorage<RecordLoop>()
@@ -48,6 +51,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #member: Member
   #polled: Work | null = null
   #loop: RecordLoop | null = null
+  /** Whether a `for await` loop reads from this consumer. */
+  #isIterating = false
+  /** Marks the record on which that loop works as processed. */
+  #finishYielded: (() => void) | null = null
   /** Settles when the running loop ends. */
   #running: Promise<void> | null = null
   #leaving: Promise<void> | null = null
@@ -125,6 +132,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   async #run(process: Processor, isSingle: boolean, options: ProcessingOptions): Promise<void> {
     if (this.#loop !== null) throw new KafkaError('this consumer already gives its records to a function')
+    this.#checkNotIterating()
     checkProcessingOptions(this.#context.cluster, options)
     this.#endPoll()
     const loop = new RecordLoop(this.#context, this.#fetcher, this.#commits, process, {
@@ -161,16 +169,91 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * that cannot be read or decoded; `seek` skips it.
    */
   async poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]> {
+    this.#checkNotIterating()
     if (this.#loop !== null)
       throw new KafkaError('this consumer gives its records to a function, not to poll')
+    return this.#poll(timeoutMs)
+  }
+
+  async #poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]> {
     this.#endPoll()
     await this.#context.timeSlicer.next()
     const batches = await this.#fetcher.take(timeoutMs)
-    if (batches.length > 0)
-      this.#polled = this.#context.watchdog.begin(batches.map(({ position }) => position))
+    if (batches.length > 0) this.#watch(batches.map(({ position }) => position))
     const records = batches.length === 1 ? batches[0]!.records : batches.flatMap(batch => batch.records)
     const { decoder } = this.#context.options
     return (decoder === null ? records : await this.#decode(decoder, records)) as ReceivedRecord<K, V>[]
+  }
+
+  /**
+   * Yields one record after another, until `close`. A record counts as processed when the loop asks for the next
+   * record. If an error, `break` or `close` comes first, the group reads that record again.
+   *
+   * @example for await (const { key, value } of consumer) await store(key, value)
+   */
+  async *[Symbol.asyncIterator](): AsyncGenerator<ReceivedRecord<K, V>, void, void> {
+    if (this.#loop !== null) throw new KafkaError('this consumer already gives its records to a function')
+    this.#checkNotIterating()
+    this.#isIterating = true
+    try {
+      while (this.#leaving === null) yield* this.#oneByOne(await this.#poll(iterationPollMs))
+    } finally {
+      this.#isIterating = false
+      this.#watch(null)
+    }
+  }
+
+  /** Yields the records of one poll, except for partitions that are paused, moved or revoked in the meantime. */
+  async *#oneByOne(records: ReceivedRecord<K, V>[]): AsyncGenerator<ReceivedRecord<K, V>, void, void> {
+    const { positions, timeSlicer } = this.#context
+    const polled = records.map(record => ({
+      record,
+      position: positions.get(record.topic, record.partition)!,
+    }))
+    const isOutstanding = ({ record, position }: (typeof polled)[number]) =>
+      positions.get(record.topic, record.partition) === position && record.offset < position.next
+    const busy = [...new Set(polled.map(({ position }) => position))]
+    let index = 0
+    try {
+      for (; index < polled.length; index++) {
+        await timeSlicer.next()
+        if (this.#leaving !== null) return
+        const entry = polled[index]!
+        const { record, position } = entry
+        if (!isOutstanding(entry)) continue
+        if (position.state !== 'owned' || position.isPaused) {
+          this.#fetcher.giveBack(position, record.offset)
+          continue
+        }
+        this.#finishYielded = () => {
+          if (isOutstanding(entry)) this.#fetcher.finish(position, record.offset + 1)
+        }
+        // The limit of `maxPollIntervalMs` applies to each record, as it does in `eachRecord`.
+        this.#watch(busy)
+        yield record
+        if (this.#leaving === null) this.#finishYielded()
+      }
+    } finally {
+      this.#finishYielded = null
+      if (this.#leaving === null)
+        this.giveBack(
+          polled
+            .slice(index)
+            .filter(isOutstanding)
+            .map(({ record }) => record),
+        )
+    }
+  }
+
+  #checkNotIterating(): void {
+    if (this.#isIterating) throw new KafkaError('this consumer already gives its records to a for await loop')
+  }
+
+  /** Tells the watchdog that the previous work has ended, and in which partitions the program works now. */
+  #watch(positions: Position[] | null): void {
+    const { watchdog } = this.#context
+    if (this.#polled !== null) watchdog.end(this.#polled)
+    this.#polled = positions === null ? null : watchdog.begin(positions)
   }
 
   /** Returns the records before the first that cannot be decoded now. The next `poll` gets the others again. */
@@ -187,8 +270,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /** Another call means that the program has processed the records of the last one. */
   #endPoll(): void {
-    if (this.#polled !== null) this.#context.watchdog.end(this.#polled)
-    this.#polled = null
+    this.#watch(null)
     this.#fetcher.finishAll()
     this.#member.resume()
   }
@@ -203,8 +285,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     if (explicit === undefined && (offsets as Partial<PartitionOffset> | undefined)?.topic !== undefined)
       throw new KafkaError('commit takes an array such as [{ topic, partition, offset }]')
     for (const one of explicit ?? []) checkOffset('commit', one)
-    if (explicit === undefined && this.#loop === null && this.#context.options.commits === false)
-      this.#fetcher.finishAll()
+    if (explicit === undefined && this.#loop === null && this.#context.options.commits === false) {
+      if (this.#isIterating) this.#finishYielded?.()
+      else this.#fetcher.finishAll()
+    }
     await this.#commits.now(explicit)
   }
 
@@ -263,7 +347,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
-    if (this.#loop === null) this.#fetcher.finishAll()
+    if (this.#loop === null && this.#leaving === null && !this.#isIterating) this.#fetcher.finishAll()
     const leaving = this.#leave()
     if (timeoutMs < Number.POSITIVE_INFINITY) void this.#limit(leaving, timeoutMs)
     // The function may close the consumer, too, but must not wait for its own end.

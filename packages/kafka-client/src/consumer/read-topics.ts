@@ -15,7 +15,10 @@ import { type Fetched, PartitionReader } from './partition-reader.ts'
 /** A topic and the position from which to read it. */
 export interface ReadFrom {
   topic: string
-  /** Number of newest records of each partition to start with. Infinity: all records. 0: only new ones. */
+  /**
+   * Number of newest records of each partition to start with. Infinity reads all records, and 0 reads only new
+   * records. Default: 0, but Infinity with `untilEnd` if no `offsets` are given.
+   */
   last?: number
   /** Start offsets of some partitions. For all others, `last` applies. */
   offsets?: ReadonlyMap<number, number>
@@ -51,10 +54,15 @@ export async function* readTopics<K = Buffer, V = Buffer>(
   checkOptionNames(cluster, 'readTopics', options, readOptionNames)
   for (const one of from) checkOptionNames(cluster, 'a topic of readTopics', one, readFromNames)
   const decoder = Decoder.of(from.map(({ topic }) => topic))
-  const named = from.map(one => ({
-    ...one,
-    topic: typeof one.topic === 'string' ? one.topic : one.topic.name,
-  }))
+  const named = from.map(source => {
+    // Reading from the end until the end would never yield a record.
+    const readsAll = options.untilEnd === true && source.offsets === undefined
+    return {
+      ...source,
+      topic: typeof source.topic === 'string' ? source.topic : source.topic.name,
+      last: source.last ?? (readsAll ? Number.POSITIVE_INFINITY : 0),
+    }
+  })
   const batches = readBytes(cluster, named, options)
   yield* (decoder === null ? batches : decodeBatches(cluster, decoder, batches)) as AsyncGenerator<
     ReceivedRecord<K, V>[]

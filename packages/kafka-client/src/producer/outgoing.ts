@@ -1,5 +1,5 @@
 import { asError, isRetriable, KafkaError } from '../common/errors.ts'
-import type { Content, OutgoingRecord } from '../common/records.ts'
+import type { Content, OutgoingHeader, OutgoingRecord } from '../common/records.ts'
 import type { WriteFormat } from '../formats/formats.ts'
 import type { WritableTopic } from '../formats/topic.ts'
 import { checkRecord } from './batch-writer.ts'
@@ -13,6 +13,16 @@ export interface TypedRecord<K, V> extends Omit<OutgoingRecord, 'topic' | 'key' 
 
 export type AnyRecord = OutgoingRecord | TypedRecord<unknown, unknown>
 
+/** A record as a program passes it to `send`. Its headers are `[name, value]` pairs, or an object. */
+export type RecordInput<R> = Omit<R, 'headers'> & {
+  headers?: readonly OutgoingHeader[] | Readonly<Record<string, Content>>
+}
+
+export type OneOrMany<T> = T | readonly T[]
+
+/** The argument of `send` and `produce`. */
+export type RecordsInput<K, V> = OneOrMany<RecordInput<OutgoingRecord> | RecordInput<TypedRecord<K, V>>>
+
 export interface SerializedRecord extends OutgoingRecord {
   /** The bytes that determine the partition, if not the whole key does. */
   partitionKey?: Uint8Array
@@ -24,6 +34,23 @@ const overheadBytes = 100
 export function isTyped(record: AnyRecord): record is TypedRecord<unknown, unknown> {
   const topic = record?.topic
   return typeof topic === 'object' && typeof topic?.value?.serialize === 'function'
+}
+
+/**
+ * Converts the argument of `send` to an array of records whose headers are pairs. An array that has this form
+ * already is not copied. An invalid argument is returned unchanged, so that the later checks can name it.
+ */
+export function normalizeRecords(input: RecordsInput<unknown, unknown>): readonly AnyRecord[] {
+  const records = ('topic' in Object(input) ? [input] : input) as readonly AnyRecord[]
+  if (!Array.isArray(records) || !records.some(hasHeaderObject)) return records
+  return records.map(record =>
+    hasHeaderObject(record) ? { ...record, headers: Object.entries(record.headers) } : record,
+  )
+}
+
+function hasHeaderObject(record: AnyRecord): boolean {
+  const headers: unknown = record?.headers
+  return typeof headers === 'object' && headers !== null && !(Symbol.iterator in headers)
 }
 
 /** Loads the schemas that typed records need. Returns null if they are all known. */

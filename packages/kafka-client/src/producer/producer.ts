@@ -16,10 +16,13 @@ import {
   isTyped,
   loadSchemas,
   neededPartitions,
+  normalizeRecords,
+  type OneOrMany,
+  type RecordInput,
+  type RecordsInput,
   type SerializedRecord,
   serialize,
   sizeOf,
-  type TypedRecord,
   withoutContent,
 } from './outgoing.ts'
 import { PartitionChooser } from './partitioner.ts'
@@ -117,41 +120,44 @@ export class Producer implements AsyncDisposable {
   protected accepted = 0
 
   /**
-   * Writes records, and resolves when all are acknowledged. The key chooses the partition, as in Apache's clients. If one of them is
+   * Writes one record or an array of records, and resolves when all are acknowledged. The key chooses the partition, as in Apache's clients. If one of them is
    * invalid, none is written. The program may change the array, the records and their bytes as soon as this returns; typed
    * values whose schema must be loaded first, only when it has resolved.
+   *
+   * @example await producer.send({ topic: 'orders', key: 'anna', value: 'tea', headers: { source: 'shop' } })
    */
-  send(records: readonly OutgoingRecord[]): Promise<void>
-  send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>
-  send(records: readonly AnyRecord[]): Promise<void> {
+  send(records: OneOrMany<RecordInput<OutgoingRecord>>): Promise<void>
+  send<K = never, V = never>(records: RecordsInput<K, V>): Promise<void>
+  send(input: RecordsInput<unknown, unknown>): Promise<void> {
+    const records = normalizeRecords(input)
     return this.#submit(records, new Delivery(records?.length, null))
   }
 
   /** Like `send`, but resolves to the partition and offset of each record, in their order. */
-  produce<K = never, V = never>(
-    records: readonly (OutgoingRecord | TypedRecord<K, V>)[],
-  ): Promise<RecordMetadata[]> {
+  produce<K = never, V = never>(records: RecordsInput<K, V>): Promise<RecordMetadata[]> {
+    const list = normalizeRecords(records as RecordsInput<unknown, unknown>)
     const metadata: RecordMetadata[] = []
-    return this.#submit(records as readonly AnyRecord[], new Delivery(records?.length, metadata)).then(
-      () => metadata,
-    )
+    return this.#submit(list, new Delivery(list?.length, metadata)).then(() => metadata)
   }
 
   /** Like `send`, but resolves to one result for each partition. `compression` replaces that of the producer for these records. */
   async sendBatch(
-    records: readonly OutgoingRecord[],
+    records: readonly RecordInput<OutgoingRecord>[],
     { compression }: { compression?: Compression } = {},
   ): Promise<PartitionResult[]> {
     checkChoice('compression', compression, compressionTypes)
-    const delivery = new PartitionDelivery(records?.length, null, compression)
-    await this.#submit(records, delivery)
+    const list = normalizeRecords(records)
+    const delivery = new PartitionDelivery(list?.length, null, compression)
+    await this.#submit(list, delivery)
     return delivery.results
   }
 
   #submit(records: readonly AnyRecord[], delivery: Delivery): Promise<void> {
     if (!Array.isArray(records))
       return Promise.reject(
-        new KafkaError(`send takes an array such as [{ topic, value }], not ${describe(records)}`),
+        new KafkaError(
+          `send takes a record such as { topic, value }, or an array of records, not ${describe(records)}`,
+        ),
       )
     if (diagnostics.send.hasSubscribers || records.some(isTyped))
       return this.#serializeAndSend(records, delivery)

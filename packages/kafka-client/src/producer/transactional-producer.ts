@@ -17,7 +17,7 @@ import type {
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
 import type { PartitionResult, RecordMetadata } from './delivery.ts'
 import { expiryAdvice, type Identity, requestIdentity } from './identity.ts'
-import type { AnyRecord, TypedRecord } from './outgoing.ts'
+import type { OneOrMany, RecordInput, RecordsInput } from './outgoing.ts'
 import { Producer } from './producer.ts'
 import { type ProducerOptions, producerOptionNames } from './producer-options.ts'
 import { TransactionState } from './transaction-state.ts'
@@ -129,7 +129,7 @@ export class TransactionalProducer extends Producer {
     try {
       try {
         result = await scopes.run(scope, work, {
-          send: (records: readonly AnyRecord[]) => scopes.run(scope, () => this.send(records)),
+          send: (records: RecordsInput<unknown, unknown>) => scopes.run(scope, () => this.send(records)),
           produce: records => scopes.run(scope, () => this.produce(records)),
           sendOffsets: (offsets, member) => scopes.run(scope, () => this.sendOffsets(offsets, member)),
         })
@@ -177,20 +177,18 @@ export class TransactionalProducer extends Producer {
   }
 
   /** Like `Producer.send`. Calls need not be awaited: if their records are not written, the commit fails. */
-  override send(records: readonly OutgoingRecord[]): Promise<void>
-  override send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>
-  override send(records: readonly AnyRecord[]): Promise<void> {
+  override send(records: OneOrMany<RecordInput<OutgoingRecord>>): Promise<void>
+  override send<K = never, V = never>(records: RecordsInput<K, V>): Promise<void>
+  override send(records: RecordsInput<unknown, unknown>): Promise<void> {
     return this.#include(() => super.send(records))
   }
 
-  override produce<K = never, V = never>(
-    records: readonly (OutgoingRecord | TypedRecord<K, V>)[],
-  ): Promise<RecordMetadata[]> {
+  override produce<K = never, V = never>(records: RecordsInput<K, V>): Promise<RecordMetadata[]> {
     return this.#include(() => super.produce(records))
   }
 
   override sendBatch(
-    records: readonly OutgoingRecord[],
+    records: readonly RecordInput<OutgoingRecord>[],
     options?: { compression?: Compression },
   ): Promise<PartitionResult[]> {
     return this.#include(() => super.sendBatch(records, options))
