@@ -5,14 +5,15 @@ import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 
-/** Maps each system to the package whose `test/simulation/` has its scenario and the bugs to plant. */
+/** Maps each system to the folder below `packages/` that has its scenario and the bugs to plant. */
 const systems = {
-  servers: 'zookeeper-server',
-  brokers: 'broker',
-  clients: 'kafka-client',
-  recipes: 'zookeeper-client',
-  streams: 'streams',
-  monitor: 'monitor',
+  servers: 'zookeeper-server/test/simulation',
+  brokers: 'broker/test/simulation',
+  operations: 'broker/test/simulation/operations',
+  clients: 'kafka-client/test/simulation',
+  recipes: 'zookeeper-client/test/simulation',
+  streams: 'streams/test/simulation',
+  monitor: 'monitor/test/simulation',
 } as const
 type System = keyof typeof systems
 
@@ -36,6 +37,7 @@ type Report = 'planted' | Outcome
 const maxSeedsPerBug: Readonly<Record<System, number>> = {
   servers: 10_000,
   brokers: 10_000,
+  operations: 3_000,
   clients: 1_000,
   recipes: 2_000,
   streams: 1_000,
@@ -50,7 +52,7 @@ if (isMainThread) await command()
 else await work(workerData as Share)
 
 function fileOf(system: System, name: string): string {
-  return String(new URL(`../packages/${systems[system]}/test/simulation/${name}`, import.meta.url))
+  return String(new URL(`../packages/${systems[system]}/${name}`, import.meta.url))
 }
 
 interface BugsToPlant {
@@ -138,9 +140,7 @@ async function command(): Promise<void> {
     total.seeds++
     if ('error' in report) {
       total.failures++
-      console.log(
-        `SEED=${report.seed} npm test -- packages/${systems[system]}/test/simulation/simulation.slow.test.ts`,
-      )
+      console.log(`SEED=${report.seed} npm test -- packages/${systems[system]}/simulation.slow.test.ts`)
       console.error(report.error)
     } else {
       total.steps += report.steps

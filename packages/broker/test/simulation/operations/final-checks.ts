@@ -1,0 +1,166 @@
+// The checks at the end of a run, when all faults have ended and the operator puts the cluster in order.
+import { isWhole } from '../replicas.ts'
+import type { Auditor } from './auditor.ts'
+import { askRebalancer, drainedBrokers, replicationFactor } from './broker-operations.ts'
+import { command } from './commands.ts'
+import { filesWithRecords, remoteObjectsOf } from './erasure.ts'
+import type { Scene } from './scene.ts'
+import type { TopicModel } from './topic-model.ts'
+import {
+  checkCommittedOffset,
+  deleteTopic,
+  findKept,
+  purgeTopic,
+  recreateByConsumer,
+  undeleteTopic,
+} from './topic-operations.ts'
+import type { Writer } from './writer.ts'
+
+const settleTimeoutMs = 60_000
+/** Brokers look for purged and expired topics every 30 seconds, and remote segments go after that. */
+const erasureTimeoutMs = 100_000
+
+/** Waits until `obstacle` returns nothing, and otherwise fails the run with the last obstacle. */
+async function settle(scene: Scene, obstacle: () => string | undefined): Promise<void> {
+  if (!(await scene.waitFor(settleTimeoutMs, () => obstacle() === undefined)))
+    scene.report(`after ${settleTimeoutMs} ms without faults, ${obstacle()}`)
+}
+
+function membershipObstacle({ fleet }: Scene): string | undefined {
+  const { brokers } = fleet.inService
+  const outsider = brokers.find(
+    ({ broker, isServing }) =>
+      !isServing ||
+      broker!.metadata.liveBrokers().length !== brokers.length ||
+      broker!.metadata.controllerId !== fleet.controller?.id,
+  )
+  return outsider && `broker ${outsider.id} does not know the controller and the live brokers`
+}
+
+function healthObstacle(scene: Scene): string | undefined {
+  const { fleet } = scene
+  const obstacle = membershipObstacle(scene)
+  if (obstacle !== undefined) return obstacle
+  const { rebalancer, controller } = fleet.controller!.broker!
+  if (rebalancer.status.state === 'running')
+    return `the rebalance still runs: ${JSON.stringify(rebalancer.status)}`
+  const deleting = scene.liveTopics.find(({ name }) => controller.isDeleting(name))
+  if (deleting !== undefined) return `the deletion of ${deleting} has not finished`
+  if (isWhole(fleet.inService))
+    return fleet.serving.flatMap(({ id, broker }) =>
+      broker!.problems().map(problem => `broker ${id} reports: ${problem}`),
+    )[0]
+  const odd = fleet.partitions.find(
+    ({ leader, isr, replicas }) =>
+      leader < 0 || isr.length !== replicationFactor || replicas.length !== replicationFactor,
+  )
+  return `a partition does not have exactly three replicas, all in sync: ${JSON.stringify(odd)}`
+}
+
+/** A rebalance must finish or say what it is waiting for, even while disks are full and brokers are lost. */
+export function checkRebalanceIsNotSilent(scene: Scene): Promise<void> {
+  return settle(scene, () => {
+    const status = scene.fleet.controller?.broker?.rebalancer.status
+    const isSilent = status?.state === 'running' && status.problem === ''
+    return isSilent
+      ? `the rebalance neither ends nor names a problem: ${JSON.stringify(status)}`
+      : membershipObstacle(scene)
+  })
+}
+
+/** Does what a waiting operation can ask for: enlarges the disks, provides brokers, and drains lost brokers. */
+export async function removeObstacles(scene: Scene): Promise<void> {
+  const { fleet } = scene
+  for (const broker of fleet.cluster.brokers) fleet.resizeDisk(broker, Number.POSITIVE_INFINITY)
+  await settle(scene, () =>
+    fleet.serving.some(broker => fleet.isFull(broker))
+      ? 'an enlarged disk is still full'
+      : membershipObstacle(scene),
+  )
+  const { brokers } = fleet.inService
+  const drained = drainedBrokers(scene).filter(broker => brokers.includes(broker))
+  if (brokers.length - drained.length < replicationFactor)
+    await askRebalancer(scene, 'undrain', drained, { mustSucceed: true })
+  await finishDrains(scene)
+}
+
+/** Drains the lost brokers, and repeats any cancelled drain. The cluster must then become healthy. */
+async function finishDrains(scene: Scene): Promise<void> {
+  const { fleet } = scene
+  const lost = fleet.withDuty('lost')
+  const occupied = () => [...lost, ...drainedBrokers(scene)].find(broker => fleet.hasReplicas(broker))
+  // The controller refuses to drain a lost broker of which no trace is left.
+  if (lost.length > 0 || occupied() !== undefined) {
+    const { isOk } = await askRebalancer(scene, 'drain', lost, {
+      mustSucceed: lost.every(broker => fleet.hasReplicas(broker)),
+    })
+    if (!isOk) await askRebalancer(scene, 'rebalance', [], { mustSucceed: true })
+  }
+  await settle(
+    scene,
+    () => healthObstacle(scene) ?? (occupied() && `the drained broker ${occupied()!.id} still has replicas`),
+  )
+}
+
+/** Checks that exactly the right topics exist, and that they have the right contents and accept writes. */
+export async function checkLiveTopics(scene: Scene, writer: Writer, auditor: Auditor): Promise<void> {
+  for (const topic of scene.topics.values()) {
+    if (scene.exists(topic) && topic.mustNotExist) scene.report(`the deleted topic ${topic} exists`)
+    if (!scene.exists(topic) && topic.mustExist && topic.hasRecords)
+      scene.report(`the topic ${topic} has vanished`)
+  }
+  await Promise.all(scene.liveTopics.map(topic => checkTopic(scene, topic, writer, auditor)))
+}
+
+async function checkTopic(scene: Scene, topic: TopicModel, writer: Writer, auditor: Auditor): Promise<void> {
+  if (topic.hasRecords)
+    for (const { partition } of scene.fleet.partitions.filter(partition => partition.topic === topic.name))
+      await writer.requireWrite(topic, partition)
+  await auditor.auditCompletely(topic)
+  await checkCommittedOffset(scene, topic)
+}
+
+/** Undeletes or purges each deleted topic. Only the loss of all in-sync replicas excuses a refusal. */
+export async function checkDeletedTopics(scene: Scene, writer: Writer, auditor: Auditor): Promise<void> {
+  const { fleet, chance } = scene
+  if (scene.features.expiresKeptTopics) return
+  const deleted = [...scene.topics.values()].filter(
+    topic => !scene.exists(topic) && topic.hasRecords && !topic.isPurged && !topic.isBeingRestored,
+  )
+  for (const topic of deleted) {
+    const kept = await command(
+      scene,
+      'list kept',
+      { subject: topic, mustSucceed: topic.purges.length === 0 },
+      tool => findKept(tool, topic),
+    )
+    if (!kept.isOk) continue
+    const isLost = kept.value.partitions.some(
+      ({ isr, formerIsr }) => isr.length === 0 && formerIsr.every(id => fleet.mayLackKeptLogs.has(id)),
+    )
+    if (isLost || topic.purges.length > 0 || chance.happens(0.3)) {
+      await purgeTopic(scene, topic, { mustSucceed: true })
+      continue
+    }
+    const namesake = scene.liveTopics.find(({ name }) => name === topic.name)
+    if (namesake !== undefined && (namesake.hasProducers || namesake.hasRecords))
+      await deleteTopic(scene, namesake)
+    else if (chance.happens(0.3)) await recreateByConsumer(scene, topic.name)
+    await undeleteTopic(scene, topic, { mustSucceed: true })
+    await finishDrains(scene)
+    await checkTopic(scene, topic, writer, auditor)
+  }
+}
+
+/** The records of purged and expired topics must disappear from all running brokers and from remote storage. */
+export async function checkErasure(scene: Scene): Promise<void> {
+  for (const topic of scene.topics.values()) {
+    if (!topic.isPurged && (scene.exists(topic) || !scene.features.expiresKeptTopics)) continue
+    const findRemains = () => [
+      ...remoteObjectsOf(scene, topic),
+      ...filesWithRecords(scene, topic, scene.fleet.serving),
+    ]
+    if (!(await scene.waitFor(erasureTimeoutMs, () => findRemains().length === 0, 3_000)))
+      scene.report(`the purged or expired topic ${topic} still has records in ${findRemains()[0]}`)
+  }
+}

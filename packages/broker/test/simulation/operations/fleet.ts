@@ -1,0 +1,111 @@
+import type { World } from '@vivarium/simulator'
+import {
+  clusterOf,
+  SimulatedBroker,
+  type SimulatedCluster,
+} from '../../../../test-support/src/simulation/cluster.ts'
+import { SimulatedStore } from '../../../../test-support/src/simulation/remote-store.ts'
+import { paths, readTopic } from '../../../src/metadata/zookeeper-layout.ts'
+import { unprovokedFailures } from '../failures.ts'
+import type { Features } from './features.ts'
+import { settingsOf } from './settings.ts'
+
+const initialBrokers = 4
+const spareBrokers = 2
+const racks = 3
+
+/** A spare broker has never run, a stopped broker will return, and a lost broker will not. */
+type Duty = 'spare' | 'in service' | 'stopped' | 'lost'
+
+/** The machines of the cluster, and the view of an observer who can look into all of them. */
+export class Fleet {
+  /** The cluster with all its brokers, whatever their duty. */
+  readonly cluster: SimulatedCluster
+  readonly remoteStore: SimulatedStore | null
+  /** The programming errors and unprovoked exits of the brokers. */
+  readonly failures: readonly string[]
+  readonly duties = new Map<SimulatedBroker, Duty>()
+  /** The ids of the brokers that may have lost their replicas of deleted topics to a full or lost disk. */
+  readonly mayLackKeptLogs = new Set<number>()
+  /** The brokers whose disks the scenario has filled on purpose. */
+  readonly filled = new Set<SimulatedBroker>()
+  readonly #capacities = new Map<SimulatedBroker, number>()
+
+  constructor(world: World, features: Features) {
+    const { ensemble, brokers: templates } = clusterOf(initialBrokers + spareBrokers, world, {
+      settings: settingsOf(features),
+    })
+    const brokers = features.hasRacks
+      ? templates.map(
+          ({ id, settings }) =>
+            new SimulatedBroker(id, world, { ...settings, 'broker.rack': `rack-${id % racks}` }),
+        )
+      : templates
+    this.cluster = { world, ensemble, brokers }
+    this.remoteStore = features.hasTiers ? new SimulatedStore(world) : null
+    this.failures = unprovokedFailures(this.cluster)
+    for (const broker of brokers) {
+      broker.remoteStore = this.remoteStore
+      this.duties.set(broker, broker.id <= initialBrokers ? 'in service' : 'spare')
+    }
+  }
+
+  withDuty(...duties: Duty[]): SimulatedBroker[] {
+    return this.cluster.brokers.filter(broker => duties.includes(this.duties.get(broker)!))
+  }
+
+  /** The cluster with only the brokers that are meant to run. Faults hit and restart only these brokers. */
+  get inService(): SimulatedCluster {
+    return { ...this.cluster, brokers: this.withDuty('in service') }
+  }
+
+  get serving(): SimulatedBroker[] {
+    return this.cluster.brokers.filter(({ isServing }) => isServing)
+  }
+
+  get controller(): SimulatedBroker | undefined {
+    return this.serving.find(({ broker }) => broker!.controller.isActive)
+  }
+
+  /** All partitions, as the controller's broker knows them. Empty while there is no controller. */
+  get partitions() {
+    return [...(this.controller?.broker?.metadata.partitions() ?? [])]
+  }
+
+  hasReplicas({ id }: SimulatedBroker): boolean {
+    return this.partitions.some(({ replicas }) => replicas.includes(id))
+  }
+
+  /** The id of the topic that has a name in ZooKeeper. Null if there is none, or if ZooKeeper is down. */
+  topicIdOf(name: string): string | null {
+    const [member] = this.cluster.ensemble.members
+    const znode = member!.isServing ? member!.server!.database.tree.named(paths.topic(name)) : undefined
+    return znode === undefined ? null : readTopic(name, znode.data).topicId
+  }
+
+  putInService(broker: SimulatedBroker): void {
+    this.duties.set(broker, 'in service')
+    if (!broker.isUp) broker.boot()
+  }
+
+  diskOf({ host }: SimulatedBroker) {
+    return this.cluster.world.machine(host).disk
+  }
+
+  isFull({ broker, isServing }: SimulatedBroker): boolean {
+    return isServing && broker!.replicas.disks.reserves.values().some(({ isFull }) => isFull)
+  }
+
+  resizeDisk(broker: SimulatedBroker, capacityBytes: number): void {
+    this.#capacities.set(broker, capacityBytes)
+    this.diskOf(broker).capacityBytes = capacityBytes
+  }
+
+  /** Gives the disks their sizes back, because the end of a disk fault makes every disk unlimited. */
+  restoreDiskSizes(): void {
+    for (const [broker, capacityBytes] of this.#capacities) {
+      const disk = this.diskOf(broker)
+      disk.capacityBytes = Math.min(disk.capacityBytes, capacityBytes)
+    }
+  }
+}
