@@ -152,9 +152,9 @@ export class EntityConfigs {
 
   /** Loads a new topic's configuration, for which ZooKeeper usually has no change notification. */
   async loadTopic(name: string): Promise<void> {
-    if (await this.#load(`topics/${name}`)) return
-    // The controller can announce a topic before this broker's ZooKeeper server has applied its creation. Without its
-    // overrides, the topic would get the broker's retention, and lose records that it is meant to keep.
+    // The controller can announce a topic before this broker's ZooKeeper server has applied its creation. That
+    // server then has no configuration, or still has the configuration of a deleted topic of the same name.
+    // With the wrong retention, the topic would lose records that it is meant to keep.
     await this.#broker.zookeeper.sync(paths.configs('topics'))
     await this.#load(`topics/${name}`)
   }
@@ -192,6 +192,7 @@ export class EntityConfigs {
   /** Reads the current configuration from ZooKeeper, as the base for a change. */
   async read(type: ConfigEntityType, entity: string): Promise<Record<string, string>> {
     const path = paths.config(type, entity)
+    await this.#broker.zookeeper.sync(paths.configs(type))
     return readConfig(path, (await this.#broker.zookeeper.read(path))?.data ?? null)
   }
 
@@ -223,12 +224,10 @@ export class EntityConfigs {
     await this.#load(entity as EntityPath)
   }
 
-  /** Resolves to whether the entity has a znode. */
-  async #load(entity: EntityPath): Promise<boolean> {
+  async #load(entity: EntityPath): Promise<void> {
     const path = `/config/${entity}`
     const found = await this.#broker.zookeeper.read(path)
     this.#apply(entity, path, found?.data ?? null)
-    return found !== null
   }
 
   #apply(entity: EntityPath, path: string, data: Buffer | null): void {
