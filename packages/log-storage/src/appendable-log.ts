@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { BatchCursor, errorCode } from '@vivarium/kafka-protocol'
 import type { DiskReserve } from '@vivarium/platform/internal'
 import { type AppendResult, checkAppended, recompressed } from './append-checks.ts'
+import { ExpiredTombstones } from './compaction/expired-tombstones.ts'
 import { type Findings, isWorthAThread, recordRules } from './inspection/inspection.ts'
 import { InspectionQueue } from './inspection/inspection-queue.ts'
 import type { LogCatalogue } from './log-catalogue.ts'
@@ -35,6 +36,8 @@ export class AppendableLog extends ReadableLog {
   topicId: string | null
   /** End of the compacted part. */
   cleanedTo = 0
+  /** @internal */
+  readonly expiredTombstones = new ExpiredTombstones(async () => this.context.saveExpiredOffsets?.())
   /** @internal The producer state is incomplete until a segment is repaired, so duplicates and open transactions would go unnoticed. */
   protected lacksProducers = false
   protected context: LogContext

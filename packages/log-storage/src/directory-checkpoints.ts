@@ -32,6 +32,12 @@ const checkpoints = {
     offsetOf: (log: PartitionLog) => log.cleanedTo,
     kept: (known: KnownState) => known.cleanedTo,
   },
+  // Apache's brokers have no such file, and ignore it.
+  expiredOffsets: {
+    file: 'expired-tombstone-offset-checkpoint',
+    offsetOf: (log: PartitionLog) => log.expiredTombstones.endOffset,
+    kept: (known: KnownState) => known.expiredTo ?? known.cleanedTo,
+  },
 }
 
 type CheckpointName = keyof typeof checkpoints
@@ -132,7 +138,8 @@ export class DirectoryCheckpoints {
     const startOffsets = await read('startOffsets')
     const highWatermarks = await read('highWatermarks')
     const cleanedOffsets = await read('cleanedOffsets')
-    for (const lines of [recoveryPoints, startOffsets, highWatermarks, cleanedOffsets])
+    const expiredOffsets = await read('expiredOffsets')
+    for (const lines of [recoveryPoints, startOffsets, highWatermarks, cleanedOffsets, expiredOffsets])
       for (const key of lines.keys()) if (!present.has(key)) this.remove(key)
     return key => ({
       isClean,
@@ -140,6 +147,7 @@ export class DirectoryCheckpoints {
       logStartOffset: startOffsets.get(key) ?? 0,
       highWatermark: highWatermarks.get(key) ?? 0,
       cleanedTo: cleanedOffsets.get(key) ?? 0,
+      expiredTo: expiredOffsets.get(key),
     })
   }
 }

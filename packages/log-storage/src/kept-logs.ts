@@ -57,6 +57,7 @@ export class KeptLogs {
         logEndOffset,
         highWatermark,
         cleanedTo,
+        expiredTo: log.expiredTombstones.endOffset,
       },
     }
     await disk.replaceFile(join(log.folder, stateFile), JSON.stringify(kept))

@@ -140,7 +140,14 @@ export class LogCatalogue {
    */
   dirtiness(
     config: TopicLogConfig,
-    bounds: { cleanedTo: number; lastStableOffset: number; recoveryPoint: number; nowMs: number },
+    bounds: {
+      cleanedTo: number
+      lastStableOffset: number
+      recoveryPoint: number
+      nowMs: number
+      /** @internal */
+      keepsExpired?: boolean
+    },
   ): Dirtiness {
     const { cleanedTo, lastStableOffset, recoveryPoint, nowMs } = bounds
     const isKnown = cleanedTo >= this.#startOffset && cleanedTo <= this.endOffset
@@ -163,9 +170,9 @@ export class LogCatalogue {
         nextOffset > firstDirtyOffset && nowMs - oldestMs > config.maxCompactionLagMs,
     )
     // Keys can be personal data, so a tombstone must not wait for further writes.
-    const hasExpired = cleanable.some(
-      ({ deleteHorizonMs }) => deleteHorizonMs !== null && deleteHorizonMs <= nowMs,
-    )
+    const hasExpired =
+      bounds.keepsExpired !== true &&
+      cleanable.some(({ deleteHorizonMs }) => deleteHorizonMs !== null && deleteHorizonMs <= nowMs)
     const ratio = dirtyBytes === 0 ? 0 : dirtyBytes / (cleanBytes + dirtyBytes)
     return {
       cleanable,

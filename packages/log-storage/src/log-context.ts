@@ -48,6 +48,8 @@ export interface LogContext extends LogWorld {
   saveStartOffsets(): Promise<void>
   /** Checkpoints the cleaner offsets. */
   saveCleanedOffsets(): Promise<void>
+  /** @internal Checkpoints the offsets before which tombstones and transaction markers may have expired. */
+  saveExpiredOffsets?(): Promise<void>
   /** Called once by each log, at its first error. The log writes nothing from then on. */
   onFailure(error: Error, log?: { readonly topic: string; readonly partition: number }): void
 }

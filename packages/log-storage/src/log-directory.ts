@@ -78,6 +78,7 @@ export class LogDirectory {
       saveRecoveryPoints: () => this.#checkpoints.save('recoveryPoints'),
       saveStartOffsets: () => this.#checkpoints.save('startOffsets'),
       saveCleanedOffsets: () => this.#checkpoints.save('cleanedOffsets'),
+      saveExpiredOffsets: () => this.#checkpoints.save('expiredOffsets'),
       onFailure: (error, log) =>
         log === undefined || isDeviceError(error) ? this.#fail(error) : this.#takeOffline(log, error),
     }
@@ -101,7 +102,14 @@ export class LogDirectory {
     if (log !== failed || this.#failure !== null) return
     const { recoveryPoint, logStartOffset, highWatermark, cleanedTo } = log
     this.#partitions.delete(key)
-    this.#damaged.set(key, { isClean: false, recoveryPoint, logStartOffset, highWatermark, cleanedTo })
+    this.#damaged.set(key, {
+      isClean: false,
+      recoveryPoint,
+      logStartOffset,
+      highWatermark,
+      cleanedTo,
+      expiredTo: log.expiredTombstones.endOffset,
+    })
     const { log: journal } = this.#world
     journal.error(
       `${log.name} is offline. Check ${log.folder} and restart the broker; other partitions are not affected`,
@@ -353,7 +361,7 @@ export class LogDirectory {
       // Store these offsets first, because a crash may follow the rename immediately. Without them, deleted records would return,
       // and the gaps of compaction would count as lost writes.
       this.#arriving.set(key, log)
-      for (const name of ['startOffsets', 'cleanedOffsets', 'recoveryPoints'] as const)
+      for (const name of ['startOffsets', 'cleanedOffsets', 'expiredOffsets', 'recoveryPoints'] as const)
         await this.#checkpoints.save(name)
       await disk.rename(folder, home)
       incomplete = home

@@ -26,6 +26,12 @@ export interface KnownState {
   highWatermark: number
   /** End of the compacted part. Segments before it may have gaps between them. */
   cleanedTo: number
+  /**
+   * Tombstones and transaction markers before this offset may have expired. If it is missing, as in the
+   * directories of Apache's brokers, `cleanedTo` serves as an upper bound.
+   * @internal
+   */
+  expiredTo?: number | undefined
 }
 
 export interface FoundState {

@@ -76,9 +76,10 @@ export class PartitionLog extends RepairableLog {
     return found === null ? null : new PartitionLog(context, name, config, found).#withCheckpoints(known)
   }
 
-  #withCheckpoints({ highWatermark, cleanedTo }: KnownState): this {
+  #withCheckpoints({ highWatermark, cleanedTo, expiredTo = cleanedTo }: KnownState): this {
     this.highWatermark = highWatermark
     this.cleanedTo = cleanedTo
+    this.expiredTombstones.load(Math.min(expiredTo, this.logEndOffset))
     return this
   }
 
@@ -184,7 +185,12 @@ export class PartitionLog extends RepairableLog {
         await task()
         await this.writer.restartAt(this.logEndOffset)
         this.highWatermark = Math.min(this.highWatermark, this.logEndOffset)
-        this.cleanedTo = Math.min(this.cleanedTo, this.logEndOffset)
+        this.expiredTombstones.limitTo(this.logEndOffset)
+        if (this.cleanedTo > this.logEndOffset) {
+          // With the old checkpoint, the next startup would regard new records as compacted.
+          this.cleanedTo = this.logEndOffset
+          await this.context.saveCleanedOffsets()
+        }
         this.remoteEndOffset = Math.min(this.remoteEndOffset, this.logEndOffset)
         this.noteEpochChange(this.logEndOffset)
         await this.storeEpochs()
@@ -287,7 +293,13 @@ export class PartitionLog extends RepairableLog {
   dirtiness(): Dirtiness {
     const { cleanedTo, lastStableOffset, recoveryPoint } = this
     const nowMs = this.context.clock.wallMs()
-    const bounds = { cleanedTo, lastStableOffset, recoveryPoint, nowMs }
+    const bounds = {
+      cleanedTo,
+      lastStableOffset,
+      recoveryPoint,
+      nowMs,
+      keepsExpired: this.expiredTombstones.areNeeded(),
+    }
     const dirtiness = this.catalogue.dirtiness(this.config, bounds)
     return this.isUsable && !this.#isMoving && !this.isDamaged
       ? dirtiness
@@ -325,15 +337,19 @@ export class PartitionLog extends RepairableLog {
     signal: AbortSignal,
   ): Promise<void> {
     const { cleanable } = dirtiness
-    const replace = async ({ baseOffsets, isUnchanged, deleteHorizonMs }: CompactedGroup) => {
+    const replace = async ({ baseOffsets, isUnchanged, deleteHorizonMs, expiredTo }: CompactedGroup) => {
       if (!this.config.cleanupPolicy.includes('compact'))
         throw new Error(`${this.name} is no longer compacted`)
       const merged = cleanable.filter(({ baseOffset }) => baseOffsets.includes(baseOffset))
-      const result = isUnchanged
-        ? merged[0]!
-        : await this.upkeep.run(async () =>
-            signal.aborted ? null : this.files.replace(this.catalogue, merged, this.config.fileDeleteDelayMs),
-          )
+      const swap = async () =>
+        isUnchanged
+          ? merged[0]!
+          : this.upkeep.run(async () =>
+              signal.aborted
+                ? null
+                : this.files.replace(this.catalogue, merged, this.config.fileDeleteDelayMs),
+            )
+      const result = await (expiredTo === undefined ? swap() : this.expiredTombstones.remove(expiredTo, swap))
       signal.throwIfAborted()
       // Later segments must keep their tombstones as long as an earlier one has older values of those keys.
       if (result === null) throw new Error(`segments of ${this.name} were removed during its compaction`)
@@ -344,9 +360,17 @@ export class PartitionLog extends RepairableLog {
     await this.context.saveRecoveryPoints()
     const aborted = await this.abortedTransactions(cleanable[0]!.baseOffset, cleanable.at(-1)!.nextOffset)
     const state = { aborted, producers: this.producers.active(), nowMs: this.context.clock.wallMs() }
-    const job = { ...budget, ...state, ...jobOf(dirtiness, this.config), folder: this.folder }
+    const job = {
+      ...budget,
+      ...state,
+      ...jobOf(dirtiness, this.config),
+      folder: this.folder,
+      keepsExpired: this.expiredTombstones.areNeeded(),
+    }
     const cleanedTo = await run(job, replace, signal)
     signal.throwIfAborted()
+    // Without an entry in this checkpoint, the next startup would assume that tombstones have expired.
+    if (this.cleanedTo === 0) await this.context.saveExpiredOffsets?.()
     this.cleanedTo = cleanedTo
     await this.context.saveCleanedOffsets()
   }

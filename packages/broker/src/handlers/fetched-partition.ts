@@ -101,6 +101,27 @@ export class FetchedPartition {
     const registration = brokerEpoch >= 0 ? brokerEpoch : this.#broker.features.peers.get(replicaId)?.epoch
     const position = { fetchOffset, logStartOffset, brokerEpoch, registration }
     this.#broker.replicas.led.followerFetched(partition, replicaId, position)
+    partition.outdatedFollowers.noteFetch(replicaId, this.from)
+    this.#restartIfOutdated(partition)
+  }
+
+  /** Tells a follower that may have missed tombstones to discard its log. Returns true if the reader is such a follower. */
+  #restartIfOutdated(partition: Partition): boolean {
+    const { replicaId } = this.#reader
+    if (replicaId < 0 || !partition.outdatedFollowers.isOutdated(replicaId, this.from)) return false
+    if (partition.isr.includes(replicaId)) {
+      // The follower could be elected with an empty log. It retries until it has been removed from the ISR.
+      this.#errorCode = errorCode.OFFSET_NOT_AVAILABLE
+      return true
+    }
+    this.#diverging = { epoch: this.from.lastFetchedEpoch, endOffset: 0 }
+    const { name, expiredTombstones } = partition.log
+    this.#broker.log
+      .named('kafka.cluster.Partition')
+      .info(
+        `Broker ${replicaId} must copy ${name} again: its log ends at offset ${this.from.fetchOffset}, and tombstones or transaction markers before offset ${expiredTombstones.endOffset} may have expired`,
+      )
+    return true
   }
 
   /** Picks a preferred read replica in the consumer's rack, if there is one (KIP-392). */
@@ -248,6 +269,8 @@ export class FetchedPartition {
       this.#seenEnd,
     )
     if (slice === null) return
+    // Tombstones may have expired since the request arrived.
+    if (this.#restartIfOutdated(partition)) return slice.release()
     if (this.#isRemote(partition)) {
       // The local segment has been deleted in the meantime, and these records may follow a gap.
       slice.release()

@@ -20,3 +20,21 @@ export function plausibleBatches({ leaderEpoch }: Partition, records: Buffer): B
   }
   return end === records.length ? records : records.subarray(0, end)
 }
+
+/**
+ * Whether compaction has removed records from these batches, or between them, in a range in which the
+ * follower's log still counts as having all tombstones (see `outdated-followers.ts`).
+ */
+export function hasNewGaps({ log }: Partition, records: Buffer, leaderHighWatermark: number): boolean {
+  // Only committed records are compacted, so a follower that is in sync never has to search.
+  if (log.logEndOffset >= leaderHighWatermark) return false
+  const isNew = (gapEnd: number) => gapEnd > log.expiredTombstones.endOffset && gapEnd <= leaderHighWatermark
+  let nextOffset = log.logEndOffset
+  for (const batch = new BatchCursor(records); batch.next(); nextOffset = batch.lastOffset + 1) {
+    if (batch.isLegacy) continue
+    const { baseOffset, lastOffset, recordCount } = batch
+    if (baseOffset > nextOffset && isNew(baseOffset)) return true
+    if (recordCount <= lastOffset - baseOffset && isNew(lastOffset + 1)) return true
+  }
+  return false
+}

@@ -1,6 +1,7 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { PartitionLog } from '@vivarium/log-storage'
 import type { Traffic } from '../metrics/traffic.ts'
+import { OutdatedFollowers } from './outdated-followers.ts'
 import {
   type FollowerProgress,
   highWatermarkAfter,
@@ -68,6 +69,8 @@ export class Partition {
     removing: [],
   }
   readonly followers = new Map<number, FollowerProgress>()
+  /** @internal */
+  readonly outdatedFollowers: OutdatedFollowers
   /** @internal Whether this follower had no space for the last records that it fetched. */
   lacksSpace = false
   /** An ISR that was proposed to the controller and has not been decided yet. */
@@ -88,6 +91,12 @@ export class Partition {
     this.partition = options.partition
     this.traffic = options.traffic
     this.#options = options
+    this.outdatedFollowers = new OutdatedFollowers(log)
+  }
+
+  /** @internal Whether a live follower is copying the compacted part of this leader's log. */
+  get isBeingCopied(): boolean {
+    return this.outdatedFollowers.copying.some(id => this.followers.has(id) && this.#options.isAlive(id))
   }
 
   get isLeader(): boolean {
@@ -175,6 +184,8 @@ export class Partition {
         })
       }
       this.advance(nowMs)
+    } else {
+      this.outdatedFollowers.clear()
     }
     this.wake()
     return this.isLeader ? 'leader' : 'follower'
@@ -185,6 +196,7 @@ export class Partition {
     this.#isStopped = true
     this.#setIsr({ ...this.#state, leader: -1 }, null)
     this.followers.clear()
+    this.outdatedFollowers.clear()
     this.wake()
   }
 

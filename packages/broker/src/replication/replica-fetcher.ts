@@ -14,7 +14,7 @@ import { hasSpaceToFollow, mayAppendFetched } from '../disk-space/full-disks.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopicId } from './by-topic-id.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
-import { plausibleBatches } from './fetched-batches.ts'
+import { hasNewGaps, plausibleBatches } from './fetched-batches.ts'
 import type { Partition } from './partition.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 import { truncationOffset } from './truncation.ts'
@@ -310,6 +310,12 @@ export class ReplicaFetcher {
     try {
       partition.lacksSpace = records !== null && !mayAppendFetched(partition.log, records)
       if (records !== null && records.length > 0 && !partition.lacksSpace) {
+        if (hasNewGaps(partition, records, highWatermark)) {
+          // The checkpoint must be written first, so these records are fetched again. The high watermark
+          // covers all further gaps, too.
+          this.#cut(one, () => log.expiredTombstones.raiseTo(highWatermark))
+          return false
+        }
         log.appendAsFollower(plausibleBatches(partition, records))
         this.#options.throttle.record(partition, records.length)
         partition.traffic.replicationBytesIn += records.length

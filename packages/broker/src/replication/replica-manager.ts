@@ -339,7 +339,7 @@ export class ReplicaManager implements ControlledReplicas {
       this.#log.info(
         `[Broker id=${id}] ${role === 'leader' ? 'Leader' : 'Follower'} ${log.name} with leader epoch ${leaderEpoch}, ISR [${state.isr.join(',')}]`,
       )
-      if (role === 'leader') this.led.add(partition)
+      if (role === 'leader') this.#lead(partition)
       else await this.#follow(partition)
       // A follower does not lose records, because it copies them from its leader.
       const isLost = state.leader !== -1 && this.#missing.delete(log.name) && role === 'leader'
@@ -358,6 +358,13 @@ export class ReplicaManager implements ControlledReplicas {
     this.#log.error(
       `[Broker id=${this.#broker.id}] leads ${name} with an empty log: this was the last in-sync replica, and its disk has none of its data. Other replicas will truncate their logs to match`,
     )
+  }
+
+  #lead(partition: Partition): void {
+    const { log } = partition
+    // After an unclean election, the log may end inside the compacted range that this replica was copying.
+    log.expiredTombstones.limitTo(log.logEndOffset)
+    this.led.add(partition)
   }
 
   async #follow(partition: Partition): Promise<void> {
@@ -413,6 +420,7 @@ export class ReplicaManager implements ControlledReplicas {
       isCutOff: partition => this.isolation.concerns(partition),
       traffic: metrics.traffic.of(topic),
     })
+    log.expiredTombstones.areNeeded = () => partition.isBeingCopied
     this.#partitions.set(topic, index, partition)
     return partition
   }

@@ -8,7 +8,7 @@ import { RecordCursor } from './record-cursor.ts'
 export interface BatchRetention {
   /** Whether all its records are removed, because the transaction was aborted or the marker is no longer needed. */
   isDropped: boolean
-  /** Whether its header stays even without records, because it has the last sequence number of an active producer. */
+  /** Whether its header stays even without records, for example because it has the last sequence number of an active producer. */
   keepsHeader: boolean
   /** A marker whose transaction has no data left. It gets a delete horizon, and is removed after that time. */
   isIdleMarker: boolean
@@ -17,6 +17,8 @@ export interface BatchRetention {
 export interface FilterOptions {
   newest: KeyMap
   nowMs: number
+  /** Whether tombstones stay although their delete horizon has passed. */
+  keepsExpired?: boolean
   deleteRetentionMs: number
 }
 
@@ -38,7 +40,7 @@ export function filterBatch(
   const horizonMs = batch.deleteHorizonMs
   const kept: Kept = { pieces: [], count: 0, hasTombstone: false, maxTimestampMs: -1 }
   const { isControl, baseOffset, baseTimestampMs } = batch
-  const keepsTombstones = horizonMs === null || options.nowMs < horizonMs
+  const keepsTombstones = horizonMs === null || options.nowMs < horizonMs || options.keepsExpired === true
   while (records.next()) {
     if (!isControl && !staysAlive(records, baseOffset, keepsTombstones, options.newest)) continue
     kept.count++

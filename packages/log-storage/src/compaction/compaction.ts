@@ -10,6 +10,7 @@ import { offsetName, SegmentFiles } from '../segment-files.ts'
 import { SegmentInfo } from '../segment-info.ts'
 import type { TopicLogConfig } from '../topic-log-config.ts'
 import { type BatchRetention, filterBatch, ifReadable, recordsOf, upgraded } from './batch-filter.ts'
+import { hasExpiringRecord } from './delete-horizons.ts'
 import { KeyMap } from './key-map.ts'
 import { SeenTransactions } from './seen-transactions.ts'
 import { Throttle } from './throttle.ts'
@@ -38,6 +39,8 @@ export interface CompactionJob extends CompactionBudget {
   indexSizeBytes: number
   indexIntervalBytes: number
   deleteRetentionMs: number
+  /** @internal Whether tombstones and markers stay although their delete horizon has passed. */
+  keepsExpired?: boolean
 }
 
 /** The part of a job that the catalogue and the settings determine. */
@@ -56,6 +59,8 @@ export interface CompactedGroup {
   isUnchanged?: boolean
   /** The earliest delete horizon: when another compaction can remove a tombstone or a marker from it; infinity if there is none. */
   deleteHorizonMs?: number
+  /** @internal The end of the last batch that has lost an expired tombstone or marker, if there is such a batch. */
+  expiredTo?: number | undefined
 }
 
 /**
@@ -213,19 +218,24 @@ class Compaction {
     transactions: SeenTransactions,
   ): Promise<CompactedGroup> {
     let deleteHorizonMs = Number.POSITIVE_INFINITY
+    let expiredTo: number | undefined
     const result = new MergedSegment(files)
     let hasChanged = group.length > 1
     for (const { baseOffset } of group) {
       const visit = (batch: BatchCursor) => {
         const left = this.#filter(batch, transactions, files)
-        hasChanged ||= left !== 'unchanged'
+        if (left !== 'unchanged') {
+          hasChanged = true
+          if (this.#hasPassed(batch.deleteHorizonMs) && hasExpiringRecord(batch))
+            expiredTo = batch.lastOffset + 1
+        }
         if (left === null) return true
         const isGivenNow = batch.deleteHorizonMs === null
         const kept = left === 'unchanged' ? batch : cursorOf(left)
         result.add(kept)
         const horizonMs = kept.deleteHorizonMs ?? Number.POSITIVE_INFINITY
         // If an earlier horizon had passed, this compaction has removed what had expired.
-        if (isGivenNow || horizonMs > this.#job.nowMs || kept.lastOffset > this.#newest.latestOffset)
+        if (isGivenNow || !this.#hasPassed(horizonMs) || kept.lastOffset > this.#newest.latestOffset)
           deleteHorizonMs = Math.min(deleteHorizonMs, horizonMs)
         return true
       }
@@ -241,7 +251,13 @@ class Compaction {
       baseOffsets: group.map(({ baseOffset }) => baseOffset),
       isUnchanged: !hasChanged,
       deleteHorizonMs,
+      expiredTo,
     }
+  }
+
+  /** Whether this compaction removes the tombstones and markers that have the given delete horizon. */
+  #hasPassed(horizonMs: number | null): boolean {
+    return horizonMs !== null && horizonMs <= this.#job.nowMs && this.#job.keepsExpired !== true
   }
 
   #filter(
@@ -261,13 +277,13 @@ class Compaction {
   }
 
   get #filterOptions() {
-    const { nowMs, deleteRetentionMs } = this.#job
-    return { newest: this.#newest, nowMs, deleteRetentionMs }
+    const { nowMs, deleteRetentionMs, keepsExpired = false } = this.#job
+    return { newest: this.#newest, nowMs, deleteRetentionMs, keepsExpired }
   }
 
   #retentionOfData(batch: BatchCursor, transactions: SeenTransactions): BatchRetention {
     const isDropped = transactions.onDataBatch(batch)
-    return { isDropped, keepsHeader: this.#isLastOfProducer(batch), isIdleMarker: false }
+    return { isDropped, keepsHeader: this.#keepsHeader(batch), isIdleMarker: false }
   }
 
   #retentionOfMarker(
@@ -277,9 +293,16 @@ class Compaction {
   ): BatchRetention {
     const { hasData, aborted } = transactions.onControlBatch(batch)
     if (hasData && aborted !== null) result.noteAborted(aborted)
-    const horizonMs = batch.deleteHorizonMs
-    const isDropped = !hasData && horizonMs !== null && horizonMs <= this.#job.nowMs
-    return { isDropped, keepsHeader: this.#isLastOfProducer(batch), isIdleMarker: !hasData }
+    const isDropped = !hasData && this.#hasPassed(batch.deleteHorizonMs)
+    return { isDropped, keepsHeader: this.#keepsHeader(batch), isIdleMarker: !hasData }
+  }
+
+  /**
+   * Whether a batch stays as an empty header when all its records are removed. The last batch of a job may be
+   * the last batch of the log, and without it no follower or consumer could reach the log end offset.
+   */
+  #keepsHeader(batch: BatchCursor): boolean {
+    return batch.lastOffset + 1 === this.#job.segments.at(-1)?.nextOffset || this.#isLastOfProducer(batch)
   }
 
   /** Whether only this batch preserves its producer's state: its last sequence number, or the epoch of its last marker. */

@@ -19,7 +19,7 @@ export async function earliestHorizonIn(files: SegmentFiles): Promise<number> {
 }
 
 /** A batch keeps its delete horizon after its tombstones have been removed. */
-function hasExpiringRecord(batch: BatchCursor): boolean {
+export function hasExpiringRecord(batch: BatchCursor): boolean {
   if (batch.isControl) return batch.recordCount > 0
   return ifReadable(false, () => {
     for (const records = recordsOf(batch); records.next(); ) if (!records.hasValue) return true

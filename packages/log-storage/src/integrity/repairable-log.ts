@@ -114,6 +114,7 @@ export class RepairableLog extends VerifiedLog {
 
   /** The source has compacted its log differently. A mix of both could have a value without the tombstone or marker that cancels it. */
   async #copyAllAgain(): Promise<void> {
+    await this.expiredTombstones.raiseTo(Math.min(this.catalogue.active.baseOffset, this.highWatermark))
     this.cleanedTo = 0
     await this.context.saveCleanedOffsets()
     for (const info of this.segments.slice(0, -1)) {

@@ -1,0 +1,75 @@
+/**
+ * Finds the followers of a compacted partition that can no longer catch up by appending.
+ *
+ * Each replica compacts its own log, and removes tombstones and transaction markers after
+ * `delete.retention.ms` (KIP-534). A follower that was down for longer never sees them:
+ *
+ *     written     0: a=1   1: b=1   2: a=null   3: c=1
+ *     leader               1: b=1               3: c=1     tombstones have expired before offset 3
+ *     follower    0: a=1   1: b=1                          fetches offset 2, and would keep `a` for ever
+ *
+ * Without a marker, the follower would likewise keep a transaction open, or end it with the outcome of the
+ * producer's next transaction.
+ *
+ * The leader tells such a follower that its log diverges at offset 0, so that the follower copies the
+ * partition again. That is an ordinary Fetch response (KIP-595), which Apache's brokers obey, too. The
+ * alternative is to keep all tombstones while a replica is down, but their keys can be personal data.
+ *
+ * Invariants:
+ * - A follower gets records from before `expiredTombstones.endOffset` only if it has copied its whole log from
+ *   this leader, and no tombstone has expired here since it began. Other replicas compact at other times, so
+ *   a copy that began with another leader starts again.
+ * - While a live follower copies that part, the leader starts no compaction that removes tombstones. Otherwise
+ *   a slow copy might never finish.
+ * - A follower that copies a compacted range inherits its gaps, and records that first (`fetched-batches.ts`).
+ */
+import type { PartitionLog } from '@vivarium/log-storage'
+
+/** The part of a follower's Fetch request that describes its log. */
+interface FollowerLog {
+  readonly logStartOffset: number
+  readonly fetchOffset: number
+  /** −1 before Fetch version 12, in which a leader cannot ask for a truncation. */
+  readonly lastFetchedEpoch: number
+}
+
+export class OutdatedFollowers {
+  readonly #log: PartitionLog
+  /** The followers that have started with an empty log, with the revision of the leader's log at that time. */
+  readonly #copying = new Map<number, number>()
+
+  constructor(log: PartitionLog) {
+    this.#log = log
+  }
+
+  /** The ids of the followers that are copying the part of the log in which tombstones can expire. */
+  get copying(): number[] {
+    return [...this.#copying.keys()]
+  }
+
+  /** Call with each fetch of a follower whose log does not diverge from the leader's. */
+  noteFetch(id: number, follower: FollowerLog): void {
+    const { expiredTombstones, cleanedTo } = this.#log
+    if (follower.fetchOffset >= Math.max(expiredTombstones.endOffset, cleanedTo)) this.#copying.delete(id)
+    else if (this.#isEmpty(follower)) this.#copying.set(id, expiredTombstones.revision)
+  }
+
+  /** Whether the follower must discard its log, because it may have missed a tombstone or a marker. */
+  isOutdated(id: number, follower: FollowerLog): boolean {
+    const { expiredTombstones, config } = this.#log
+    if (follower.fetchOffset >= expiredTombstones.endOffset) return false
+    // Tiered topics cannot be compacted, and their followers do not start at the beginning of the log.
+    const isTiered = (config.localRetention ?? null) !== null
+    if (isTiered || follower.lastFetchedEpoch < 0 || this.#isEmpty(follower)) return false
+    return this.#copying.get(id) !== expiredTombstones.revision
+  }
+
+  /** Call when this broker stops leading the partition. */
+  clear(): void {
+    this.#copying.clear()
+  }
+
+  #isEmpty({ fetchOffset, logStartOffset }: FollowerLog): boolean {
+    return fetchOffset <= Math.max(logStartOffset, this.#log.logStartOffset)
+  }
+}
