@@ -8,7 +8,10 @@ const withKind = <Q extends Quantity>(quantity: Q) => ({
   quantity,
 })
 
-/** Spread one of these into an option. The tool then gets the value as a plain number, and the help explains the forms. */
+/**
+ * Spread `takesSize` or a similar declaration into an option. The tool then gets the value as a plain number,
+ * and the help lists the accepted formats.
+ */
 export const takesSize = withKind({ kind: 'size' })
 export const takesRate = withKind({ kind: 'rate' })
 export const takesTime = withKind({ kind: 'time' })

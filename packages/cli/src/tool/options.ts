@@ -167,7 +167,10 @@ export class Options<Name extends string = string> {
     return this.integer(name, bounds)!
   }
 
-  /** Returns the one of `names` that was given. `listed` replaces them in the error, where Apache's tool has other words. */
+  /**
+   * Returns the action among `names` that the user gave. If Apache's tool lists its actions differently in
+   * the error message, `listed` gives that wording.
+   */
   action<N extends Name>(names: readonly N[], listed = names.map(name => `--${name}`).join(', ')): N {
     const [action, ...more] = this.among(names)
     if (action !== undefined && more.length === 0) return action
@@ -175,7 +178,7 @@ export class Options<Name extends string = string> {
     throw new UsageError(`Command must include exactly one action: ${listed}${actionHint(words[0], names)}`)
   }
 
-  /** The same for a tool whose only positional argument is its action. */
+  /** Returns the action of a tool whose only positional argument is the action. */
   actionWord<Word extends string>(words: readonly Word[]): Word {
     const action = words.find(word => word === this.words.join(' '))
     if (action !== undefined) return action

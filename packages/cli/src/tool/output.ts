@@ -10,7 +10,10 @@ import { type Row, terminalTable } from './tables.ts'
  */
 export class Output {
   readonly isJson: boolean
-  /** Whether a user reads the results in a terminal. All other readers may be scripts, whose layout must never change. */
+  /**
+   * Whether the results go to a terminal. Any other output may be read by a script, so its layout must never
+   * change.
+   */
   readonly isForTerminal: boolean
   readonly #stream: CommandIo['stdout']
   readonly #notices: CommandIo['stderr']

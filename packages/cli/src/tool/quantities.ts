@@ -45,7 +45,7 @@ export function parseTime(text: string, nowMs: number): number | null {
   if (ageMs !== null) return Math.max(0, nowMs - ageMs)
   const [, year, month, day] = /^(\d{4})-(\d\d)-(\d\d)/.exec(text)?.map(Number) ?? []
   if (year === undefined) return null
-  // Date.parse would take 31 February for 3 March.
+  // Date.parse would accept 31 February, and turn it into 3 March.
   if (new Date(Date.UTC(year, month! - 1, day)).getUTCDate() !== day) return null
   // Date.parse takes a date alone as UTC.
   const ms = Date.parse(text.length === 10 ? `${text}T00:00` : text)
@@ -104,7 +104,7 @@ export function formatSize(sizeBytes: number): string {
   return `${index === 0 || value >= 99.95 ? Math.round(value) : value.toFixed(1)} ${units[index]}`
 }
 
-/** Formats a duration in the largest unit of which it has at least two: `45 s`, `3 min`, `24 h`, `7 d`. */
+/** Formats a duration in the largest unit that gives a value of 2 or more: `45 s`, `3 min`, `24 h`, `7 d`. */
 export function formatDuration(ms: number): string {
   const unit = (['d', 'h', 'min'] as const).find(name => ms >= 2 * unitMs[name]) ?? 's'
   return `${Math.round(ms / unitMs[unit])} ${unit}`

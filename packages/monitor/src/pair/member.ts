@@ -63,7 +63,8 @@ export function pairMemberOf(
     setSilence: (key, silence) => notifier.setSilence(key, silence, silence.ts!, 'dashboard'),
     onRejoined: () => publishing.reconcile(),
     setActive: isActive => {
-      // Until it has mirrored the other, a monitor keeps its own transitions: it may have been the only one all along.
+      // A monitor that has not yet copied its peer's state keeps its own unpublished transitions, because the
+      // peer may never have been running.
       publishing.republish(isActive, inherited ?? publishing.unpublished())
       inherited = null
       alerter.setActive(isActive)

@@ -25,7 +25,7 @@ interface Message<T> extends Standing {
   cluster: string
   /** Messages use two connections, so they can overtake each other. */
   sequence: number
-  /** Why the sender could not do the whole job, by the part that has the problem. */
+  /** The problems that would keep the sender from taking over, keyed by the affected component. */
   problems: [string, string][]
   /** The silences that the dashboard has sent to a monitor directly, instead of through Kafka. */
   silences: [string, Silence][]
@@ -64,7 +64,7 @@ export class Pair<T> {
   #holds: string | null = null
   #isActive: boolean | null = null
   #hasGreeted = false
-  /** The process and term of the other monitor, when it was last known to be the standby of this one. */
+  /** The process id and term that the peer had when it was last seen on standby. */
   #standby = ''
 
   constructor(config: MonitorConfig, world: MonitorWorld, member: PairMember<T>, saved?: Role['state']) {
@@ -113,7 +113,8 @@ export class Pair<T> {
     const exchangeWith = async (link: Link) => {
       for (let sentMs = 0; !signal.aborted; await sleep(clock, tickMs, signal)) {
         const hasNews = !link.isOwn && this.#isBehind && this.role.hasPeer(clock.monotonicMs())
-        // The own address is tried now and then, too: its name may come to mean the other monitor.
+        // Retry this monitor's own address occasionally, too, because DNS may later point that name to the
+        // peer.
         if (!hasNews && clock.monotonicMs() - sentMs < (link.isOwn ? ownAddressMs : heartbeatMs)) continue
         sentMs = clock.monotonicMs()
         await this.#exchange(link)

@@ -86,7 +86,7 @@ export class Role {
     const outranks = this.term === peer.term ? own.id > peer.id : this.term > peer.term
     const isImpaired = !this.isActive && peer.isActive && (peer.isUndelivering || peer.reach < own.reach)
     this.#impairedSinceMs = isImpaired ? (this.#impairedSinceMs ?? nowMs) : null
-    // Messages from before a pause arrive after it.
+    // Messages that were sent during a pause of this process arrive just after it, and may be out of date.
     const isCurrent = nowMs - this.#resumedMs > pauseMs
     if (!peer.isActive)
       return outranks && isCurrent ? this.#activate('the other monitor is on standby') : null
@@ -102,7 +102,10 @@ export class Role {
     )
   }
 
-  /** After a pause, the silence of the peer means nothing, and the peer has probably taken over. */
+  /**
+   * Detects that this process was suspended. The peer's silence during that time proves nothing, and the peer
+   * has probably taken over.
+   */
   #noticePause(nowMs: number): boolean {
     const wasPaused = nowMs - (this.#decidedMs ?? nowMs) > pauseMs && this.hasPeer(this.#decidedMs!)
     this.#decidedMs = nowMs

@@ -31,7 +31,7 @@ const maxOrigins = 500
 
 export class DefaultLayouts {
   #latestSecond = { text: '', ms: Number.NaN }
-  /** By the text between timestamp and message. */
+  /** The parsed fields, keyed by the text between the timestamp and the message. */
   readonly #origins = new Map<string, Origin>()
 
   /** Returns null for a line of another layout. */

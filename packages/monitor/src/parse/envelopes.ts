@@ -34,7 +34,7 @@ const syslogTimes = [
   /\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:?\d\d)/,
   // `journalctl` writes the month in the user's language.
   /[A-Za-zÀ-ž][a-zà-ž]{2,4}\.? [ \d]\d \d\d:\d\d:\d\d(?:\.\d{1,9})?/,
-  // Its formats `short-full` and `with-unit`, `short-unix`, and `short-monotonic`.
+  // The `journalctl` output formats `short-full`, `with-unit`, `short-unix` and `short-monotonic`.
   /[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d:\d\d [A-Z\d+-]{3,5}/,
   /\d{10}\.\d{6}/,
   /\[ {0,5}\d{1,9}\.\d{6}\]/,

@@ -63,7 +63,7 @@ function timeIn(json: JsonObject, nowMs: number): Written | null {
     return epochTime(seconds * 1000 + (Number(valueAt(json, 'instant.nanoOfSecond')) || 0) / 1e6)
   for (const name of names.time) {
     const time = json[name]
-    // As milliseconds, a smaller number would be a time before 1974.
+    // Smaller numbers are taken as seconds, because as milliseconds they would be times before 1974.
     if (typeof time === 'number') return epochTime(time < 1e11 ? time * 1000 : time)
     const found = typeof time === 'string' ? timestampAt(time, 0, nowMs) : null
     if (found !== null) return found.written

@@ -86,7 +86,8 @@ export function abbreviatedLevelOf(word: string): string | null {
 export function distanceMs(line: Written, newest: Pick<Written, 'writtenMs'>): number {
   if (line.assumed === 'time') return 0
   const ms = newest.writtenMs - line.writtenMs
-  // Without a date, a line that seems to be newer is from the day before. Threads may swap their lines by a moment.
+  // If timestamps have no date, a line that seems newer than the newest line is from the previous day. A
+  // small difference is tolerated, because threads can write their lines slightly out of order.
   return line.assumed === 'date' && ms < -60_000 ? ms + 86_400_000 : ms
 }
 

@@ -34,7 +34,10 @@ const formats = [
   '(?<epoch>1[4-9]\\d{8})(?:\\.?(?<fraction>\\d{3})\\d{0,6})?',
 ].map(format => new RegExp(`${format}(?!\\d)`, 'y'))
 
-/** Every format begins in this way, which saves trying them all on other words. */
+/**
+ * Every supported timestamp starts with this pattern. Checking it first avoids trying all formats on ordinary
+ * words.
+ */
 const start = /\d|[ADFJMNOSTW][a-z]{2}[a-z]{0,6}[.,]?[ -]{1,2}[\dADFJMNOS]/y
 
 /** The parts of a timestamp as they are written, by the names of the groups in `formats`. */

@@ -20,7 +20,7 @@ const idleMs = 3_000
  * passes on the last entry of a log only after two polls without new bytes.
  */
 const relayMs = 1_000
-/** Our servers write this when their log works again. */
+/** The line with which our servers report missing log lines, once they can write their log again. */
 const unwritten = /^(\d+) log lines are missing here/m
 
 /**

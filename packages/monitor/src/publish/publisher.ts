@@ -84,7 +84,9 @@ export class Publisher {
     return this.#connection.topicsProblem
   }
 
-  /** A standby only reads the silences, and must be given no samples. */
+  /**
+   * Starts publishing. A standby monitor only reads the silences, so the caller must not pass it any samples.
+   */
   start(isActive: boolean): void {
     const { fail, reported } = this.#events
     background(this.#followSilences(), fail)

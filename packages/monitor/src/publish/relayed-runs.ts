@@ -41,7 +41,10 @@ interface Held extends Omit<Run, 'records'> {
   hasDeadLetters: boolean
 }
 
-/** Enough for the lines that the rules read while the brokers take a fifth of a second for a write. */
+/**
+ * The memory limit for held records. It covers the lines that the rules can read during a produce request of
+ * 200 ms.
+ */
 const maxBytes = 32 * 2 ** 20
 const maxRuns = 2_000
 const maxTakenBytes = 2 ** 19

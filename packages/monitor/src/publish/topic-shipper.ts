@@ -3,7 +3,9 @@ import type { LogRecord } from '../records.ts'
 import { type Connection, objectIn } from './connection.ts'
 import { outgoingOf } from './log-shipper.ts'
 
-/** The records at the end of the target topic that are searched for what has been published. */
+/**
+ * The number of records at the end of the target topic that are searched to find where publishing stopped.
+ */
 const searchedRecords = 100_000
 
 type Source = LogRecord['source']

@@ -25,7 +25,7 @@ export const maxEntryBytes = 64 * 1024
 
 const newline = 0x0a
 const carriageReturn = 0x0d
-/** An entry's first line shows its layout within this length. */
+/** The number of characters of a line that are enough to recognise its layout. */
 const maxProbeLength = 1_000
 /**
  * The number of bytes that are decoded into one string. A message is a slice of that string, so a message
@@ -63,7 +63,7 @@ export class EntryAssembler {
     return this.#position
   }
 
-  /** Offset of the line that is not complete yet, or else of the next one. */
+  /** The file offset of the incomplete line, or of the next line if no line is incomplete. */
   get lineStart(): number {
     return this.#partialStart
   }
@@ -109,7 +109,10 @@ export class EntryAssembler {
     return open === null ? [] : [this.#completed(open)]
   }
 
-  /** Finds out how the lines end. If they end in CR, returns the bytes with LF in its place, so that all offsets stay the same. */
+  /**
+   * Detects the file's line ending. If lines end in CR, returns the chunk with each CR replaced by LF, which
+   * keeps all offsets the same.
+   */
   #withNewlines(chunk: Buffer): Buffer {
     if (this.#lineEnd === 'CR') return replaceCarriageReturns(Buffer.from(chunk))
     const firstNewline = chunk.indexOf(newline)
@@ -151,7 +154,10 @@ export class EntryAssembler {
     return from + start
   }
 
-  /** Zeros before a line are a hole: after a power loss, or after `copytruncate` if the writer keeps its offset. Returns their end. */
+  /**
+   * Skips the zero bytes before a line, and returns the index after them. A power loss can leave such a hole,
+   * and so can `copytruncate` if the writer keeps its offset.
+   */
   #skipHole(chunk: Buffer, from: number): number {
     let end = from
     while (chunk[end] === 0) end++

@@ -4,7 +4,7 @@ import { hashOf } from '../../rules/hash.ts'
 
 const fingerprintBytes = 256
 
-/** null until the file holds a line or enough bytes. */
+/** Returns the id of a file; null until the file has a complete line or enough bytes to identify it. */
 export async function identify(file: LogFile): Promise<string | null> {
   const head = Buffer.alloc(fingerprintBytes)
   const count = await file.read(head, 0)
@@ -18,12 +18,15 @@ export function inodeIn(id: string): string {
   return id.slice(0, id.indexOf('-'))
 }
 
-/** The part of an id that a copy of the file has, too. */
+/**
+ * Returns the part of a file id that depends only on the content, and is therefore the same for a copy of the
+ * file.
+ */
 export function fingerprintIn(id: string): string {
   return id.slice(id.indexOf('-') + 1)
 }
 
-/** Whether the file begins as the identified one did, whatever its inode. */
+/** Whether the file begins with the same bytes as the file that `id` identifies, regardless of its inode. */
 export async function isCopyOf(file: LogFile, id: string): Promise<boolean> {
   const [, length, hash] = id.split('-')
   const head = Buffer.alloc(Math.min(Number(length), fingerprintBytes))

@@ -61,9 +61,12 @@ interface FollowerOptions {
   onNote?: (note: string) => void
 }
 
-/** Polls without a new byte after which the last entry counts as complete. */
+/** The last entry counts as complete after this many polls have found no new bytes. */
 const quietPollsToFinish = 2
-/** The entries of a chunk are short-lived garbage, and other logs and the probes wait while it is processed. */
+/**
+ * Chunks are small, so that their entries are garbage-collected early, and other logs and the probes do not
+ * wait long.
+ */
 const chunkBytes = 64 * 1024
 const pollAgain: Polled = { batch: null, isCaughtUp: false }
 const pollLater: Polled = { batch: null, isCaughtUp: true }
@@ -263,9 +266,10 @@ export class LogFollower {
   /** Continues with another file after the file that was being read has vanished. */
   async #giveUp({ current, later }: Place, version: string | null): Promise<Polled> {
     const { files, path, onGap } = this.#options
-    // Other rotated files may be older than the one that is gone. A spool deletes its oldest file first.
+    // A spool deletes its oldest file first, so all remaining files are newer than the vanished file. In an
+    // ordinary log they may be older, so continue with the current file.
     const next = files.isSpool ? later[0] : later.find(seen => seen === current)
-    // Until there is another file, the source may only be unreachable.
+    // If there is no file at all, the source may just be unreachable, so keep waiting.
     if (next === undefined) {
       this.#restingAt = version
       return { batch: this.#batch(this.#assembler.finish()), isCaughtUp: true }
@@ -278,7 +282,7 @@ export class LogFollower {
     })
   }
 
-  /** Continues at the same offset, so that an entry or a line that is half read stays whole. */
+  /** Continues at the same offset, so that a partly read line or entry is not split. */
   async #resume(seen: Seen): Promise<Polled> {
     const file = await this.#open(seen)
     if (file === null) return pollLater

@@ -170,7 +170,8 @@ export class LogReader {
   }
 
   #lastEntryIn(tail: Buffer): LogLine | null {
-    // During a storm this is called for every chunk, so it parses no more than it needs.
+    // During a burst of log lines this runs for every chunk, so try a short tail before parsing the whole
+    // tail.
     for (const bytes of [tail.subarray(-shortTailBytes), tail]) {
       const assembler = new EntryAssembler(0, this.#parser)
       const entries = [...assembler.push(bytes), ...assembler.finish()]

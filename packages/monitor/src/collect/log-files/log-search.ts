@@ -8,7 +8,7 @@ export type Opener = Pick<LogFiles, 'open' | 'rotated'>
 export interface Seen {
   path: string
   inode: string
-  /** null while it has no line. */
+  /** The id of the file; null while the file has no line. */
   id: string | null
   /**
    * Whether this file begins with the same bytes as the file that the reader was reading. The size is
@@ -19,7 +19,10 @@ export interface Seen {
   gapAfter: string | undefined
 }
 
-/** The file that a reader has read last. `inode` differs from that in `id` if the reader has moved on to a copy. */
+/**
+ * The file that a reader read last. If the reader has moved on to a copy of the file, `inode` is the copy's
+ * inode, while `id` still has the original's.
+ */
 export interface Wanted {
   id: string
   inode: string

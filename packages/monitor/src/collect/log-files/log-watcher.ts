@@ -66,7 +66,8 @@ export class LogWatcher {
       }
       if (polled.entries.length === 0) continue
       onGrowth()
-      // Lines that are in memory already would keep probes and notifications waiting.
+      // Yield to the event loop. Reading lines that are already in memory never waits, and would delay probes
+      // and notifications.
       await new Promise<void>(resolve => clock.soon(resolve))
     }
     if (files.problem != null) this.#setProblem(files.problem)

@@ -13,7 +13,7 @@ export class LogZone {
   readonly #configured: Intl.DateTimeFormat | null
   /** null: the zone of this machine, with its daylight saving time. */
   #learnedOffsetMs: number | null = null
-  /** The offset in the minute of the latest line, which takes microseconds to look up. */
+  /** Caches the UTC offset for the minute of the latest line, because each lookup takes microseconds. */
   #latest: { minute: number; offsetMs: number } | null = null
 
   /** `timeZone`: a name such as `Europe/Berlin`. Throws a RangeError if there is no such zone. */

@@ -14,15 +14,21 @@ import {
 /** The end of the current file is kept, so that a server's last lines can be published after it has died. */
 const maxTailBytes = 8 * 2 ** 20
 const maxTailParts = 2_000
-/** The ends of the newest rotated files of a spool are kept, too: a server that fails to start begins one each time. */
+/**
+ * The number of rotated spool files whose ends are also kept in memory. A server in a crash loop creates a
+ * new file at every start.
+ */
 const keptFiles = 8
 const keptBytes = 2 ** 19
 /** Lines that are written in quick succession share a response. */
 const batchMs = 20
-/** A server that fails at startup waits a few times this long for a monitor. */
+/**
+ * The interval between connection attempts. It must be well below the time for which a server that fails at
+ * startup waits for a monitor.
+ */
 const reconnectMs = 500
 const timeoutMs = feedHeartbeatMs + 3_000
-/** The free space that a source last reported counts for this long. */
+/** The free disk space that a source has reported is considered current for this long. */
 const diskKnownMs = 60_000
 
 /** A file, with as much of its content as is in memory. */
@@ -41,8 +47,9 @@ type Current = Known & { modifiedMs: number }
 type Asked<Ask> = Omit<FeedRequest & { ask: Ask }, 'log'>
 
 /**
- * The files of a log on another machine, as its server or an agent serves them. A long poll brings new lines as they are written;
- * older ones are fetched when they are read. So the source's disk is the buffer, as a local file is.
+ * The files of a log on another machine, served by the server itself or by an agent. A long poll delivers new
+ * lines as they are written, and older lines are fetched on demand. A reader that falls behind therefore
+ * needs no buffer: the lines wait on the source's disk.
  */
 export class RemoteLog implements LogFiles {
   isSpool = false
@@ -55,7 +62,7 @@ export class RemoteLog implements LogFiles {
   /** A state of the current file that is known to be outdated, while the response with the next state is on its way. */
   #replaced: Current | null = null
   #version: Asked<'follow'>['after'] = null
-  /** By the paths that `rotated` returns, oldest first. */
+  /** The rotated files, oldest first, keyed by the paths that `rotated` returns. */
   #rotated = new Map<string, Known>()
   #disk: { size: FeedResponses['follow']['disk']; atMs: number } | null = null
 
@@ -73,7 +80,8 @@ export class RemoteLog implements LogFiles {
       try {
         const after = this.#version
         const { value, bytes } = await this.#ask<'follow'>({ ask: 'follow', after, waits })
-        // The next request confirms the lines, and the source may exit then. So the files before them are fetched first.
+        // Our next request acknowledges these lines, after which a failing server may exit. Fetch its earlier
+        // files before that.
         if (value.isSpool && (!waits || !this.#isCurrent(value.current))) await this.#list(true)
         this.#apply(value, bytes)
         waits = true
@@ -193,7 +201,7 @@ export class RemoteLog implements LogFiles {
     const position = this.#current.sizeBytes - bytes.length
     if (isSameFile && before!.sizeBytes === position) this.#current.tail = before!.tail
     const { tail, sizeBytes } = this.#current
-    // A copy with memory of its own, so that a short line keeps no frame or pool alive.
+    // Copy the bytes, so that a short line does not keep a whole network frame or buffer pool in memory.
     tail.push({ position, bytes: Buffer.from(new Uint8Array(bytes).buffer) })
     while (sizeBytes - tail.peek()!.position > maxTailBytes || tail.length > maxTailParts) tail.shift()
   }
@@ -203,7 +211,10 @@ function knownOf({ inode, sizeBytes, head, gapAfter }: FileState): Known {
   return { inode, sizeBytes, head: Buffer.from(head, 'base64'), gapAfter, tail: new Fifo() }
 }
 
-/** Returns the number of bytes; null if they must be fetched. */
+/**
+ * Copies the requested bytes from memory and returns their number. Returns null if they must be fetched from
+ * the source.
+ */
 function copyKnown({ head, tail, sizeBytes }: Known, into: Buffer, position: number): number | null {
   if (position >= sizeBytes) return 0
   if (position < (tail.peek()?.position ?? sizeBytes))

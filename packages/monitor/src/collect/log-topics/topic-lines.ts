@@ -63,7 +63,7 @@ interface LogState {
   log: ShippedLog
   parser: LineParser
   zone: LogZone
-  /** By the file, unit or tag that the shipper names. */
+  /** The log's streams, keyed by the file, systemd unit or syslog tag that the shipper reports. */
   streams: Map<string, Stream>
   /** The entry that has arrived last. */
   newest: { writtenMs: number; shippedMs: number } | null
@@ -182,8 +182,8 @@ export class TopicLines {
   }
 
   /**
-   * Removes and returns the entries that are complete. An entry is as old as its record; if the shipper is sending a backlog, it is
-   * older by its distance from the newest entry of its log.
+   * Removes and returns the entries that are complete. The age of an entry is the age of its Kafka record. If
+   * the shipper is sending a backlog, the time between the entry and the newest entry of its log is added.
    */
   takeDue(nowMs: number, wallMs: number): ShippedEntry[] {
     const due: ShippedEntry[] = []
@@ -214,7 +214,7 @@ export class TopicLines {
     return due
   }
 
-  /** Returns null for a record that belongs to no log, or whose log cannot be told. */
+  /** Returns null if the record belongs to no monitored log, or if its log cannot be determined. */
   #streamOf(shipped: ShippedText, first: Unwrapped, key: Buffer | null): Stream | null {
     // A shipper that reads the file of a syslog daemon names that file and its own machine.
     const hosts = first.host === null ? shipped.hosts : [first.host]

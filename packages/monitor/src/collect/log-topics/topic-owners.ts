@@ -6,9 +6,9 @@ export interface ShippedLog {
   name: string
   timeZone?: string | undefined
   logPattern?: string | undefined
-  /** Where its entries are published. */
+  /** The topic to which the log's entries are published. */
   topic: string
-  /** The shipper's names for its machine. */
+  /** The host names that the shipper may report for the server's machine. */
   hosts: readonly string[]
   /** A part of the path, unit or container that the shipper names. */
   source?: string | undefined
