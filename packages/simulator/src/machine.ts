@@ -8,6 +8,8 @@ import type { Timeline } from './timeline.ts'
 export class ProcessLifetime {
   readonly #timeline: Timeline
   readonly #onEnd: (() => void)[] = []
+  /** @internal Called before the process handles a timer or input. */
+  onWake: (() => void) | null = null
   #isOver = false
   /** Timers and input that wait while the process is frozen; null while it runs. */
   #deferred: { timers: (() => void)[]; input: (() => void)[] } | null = null
@@ -24,6 +26,7 @@ export class ProcessLifetime {
     let isCancelled = false
     const run = () => {
       if (this.#isOver || isCancelled) return
+      this.onWake?.()
       if (this.#deferred === null) task()
       else this.#deferred.timers.push(run)
     }
@@ -36,6 +39,7 @@ export class ProcessLifetime {
 
   /** Handles input immediately, or when the process is no longer frozen. */
   handle(task: () => void): void {
+    this.onWake?.()
     if (this.#deferred === null) task()
     else this.#deferred.input.push(task)
   }
@@ -112,6 +116,11 @@ export class Machine {
       network: this.#network.accessFor(this.host, life),
       random: { below: bound => chance.below(bound), bytes: count => chance.bytes(count) },
     }
+  }
+
+  /** @internal Calls `listener` whenever the running process handles an event, so that its CPU time can be measured. */
+  onWake(listener: () => void): void {
+    if (this.#life !== null) this.#life.onWake = listener
   }
 
   /** Kills the process, as kill -9 does. The operating system keeps written data and closes the connections. */

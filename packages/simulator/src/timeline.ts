@@ -2,8 +2,8 @@ interface Event {
   atMs: number
   /** Events at the same time happen in the order in which they were scheduled. */
   number: number
-  task: () => void
-  isCancelled: boolean
+  /** Null once the event is cancelled, so that it holds no memory while it waits in the heap. */
+  task: (() => void) | null
 }
 
 /** Number of events per turn of the real event loop, which costs more than most events. */
@@ -20,15 +20,14 @@ export class Timeline {
 
   /** Schedules a task, and returns a function that cancels it. */
   after(delayMs: number, task: () => void): () => void {
-    const event = {
+    const event: Event = {
       atMs: this.nowMs + Math.max(0, delayMs),
       number: this.#number++,
       task,
-      isCancelled: false,
     }
     this.#push(event)
     return () => {
-      event.isCancelled = true
+      event.task = null
     }
   }
 
@@ -44,7 +43,7 @@ export class Timeline {
         return
       }
       this.#pop()
-      if (next.isCancelled) continue
+      if (next.task === null) continue
       this.nowMs = next.atMs
       this.steps++
       next.task()
