@@ -1,5 +1,6 @@
 import type { Compact, Inspect, ObjectStore } from '@vivarium/log-storage'
 import type { Clock, Disk, Log, Network, Random } from '@vivarium/platform'
+import type { BackgroundTasks } from './background-tasks.ts'
 import type { BrokerChannels } from './cluster/broker-channels.ts'
 import type { Controller } from './controller/controller.ts'
 import type { Repairs } from './disks/repairs.ts'
@@ -45,6 +46,8 @@ export interface BrokerWorld {
 
 /** The parts of a broker, as they and the handlers see each other. kafka-broker.ts wires them together. */
 export interface Broker extends BrokerWorld {
+  /** @internal */
+  readonly tasks: BackgroundTasks
   readonly id: number
   readonly clusterId: string
   /**

@@ -15,10 +15,12 @@ import {
   prometheusText,
   type Random,
 } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import { ZooKeeperError, errorCode as zooKeeperErrorCode } from '@vivarium/zookeeper-client'
 import { type Phase, problemsOf, Readiness } from './admin/condition.ts'
 import { brokerMetrics, type ProcessUse } from './admin/metrics.ts'
 import { stoppingProgress } from './admin/stopping.ts'
+import { BackgroundTasks } from './background-tasks.ts'
 import { followLastBackup } from './backup/last-backup.ts'
 import type { Broker, BrokerWorld } from './broker.ts'
 import { awaitReplicas } from './cluster/await-replicas.ts'
@@ -82,6 +84,8 @@ export class KafkaBroker implements Broker {
   readonly disk: Disk
   readonly network: Network
   readonly log: Log
+  /** @internal */
+  readonly tasks: BackgroundTasks
   readonly compact: Compact | undefined
   readonly inspect: Inspect | undefined
   readonly metrics: BrokerMetrics
@@ -141,7 +145,8 @@ export class KafkaBroker implements Broker {
     this.random = world.random
     this.disk = world.disk
     this.network = world.network
-    this.log = world.log
+    this.tasks = new BackgroundTasks(world)
+    this.log = this.tasks.log
     this.compact = world.compact
     this.inspect = world.inspect
     this.#id = settings.values['broker.id']
@@ -160,10 +165,14 @@ export class KafkaBroker implements Broker {
       network: world.network,
       clock: world.clock,
       random: world.random,
-      log: world.log,
+      log: this.log,
       metrics: this.metrics,
     })
-    this.earlyRequests = new EarlyRequests({ ...world, hasTopics: () => hasLedTopics(this.zookeeper) })
+    this.earlyRequests = new EarlyRequests({
+      ...world,
+      log: this.log,
+      hasTopics: () => hasLedTopics(this.zookeeper),
+    })
     this.failovers = new PendingFailovers(this.clock, this.metadata)
     this.features = new ClusterFeatures(this)
     this.reachability = new Reachability(this, () => this.#registration?.announceReached())
@@ -344,7 +353,10 @@ export class KafkaBroker implements Broker {
     this.#registration = registration
     losses.onNoted = () =>
       background(registration.update(), error =>
-        log.warn(`Controllers will be told again that records may be missing: ${error.message}`),
+        log.warn(
+          `Controllers will be told again that records may be missing: ${error.message}`,
+          onlyIfBug(error),
+        ),
       )
     await registration.waitUntilIdIsFree()
     this.#listeners.open()

@@ -1,5 +1,6 @@
 import { background, Semaphore, type Timer } from '@vivarium/platform'
 import { type DiskReserve, isOutOfSpace } from '@vivarium/platform/internal'
+import { isBug } from '@vivarium/platform/internal/base'
 import { type Compact, compactInline } from './compaction/compaction.ts'
 import { type CleanerSettings, LogCleaner } from './compaction/log-cleaner.ts'
 import { Throttle } from './compaction/throttle.ts'
@@ -360,10 +361,12 @@ export class LogManager {
       if (this.#isStopped) return
       timer = clock.after(delayMs, () => {
         this.#timers.delete(timer)
-        const done = task()
-          .catch(error => log.error('A periodic log task failed', error))
-          .then(() => plan(Math.max(intervalMs, 1)))
-        background(done, () => {})
+        const planNext = () => plan(Math.max(intervalMs, 1))
+        background(task().then(planNext), error => {
+          if (isBug(error)) return log.error('A periodic log task has stopped because of a bug', error)
+          log.error('A periodic log task failed', error)
+          planNext()
+        })
       })
       this.#timers.add(timer)
     }

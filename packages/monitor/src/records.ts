@@ -164,6 +164,8 @@ export type FaultKind =
   | 'dead-letters-failing'
   | 'disk-full'
   | 'disk-hung'
+  | 'task-failed'
+  | 'rebalance-waiting'
   | 'log-damaged'
   | 'log-unrepairable'
 

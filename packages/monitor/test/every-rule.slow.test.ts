@@ -155,6 +155,8 @@ const scenes: Record<string, Scene> = {
   RemoteStorageReadsFailing: brokers({ remoteReadFailingSeconds: 90 }),
   DeadLettersFailing: brokers({ faults: [{ kind: 'dead-letters-failing', labels: { group: 'workers' } }] }),
   DiskReserveReached: brokers({ faults: [{ kind: 'disk-full', labels: { path: '/kafka' } }] }),
+  BackgroundTaskFailed: brokers({ faults: [{ kind: 'task-failed', labels: { task: 'Scrubbing' } }] }),
+  RebalanceWaiting: brokers({ faults: [{ kind: 'rebalance-waiting', labels: {} }] }),
   DiskHung: brokers({ faults: [{ kind: 'disk-hung', labels: { path: '/kafka' } }] }),
   LogDamaged: brokers({ faults: [{ kind: 'log-damaged', labels: { state: 'repaired' } }] }),
   RecordsDamaged: brokers({

@@ -1,5 +1,5 @@
 import type { Broker } from '../broker.ts'
-import { diskProblems } from './disk-faults.ts'
+import { faultDescriptions } from './faults.ts'
 
 /** The broker's lifecycle phase. */
 export type Phase = 'starting' | 'running' | 'stopping'
@@ -62,9 +62,7 @@ export function problemsOf(broker: Broker): string[] {
         `Partitions in ${path} that are offline, because their logs have failed: ${damaged.slice(0, 20).join(', ')}${damaged.length > 20 ? ', …' : ''}.`,
       )
   }
-  problems.push(...diskProblems(broker))
-  const { problem } = broker.rebalancer.status
-  if (problem !== '') problems.push(`The rebalance is waiting: ${problem}`)
+  problems.push(...faultDescriptions(broker))
   let refusing = 0
   let behind = 0
   for (const { isLeader, isr, effectiveMinIsr, isUnderReplicated } of replicas.partitions()) {

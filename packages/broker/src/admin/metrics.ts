@@ -6,7 +6,7 @@ import type { RequestTimes } from '../metrics/request-times.ts'
 import type { TrafficField } from '../metrics/traffic.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { Phase } from './condition.ts'
-import { diskMetrics } from './disk-faults.ts'
+import { faultMetrics } from './faults.ts'
 import { remoteMetrics } from './remote-metrics.ts'
 import { shareMetrics } from './share-metrics.ts'
 
@@ -92,7 +92,7 @@ export const brokerMetrics: readonly BrokerMetric[] = [
   gauge('vivarium_last_backup_timestamp_seconds', 'Time of the cut of the last complete backup; 0 if there is none. Not in Apache Kafka.', ({ broker }) => broker.lastBackupMs() / 1000),
   gauge('vivarium_log_lost', 'Partitions that this broker had to recreate as their leader, because the disk came back empty: records are lost. Not in Apache Kafka.', ({ broker }) => broker.replicas.lostLogs),
 
-  ...diskMetrics,
+  ...faultMetrics,
   ...remoteMetrics,
 
   // ---- Controller: 0 on all brokers but one ----

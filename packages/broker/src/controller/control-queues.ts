@@ -8,6 +8,7 @@ import {
   updateMetadata,
 } from '@vivarium/kafka-protocol'
 import { type Address, background, type Clock, type Log, sleep } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { condensed } from './condensed-requests.ts'
 import type { LiveBroker } from './controller-context.ts'
@@ -120,6 +121,7 @@ class ControlQueue {
         if (!hasWarned) {
           this.#host.log.warn(
             `${request.api} to broker ${this.broker.id} (${this.address.host}:${this.address.port}) failed and will be retried: ${(error as Error).message}`,
+            onlyIfBug(error),
           )
           hasWarned = true
         }

@@ -1,32 +1,37 @@
 import type { LogDirectory, PartitionLog } from '@vivarium/log-storage'
 import { type Clock, type Disk, type Log, sleep } from '@vivarium/platform'
 import { DiskReserve } from '@vivarium/platform/internal'
+import type { BackgroundTasks } from '../background-tasks.ts'
 import type { BrokerSettings } from '../settings.ts'
 
 const checkMs = 1_000
 const checkWhileFullMs = 500
 
+interface DiskWatchHost {
+  readonly settings: BrokerSettings
+  readonly disk: Disk
+  readonly clock: Clock
+  readonly log: Log
+  readonly tasks: BackgroundTasks
+}
+
 /** Watches the disks of the log directories, and frees what it can on those that are full. */
 export class DiskWatch {
   /** By the path of the log directory. */
   readonly reserves: ReadonlyMap<string, DiskReserve>
-  /** The logs report to these two (`scrubber.ts`). */
+  /** The offset at which each log was last read. The scrubber checks the offsets that do not advance. */
   readonly reads = new Map<PartitionLog, number>()
+  /** The logs that have found damage and wait for a repair. */
   readonly damaged = new Set<PartitionLog>()
   readonly #clock: Clock
-  readonly #log: Log
+  readonly #tasks: BackgroundTasks
   readonly #reclaimers: ((directory: LogDirectory) => void | Promise<void>)[] = []
   readonly #stopping = new AbortController()
 
-  constructor({
-    settings,
-    disk,
-    clock,
-    log,
-  }: { settings: BrokerSettings; disk: Disk; clock: Clock; log: Log }) {
+  constructor({ settings, disk, clock, log, tasks }: DiskWatchHost) {
     this.#clock = clock
-    this.#log = log.named('kafka.log.LogManager')
-    const world = { disk, clock, log: this.#log }
+    this.#tasks = tasks
+    const world = { disk, clock, log: log.named('kafka.log.LogManager') }
     const options = {
       reserveBytes: settings.values['vivarium.disk.reserve.bytes'],
       whenExhausted: 'wait',
@@ -62,11 +67,7 @@ export class DiskWatch {
 
   /** Runs a task again and again, each time after a pause, until the broker stops. */
   repeat(what: string, pauseMs: number, task: () => Promise<void>): void {
-    void sleep(this.#clock, pauseMs, this.stopping).then(async () => {
-      if (this.stopping.aborted) return
-      await task().catch(error => this.stopping.aborted || this.#log.warn(`${what} has failed`, error))
-      this.repeat(what, pauseMs, task)
-    })
+    this.#tasks.repeat(what, pauseMs, this.stopping, task)
   }
 
   stop(): void {

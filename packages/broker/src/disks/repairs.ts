@@ -2,6 +2,7 @@ import { BatchCursor, errorCode } from '@vivarium/kafka-protocol'
 import { readReplica } from '@vivarium/kafka-protocol/internal'
 import type { PartitionLog } from '@vivarium/log-storage'
 import { backoff, Semaphore } from '@vivarium/platform'
+import { isBug } from '@vivarium/platform/internal/base'
 import type { ClusterFeatures } from '../metadata/cluster-features.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { ReplicaManager, ReplicationHost } from '../replication/replica-manager.ts'
@@ -78,6 +79,7 @@ export class Repairs {
       if ((await this.#semaphore.run(() => log.repair(sources))) > 0)
         this.lastMs = this.#broker.clock.monotonicMs()
     } catch (error) {
+      if (isBug(error)) throw error
       if (log.isOpen)
         this.#broker.log.warn(`The repair of ${log.name} has failed, and will be retried`, error)
     }

@@ -18,8 +18,10 @@
  * - A segment that cannot be read does not end the pass. Otherwise it would hide the damage in later segments.
  * - Spot checks and repairs also run if scrubbing is disabled.
  */
+
 import { type PartitionLog, Throttle } from '@vivarium/log-storage'
 import { sleep } from '@vivarium/platform'
+import { isBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import { resignWhereUnfit } from './resignations.ts'
 
@@ -59,7 +61,10 @@ export function startScrubbing(broker: Broker): void {
         readBytes += info.sizeBytes + seekBytes
         await log
           .verify(info, sizeBytes => throttle.take(sizeBytes || seekBytes))
-          .catch(error => broker.log.error(`Cannot verify ${log.name}`, error))
+          .catch(error => {
+            if (isBug(error)) throw error
+            broker.log.error(`Cannot verify ${log.name}`, error)
+          })
       }
     await sleep(clock, Math.min(maxRestMs, (restRatio * 1000 * readBytes) / bytesPerSecond), disks.stopping)
   })

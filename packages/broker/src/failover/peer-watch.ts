@@ -1,6 +1,7 @@
 import { encodeRequest } from '@vivarium/kafka-protocol'
 import { peerHeartbeat } from '@vivarium/kafka-protocol/internal'
 import { type Address, background, backoff, type Connection, type Log, sleep } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import type { Peer } from '../metadata/cluster-features.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
@@ -165,7 +166,10 @@ export class PeerWatch {
       return isUrgent
     } catch (error) {
       if (!this.#hasWarned && !this.#stopping.signal.aborted)
-        this.#log.warn(`Cannot report that broker ${this.peer.id} ${symptom}: ${(error as Error).message}`)
+        this.#log.warn(
+          `Cannot report that broker ${this.peer.id} ${symptom}: ${(error as Error).message}`,
+          onlyIfBug(error),
+        )
       this.#hasWarned = true
       return false
     }

@@ -1,4 +1,5 @@
 import type { Log, Timer } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
 import { isCode, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
@@ -56,7 +57,10 @@ export class Refutation {
       .catch((error: Error) => {
         // The next session begins with another check.
         if (this.#isStopped || isCode(error, zooKeeperErrorCode.SESSIONEXPIRED)) return
-        this.#log.warn(`Cannot check whether other brokers suspect this one: ${error.message}`)
+        this.#log.warn(
+          `Cannot check whether other brokers suspect this one: ${error.message}`,
+          onlyIfBug(error),
+        )
         this.#checkIn(retryMs)
       })
   }

@@ -9,6 +9,7 @@ import {
   type RecordToWrite,
 } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Random, type Timer } from '@vivarium/platform'
+import type { BackgroundTasks } from '../background-tasks.ts'
 import { commitErrors, coordinatorErrors, groupErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
 import { partitionKey, splitPartition, type TopicPartition } from '../coordination/topic-partitions.ts'
@@ -51,6 +52,8 @@ export interface OffsetToCommit extends TopicPartition {
 
 /** The parts of its broker that the coordinator uses. */
 export interface CoordinatorHost {
+  /** @internal */
+  readonly tasks: BackgroundTasks
   readonly id: number
   readonly settings: BrokerSettings
   readonly configs: EntityConfigs
@@ -166,7 +169,7 @@ export class GroupCoordinator {
   }
 
   start(): void {
-    const { clock, settings } = this.#broker
+    const { clock, settings, tasks } = this.#broker
     this.#runtime.start()
     this.#timers.push(
       clock.every(tickMs, () => {
@@ -177,10 +180,8 @@ export class GroupCoordinator {
             this.kinds.downgradeIfClassic(group, nowMs)
           }
       }),
-      clock.every(settings.values['offsets.retention.check.interval.ms'], () =>
-        background(this.#expireOffsets(), error =>
-          this.#log.error('Could not delete expired offsets', error),
-        ),
+      tasks.every('Deleting expired offsets', settings.values['offsets.retention.check.interval.ms'], () =>
+        this.#expireOffsets(),
       ),
     )
   }

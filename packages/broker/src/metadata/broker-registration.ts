@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { randomUuid } from '@vivarium/kafka-protocol'
 import { background, type Clock, ConfigError, type Disk, type Log, sleep } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { SessionSecret } from '@vivarium/zookeeper-client'
 import type { BrokerSettings } from '../settings.ts'
 import { featuresOf } from './cluster-features.ts'
@@ -149,7 +150,7 @@ export class BrokerRegistration {
   announceShutdown(): void {
     this.#isStopping = true
     background(this.update(), error =>
-      this.#log.info(`Other brokers were not told of the shutdown: ${error.message}`),
+      this.#log.info(`Other brokers were not told of the shutdown: ${error.message}`, onlyIfBug(error)),
     )
   }
 
@@ -160,7 +161,10 @@ export class BrokerRegistration {
   announceReached(): void {
     if (!this.#saysUnreached) return
     background(this.update(), error =>
-      this.#log.info(`The controller was not told that this broker is reachable: ${error.message}`),
+      this.#log.info(
+        `The controller was not told that this broker is reachable: ${error.message}`,
+        onlyIfBug(error),
+      ),
     )
   }
 

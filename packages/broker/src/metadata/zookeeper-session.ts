@@ -1,4 +1,5 @@
 import { background, type Clock, type Log, type Network, type Random, type Timer } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import {
   type ClientAccess,
   errorCode,
@@ -275,7 +276,9 @@ export class ZooKeeperSession {
       if (state === 'connected') this.dataLoss = null
       else if (state === 'connecting')
         this.#diagnosis = clock.every(diagnosisMs, () =>
-          background(this.#diagnose(), ({ message }) => this.#log.warn(`Still disconnected: ${message}`)),
+          background(this.#diagnose(), error =>
+            this.#log.warn(`Still disconnected: ${error.message}`, onlyIfBug(error)),
+          ),
         )
       if (state === 'expired') this.#beginRenewal()
       // The operator may be changing the users of the ensemble right now.

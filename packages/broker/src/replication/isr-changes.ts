@@ -1,5 +1,6 @@
 import { alterPartition, errorCode, errorName } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, sleep } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
@@ -90,7 +91,8 @@ export class IsrChanges {
         for (const proposal of stale) clock.after(staleRetryMs, () => this.#add(proposal))
         hasWarned = false
       } catch (error) {
-        if (!hasWarned) log.warn(`The ISR cannot be changed at the moment: ${(error as Error).message}`)
+        if (!hasWarned)
+          log.warn(`The ISR cannot be changed at the moment: ${(error as Error).message}`, onlyIfBug(error))
         hasWarned = true
         this.#waiting.push(...sent)
         await sleep(clock, retryMs)

@@ -9,6 +9,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { LogError, type RemotePart } from '@vivarium/log-storage'
 import { background, backoff, type Clock, type Log } from '@vivarium/platform'
+import { isBug, onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { hasSpaceToFollow, mayAppendFetched } from '../disk-space/full-disks.ts'
 import type { Release } from '../requests/block-pool.ts'
@@ -153,7 +154,10 @@ export class ReplicaFetcher {
       } catch (error) {
         if (this.#isStopped) break
         if (!this.#hasWarned)
-          this.#log.warn(`${this.#name} cannot fetch, and will retry: ${(error as Error).message}`)
+          this.#log.warn(
+            `${this.#name} cannot fetch, and will retry: ${(error as Error).message}`,
+            onlyIfBug(error),
+          )
         this.#hasWarned = true
         this.#plan.restartSession()
         await this.#pause(backoffMs)
@@ -344,8 +348,9 @@ export class ReplicaFetcher {
       await log.written()
       this.#plan.moveToEnd(one)
       this.#resumeAtRate(one)
-    } catch {
-      // The log has reported the failure of its disk.
+    } catch (error) {
+      // The log has already reported a failure of its disk.
+      if (isBug(error)) this.#log.error(`${this.#name} stopped following ${log.name}`, error)
       this.#plan.fail(one)
     }
   }
@@ -380,7 +385,8 @@ export class ReplicaFetcher {
 
   #delay(one: FollowedPartition, error: Error | null): void {
     const { clock, backoffMs } = this.#options
-    if (error !== null) this.#log.error(`${this.#name} ${one.partition.log.name}: ${error.message}`)
+    if (error !== null)
+      this.#log.error(`${this.#name} ${one.partition.log.name}: ${error.message}`, onlyIfBug(error))
     const delayMs =
       error === null ? backoff({ initialMs: initialBackoffMs, maxMs: backoffMs }, one.retries++) : backoffMs
     this.#plan.delay(one, clock.monotonicMs() + delayMs)

@@ -9,6 +9,7 @@ import {
 } from '@vivarium/log-storage'
 import { background, type Clock, type Disk, type Log, type Random } from '@vivarium/platform'
 import { isOutOfSpace } from '@vivarium/platform/internal'
+import type { BackgroundTasks } from '../background-tasks.ts'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { DiskWatch } from '../disk-space/disk-watch.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
@@ -33,6 +34,8 @@ import { ReplicationThrottle } from './replication-throttle.ts'
 
 /** The parts of its broker that replication uses. */
 export interface ReplicationHost {
+  /** @internal */
+  readonly tasks: BackgroundTasks
   readonly id: number
   readonly clusterId: string
   /** The broker epoch; changes with each registration. */

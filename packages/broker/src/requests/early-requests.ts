@@ -1,5 +1,6 @@
 import type { UpdateMetadataRequest } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Timer } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import { CloseConnection } from './late-requests.ts'
 
 /** Maximum number and total size of waiting requests. Clients beyond that must reconnect. */
@@ -94,7 +95,10 @@ export class EarlyRequests {
     }
     const check = () =>
       background(hasTopics().then(decide), error => {
-        log.warn(`Clients are waiting for the controller to send the topic metadata: ${error.message}`)
+        log.warn(
+          `Clients are waiting for the controller to send the topic metadata: ${error.message}`,
+          onlyIfBug(error),
+        )
         decide(true)
       })
     this.#timer = clock.after(recheckMs, check)

@@ -16,6 +16,7 @@ import {
   type TlsServer,
 } from '@vivarium/platform'
 import { isLoopback } from '@vivarium/platform/internal/base'
+import type { BackgroundTasks } from '../background-tasks.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
@@ -42,6 +43,8 @@ const loginTimeoutMs = 30_000
 
 /** The parts of the broker that `Security` uses. */
 interface SecurityHost {
+  /** @internal */
+  readonly tasks: BackgroundTasks
   readonly settings: BrokerSettings
   readonly metrics: BrokerMetrics
   readonly configs: EntityConfigs

@@ -12,6 +12,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import type { RemotePartition, RemoteSegment } from '@vivarium/log-storage'
 import { background, type Clock, type Log, sleep } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { readEvent, writeSegment, writeState } from './metadata-events.ts'
@@ -238,7 +239,10 @@ export class MetadataTopic {
       } catch (error) {
         if (this.#isStopped) break
         if (!hasWarned)
-          this.#log.warn(`Cannot read ${metadataTopic} from broker ${leader}: ${(error as Error).message}`)
+          this.#log.warn(
+            `Cannot read ${metadataTopic} from broker ${leader}: ${(error as Error).message}`,
+            onlyIfBug(error),
+          )
         hasWarned = true
         await sleep(this.#host.clock, retryBackoffMs)
       }

@@ -8,6 +8,8 @@ import {
   RemoteReader,
 } from '@vivarium/log-storage'
 import { background, Semaphore, type Timer } from '@vivarium/platform'
+import { isBug } from '@vivarium/platform/internal/base'
+import type { BackgroundTasks } from '../background-tasks.ts'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
@@ -39,6 +41,8 @@ const toleratedReadFailureMs = 3_000
 
 /** The parts of the broker that `TieredStorage` uses. */
 export interface TieringHost extends SegmentMaintenanceHost {
+  /** @internal */
+  readonly tasks: BackgroundTasks
   /** @internal */
   readonly keptTopics: KeptTopics
   readonly replicas: ReplicaManager
@@ -233,13 +237,14 @@ export class TieredStorage {
 
   /** Runs the task unless the previous one of this name is still running. Failed tasks are retried in the next interval. */
   #schedule(name: string, task: () => Promise<void>): void {
-    if (!this.#tasks.has(name)) this.#run(name, task)
+    if (!this.#tasks.has(name) && !this.#host.tasks.bugs.has(backgroundTaskName(name))) this.#run(name, task)
   }
 
   #run(name: string, task: () => Promise<void>): void {
     const startMs = this.#host.clock.monotonicMs()
     const done = this.#enqueue(name, task).then(() => this.#failures.recovered(name))
     background(done, error => {
+      if (isBug(error)) return this.#host.tasks.reportStopped(backgroundTaskName(name), error)
       if (this.#isStopped) return
       const effect = name.startsWith(metadataTopic)
         ? 'Segments of deleted topics cannot be removed'
@@ -314,4 +319,9 @@ export class TieredStorage {
       await this.maintenance.removeLateObjects(remote)
     }
   }
+}
+
+/** Each partition has a task of its own, so that a bug stops the uploads of that partition only. */
+function backgroundTaskName(partition: string): string {
+  return `Tiered storage of ${partition}`
 }

@@ -1,5 +1,6 @@
 import { buildBatch, errorCode } from '@vivarium/kafka-protocol'
 import { background, type Log, sleep, type Timer } from '@vivarium/platform'
+import type { BackgroundTasks } from '../background-tasks.ts'
 import { coordinatorErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
 import type { ClusterFeatures } from '../metadata/cluster-features.ts'
@@ -20,6 +21,8 @@ const maxWaitMs = 50
 
 /** The parts of its broker that the coordinator uses. */
 export interface TransactionHost extends MarkerHost {
+  /** @internal */
+  readonly tasks: BackgroundTasks
   readonly metrics: BrokerMetrics
   readonly features: ClusterFeatures
   readonly producerIds: ProducerIds
@@ -65,15 +68,19 @@ export class TransactionCoordinator {
   }
 
   start(): void {
-    const { clock, settings } = this.#broker
+    const { tasks, settings } = this.#broker
     const { values } = settings
     this.#runtime.start()
     this.#timers.push(
-      clock.every(values['transaction.abort.timed.out.transaction.cleanup.interval.ms'], () =>
-        this.#abortOverdue(),
+      tasks.every(
+        'Aborting timed-out transactions',
+        values['transaction.abort.timed.out.transaction.cleanup.interval.ms'],
+        () => this.#abortOverdue(),
       ),
-      clock.every(values['transaction.remove.expired.transaction.cleanup.interval.ms'], () =>
-        this.#forgetUnused(),
+      tasks.every(
+        'Expiring transactional ids',
+        values['transaction.remove.expired.transaction.cleanup.interval.ms'],
+        () => this.#forgetUnused(),
       ),
     )
   }

@@ -1,6 +1,7 @@
 import { errorCode, errorName } from '@vivarium/kafka-protocol'
 import { traceProducers } from '@vivarium/kafka-protocol/internal'
-import { background, type Log, type Timer } from '@vivarium/platform'
+import type { Log } from '@vivarium/platform'
+import { isBug } from '@vivarium/platform/internal/base'
 import { partitionKey } from '../coordination/topic-partitions.ts'
 import { paths, readPartitionState } from '../metadata/zookeeper-layout.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
@@ -43,8 +44,7 @@ export class HangingTransactions {
   /** By partition and start offset. */
   #watched = new Map<string, Watched>()
   #checkedMs: number
-  #timer: Timer | null = null
-  #isStopped = false
+  readonly #stopping = new AbortController()
   /** Number of hanging transactions that this broker has aborted. */
   abortedCount = 0
 
@@ -55,21 +55,13 @@ export class HangingTransactions {
   }
 
   start(): void {
-    const { clock, settings } = this.#broker
-    if (this.#isStopped) return
-    this.#timer = clock.after(
-      settings.values['transaction.abort.timed.out.transaction.cleanup.interval.ms'],
-      () =>
-        background(
-          this.#check().finally(() => this.start()),
-          error => this.#isStopped || this.#log.warn('Could not check for hanging transactions', error),
-        ),
-    )
+    const { tasks, settings } = this.#broker
+    const pauseMs = settings.values['transaction.abort.timed.out.transaction.cleanup.interval.ms']
+    tasks.repeat('Checking for hanging transactions', pauseMs, this.#stopping.signal, () => this.#check())
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#stopping.abort()
   }
 
   /** The hanging transactions that an operator must end. */
@@ -182,6 +174,7 @@ export class HangingTransactions {
       const count = metadata.topic(transactionTopic)?.partitions.size ?? 0
       return epochsOf(traces).size === count ? traces : null
     } catch (error) {
+      if (isBug(error)) throw error
       this.#log.info(`Will check again for hanging transactions: ${(error as Error).message}`)
       return null
     }
@@ -208,7 +201,7 @@ export class HangingTransactions {
 
   async #abort(one: Watched): Promise<void> {
     // A newer batch may belong to a transaction that began after the coordinator's response.
-    if (this.#isStopped || !isUnchanged(one)) return
+    if (this.#stopping.signal.aborted || !isUnchanged(one)) return
     const { partition, producerId, producerEpoch, startOffset } = one
     const coordinatorEpoch = Math.max(0, one.coordinatorEpoch)
     const marker = { producerId, producerEpoch, coordinatorEpoch, transactionResult: false }

@@ -1,6 +1,6 @@
 import { errorCode, writeTxnMarkers } from '@vivarium/kafka-protocol'
 import { background, type Log } from '@vivarium/platform'
-import { pushTo } from '@vivarium/platform/internal/base'
+import { onlyIfBug, pushTo } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { splitPartition, topicsOf } from '../coordination/topic-partitions.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
@@ -165,7 +165,10 @@ export class TransactionMarkers {
       for (const [delivery, keys] of sent)
         this.#settle(delivery, keys, key => codes.get(`${delivery.transaction.producerId} ${key}`))
     } catch (error) {
-      this.#log.info(`Will retry the transaction markers for broker ${broker}: ${(error as Error).message}`)
+      this.#log.info(
+        `Will retry the transaction markers for broker ${broker}: ${(error as Error).message}`,
+        onlyIfBug(error),
+      )
       for (const [delivery, keys] of sent) this.#dispatchLater(delivery, keys)
     }
   }

@@ -113,4 +113,31 @@ export const faultRules: readonly Rule[] = [
       summary: `Offsets ${offsets} of ${topic}-${partition} cannot be repaired. To skip them: vivarium skip-damaged --topic ${topic} --partition ${partition} --offsets ${offsets}`,
     }),
   ),
+  faultRule(
+    'task-failed',
+    {
+      name: 'BackgroundTaskFailed',
+      when: 'a background task of a broker, such as scrubbing, retention or rebalancing, has hit a bug',
+      severity: 'critical',
+      forSeconds: 0,
+      advice:
+        "The broker keeps serving clients, but the task may have stopped. Report the stack trace in the broker's log, and restart the broker to start the task again.",
+    },
+    ({ task = '' }, broker) => ({
+      labels: { broker, task },
+      summary: `The background task "${task}" of ${broker} has hit a bug`,
+    }),
+  ),
+  faultRule(
+    'rebalance-waiting',
+    {
+      name: 'RebalanceWaiting',
+      when: 'a rebalance or drain cannot continue, for example because the replicas do not fit on the remaining disks',
+      severity: 'warning',
+      forSeconds: 300,
+      advice:
+        '`vivarium rebalance --status` prints the reason and the fix. The rebalance continues by itself once the obstacle is gone.',
+    },
+    () => ({ labels: {}, summary: 'A rebalance or drain cannot continue' }),
+  ),
 ]

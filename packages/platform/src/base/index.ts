@@ -1,4 +1,5 @@
 // Small, pure building blocks for Vivarium's own packages. They may change in any release.
+export { isBug, onlyIfBug } from './bugs.ts'
 export { getOrInsert, partitionPoint, pushTo } from './collections.ts'
 export {
   isJsonObject,

@@ -76,6 +76,14 @@ export class SimulatedBroker extends SimulatedServer<KafkaBroker> {
       const remoteStore = this.remoteStore?.from(access)
       const broker = new KafkaBroker(settings, { ...access, log, remoteStore }, end)
       process.server = broker
+      // The error is thrown by an event of the timeline, so that no catch block of the broker can swallow it.
+      broker.tasks.onBug = (task, cause) =>
+        this.world.timeline.after(0, () => {
+          throw new Error(
+            `The background task "${task}" of broker ${this.id} has hit a bug: ${cause.stack}`,
+            { cause },
+          )
+        })
       this.onCreated(broker)
       await broker.start()
       process.isStarted = true

@@ -7,6 +7,7 @@ import {
   scramHashes,
 } from '@vivarium/kafka-protocol'
 import { type Clock, ConfigError, type Log, type Random, type Timer } from '@vivarium/platform'
+import type { BackgroundTasks } from '../../background-tasks.ts'
 import { ChangeNotices } from '../../metadata/change-notices.ts'
 import type { ZooKeeperSession } from '../../metadata/zookeeper-session.ts'
 import type { BrokerSettings } from '../../settings.ts'
@@ -17,6 +18,8 @@ const root = '/delegation_token'
 const tokenPath = (id: string) => `${root}/tokens/${id}`
 
 interface TokensHost {
+  /** @internal */
+  readonly tasks: BackgroundTasks
   readonly settings: BrokerSettings
   readonly zookeeper: ZooKeeperSession
   readonly clock: Clock
@@ -52,16 +55,16 @@ export class DelegationTokens {
 
   /** `isController` tells whether this broker must delete expired tokens. */
   async start(isController: () => boolean): Promise<void> {
-    const { zookeeper, clock, settings, log } = this.#broker
+    const { zookeeper, clock, settings, tasks } = this.#broker
     await zookeeper.ensure(`${root}/tokens`)
     await zookeeper.ensure(`${root}/token_changes`)
     zookeeper.onSession({ name: 'the delegation tokens', onRenewed: () => this.#loadAll() })
     await this.#loadAll()
-    this.#timer = clock.every(settings.values['delegation.token.expiry.check.interval.ms'], () => {
+    const intervalMs = settings.values['delegation.token.expiry.check.interval.ms']
+    this.#timer = tasks.every('Deleting expired delegation tokens', intervalMs, async () => {
       if (!isController()) return
-      for (const token of this.#tokens.values())
-        if (token.expiryMs < clock.wallMs())
-          this.#remove(token).catch(error => log.warn('Could not delete an expired token', error))
+      const expired = [...this.#tokens.values()].filter(({ expiryMs }) => expiryMs < clock.wallMs())
+      await Promise.all(expired.map(token => this.#remove(token)))
     })
   }
 

@@ -7,6 +7,8 @@ const metricNames: Readonly<Record<FaultKind, string>> = {
   'dead-letters-failing': 'vivarium_share_group_dead_letters_failing',
   'disk-full': 'vivarium_log_directory_full',
   'disk-hung': 'vivarium_log_directory_hung',
+  'task-failed': 'vivarium_background_task_failed',
+  'rebalance-waiting': 'vivarium_rebalance_waiting',
   'log-damaged': 'vivarium_log_damaged',
   'log-unrepairable': 'vivarium_log_unrepairable',
 }

@@ -1,5 +1,6 @@
 import { buildBatch, errorCode } from '@vivarium/kafka-protocol'
-import { background, type Clock, type Log, type Timer } from '@vivarium/platform'
+import { type Clock, type Log, type Timer } from '@vivarium/platform'
+import type { BackgroundTasks } from '../../../background-tasks.ts'
 import { coordinatorErrors } from '../../../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../../../coordination/coordinator-runtime.ts'
 import type { MetadataCache } from '../../../metadata/metadata-cache.ts'
@@ -23,6 +24,8 @@ export const shareStateTopic = '__share_group_state'
 
 /** The parts of its broker that the coordinator uses. */
 export interface ShareStateHost {
+  /** @internal */
+  readonly tasks: BackgroundTasks
   readonly replicas: ReplicaManager
   readonly metadata: MetadataCache
   readonly metrics: BrokerMetrics
@@ -67,15 +70,11 @@ export class ShareStateCoordinator {
 
   start(): void {
     this.#runtime.start()
-    this.#timer = this.#broker.clock.every(pruneIntervalMs, () => {
-      for (const statePartition of [...this.#runtime.loaded()])
-        background(this.#prune(statePartition), error =>
-          this.#log.error(
-            `Could not delete old records of ${shareStateTopic}-${statePartition.index}`,
-            error,
-          ),
-        )
-    })
+    this.#timer = this.#broker.tasks.every(
+      `Deleting old records of ${shareStateTopic}`,
+      pruneIntervalMs,
+      () => Promise.all([...this.#runtime.loaded()].map(statePartition => this.#prune(statePartition))),
+    )
   }
 
   stop(): void {

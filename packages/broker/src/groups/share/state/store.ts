@@ -1,5 +1,6 @@
 import { type Api, errorCode } from '@vivarium/kafka-protocol'
 import { background, backoff, type Log, sleep } from '@vivarium/platform'
+import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../../../cluster/broker-channels.ts'
 import { autoCreateTopic, type TopicHost } from '../../../metadata/topic-creation.ts'
 import { type ShareStateCoordinator, shareStateTopic } from './coordinator.ts'
@@ -142,7 +143,10 @@ export class ShareStateStore {
       const none = { errorCode: errorCode.UNKNOWN_SERVER_ERROR }
       for (const { id, settle } of operations) settle(answers.get(shareKey(id)) ?? none)
     } catch (error) {
-      this.#log.info(`Could not reach the share coordinator on broker ${broker}: ${(error as Error).message}`)
+      this.#log.info(
+        `Could not reach the share coordinator on broker ${broker}: ${(error as Error).message}`,
+        onlyIfBug(error),
+      )
       for (const { settle } of operations) settle({ errorCode: errorCode.NETWORK_EXCEPTION })
     }
   }

@@ -13,7 +13,7 @@ const faults: readonly {
   metric: string
   help: string
   find(broker: Broker): Labels[]
-  describe(labels: Labels): string
+  describe(labels: Labels, broker: Broker): string
 }[] = [
   {
     metric: 'vivarium_log_directory_full',
@@ -56,13 +56,30 @@ const faults: readonly {
     describe: ({ topic, partition, offsets }) =>
       `Offsets ${offsets} of ${topic}-${partition} are damaged, and no good copy was found. See vivarium skip-damaged.`,
   },
+  {
+    metric: 'vivarium_background_task_failed',
+    help: 'A background task that has hit a bug since the broker started.',
+    find: ({ tasks }) => Array.from(tasks.bugs.keys(), task => ({ task })),
+    describe: ({ task }, { tasks }) =>
+      `The background task "${task}" has hit a bug (${tasks.bugs.get(String(task))}). Report the stack trace in the log, and restart the broker.`,
+  },
+  {
+    metric: 'vivarium_rebalance_waiting',
+    help: 'The controller cannot continue a rebalance or drain.',
+    find: ({ rebalancer }) => (rebalancer.status.problem === '' ? [] : [{}]),
+    describe: (_labels, { rebalancer }) => `The rebalance is waiting: ${rebalancer.status.problem}`,
+  },
 ]
 
-export function diskProblems(broker: Broker): string[] {
-  return faults.flatMap(({ find, describe }) => find(broker).slice(0, maxReported).map(describe))
+export function faultDescriptions(broker: Broker): string[] {
+  return faults.flatMap(({ find, describe }) =>
+    find(broker)
+      .slice(0, maxReported)
+      .map(labels => describe(labels, broker)),
+  )
 }
 
-export const diskMetrics: readonly Metric<{ broker: Broker }>[] = faults.map(({ metric, help, find }) => ({
+export const faultMetrics: readonly Metric<{ broker: Broker }>[] = faults.map(({ metric, help, find }) => ({
   name: metric,
   kind: 'gauge',
   about: `${help} Not in Apache Kafka.`,

@@ -1,0 +1,105 @@
+/**
+ * Runs a broker's periodic tasks, and makes the bugs of all its background work visible.
+ *
+ * Nobody waits for the result of a background task. If its errors were only logged and retried, a bug would look
+ * like a slow peer for ever. If a bug crashed the process, then stored data that triggers the bug would crash
+ * every broker that reads it, after every restart. So a bug (see `isBug`) has these consequences:
+ *
+ *     kind of task                                      operational error      bug
+ *     periodic: scrubbing, retention, rebalancing       retried next time      the task stops until a restart
+ *     single job: loading a partition, one upload       logged                 the job ends
+ *     request loop: fetching, ISR changes, markers      retried                retried, as writes depend on it
+ *
+ * In all three cases, the bug appears in `/health`, raises the alert BackgroundTaskFailed, and fails a simulation.
+ * Tasks that this class does not run only have to pass the error to their logger, because all loggers of a broker
+ * derive from `log`.
+ *
+ * The timers that expire group members, shrink ISRs and detect crashes are different. They read no stored data, and
+ * a broker without them would stall its clients, so a bug in them crashes the process and other brokers take over.
+ */
+import { type Clock, type Log, sleep, type Timer } from '@vivarium/platform'
+import { isBug } from '@vivarium/platform/internal/base'
+
+/** This logger reports failed requests. They are not background work, and a client must not be able to raise the alert. */
+const requestLogger = 'kafka.network.Processor'
+
+type Task = () => void | Promise<unknown>
+
+export class BackgroundTasks {
+  /** The broker's root logger. It records each bug that is logged, under the name of the logger. */
+  readonly log: Log
+  /** Called with the first bug of each task. */
+  onBug: (task: string, error: Error) => void = () => {}
+  readonly #clock: Clock
+  readonly #plainLog: Log
+  readonly #bugs = new Map<string, Error>()
+
+  constructor({ clock, log }: { clock: Clock; log: Log }) {
+    this.#clock = clock
+    this.#plainLog = log
+    this.log = this.#recordingBugs(log, 'kafka.Kafka')
+  }
+
+  /** The first bug of each task that has had a bug, by the name of the task. */
+  get bugs(): ReadonlyMap<string, Error> {
+    return this.#bugs
+  }
+
+  /** Starts a task at a fixed rate, even if its previous run has not ended. */
+  every(name: string, intervalMs: number, task: Task): Timer {
+    const timer = this.#clock.every(intervalMs, async () => {
+      await this.#run(name, task)
+      if (this.#bugs.has(name)) timer.cancel()
+    })
+    return timer
+  }
+
+  /** Runs a task again and again, each time after a pause, until `stopping` is aborted. */
+  repeat(name: string, pauseMs: number, stopping: AbortSignal, task: Task): void {
+    void sleep(this.#clock, pauseMs, stopping).then(async () => {
+      if (stopping.aborted) return
+      await this.#run(name, task, stopping)
+      if (!this.#bugs.has(name)) this.repeat(name, pauseMs, stopping, task)
+    })
+  }
+
+  /** Reports that a task has stopped because of a bug. */
+  reportStopped(name: string, error: Error): void {
+    this.#plainLog.error(`${name} has stopped because of a bug. Report it, and restart the broker`, error)
+    this.#record(name, error)
+  }
+
+  async #run(name: string, task: Task, stopping?: AbortSignal): Promise<void> {
+    try {
+      await task()
+    } catch (error) {
+      if (isBug(error)) this.reportStopped(name, error as Error)
+      else if (!stopping?.aborted) this.#plainLog.warn(`${name} has failed`, error)
+    }
+  }
+
+  #record(name: string, error: Error): void {
+    if (this.#bugs.has(name)) return
+    this.#bugs.set(name, error)
+    this.onBug(name, error)
+  }
+
+  #recordingBugs(log: Log, name: string): Log {
+    if (name === requestLogger) return log
+    const at = (level: 'error' | 'warn' | 'info') => (message: string, error?: unknown) => {
+      log[level](message, error)
+      if (error !== undefined && isBug(error)) this.#record(name, error as Error)
+    }
+    return {
+      error: at('error'),
+      warn: at('warn'),
+      info: at('info'),
+      debug: (message, error) => log.debug(message, error),
+      get isDebugEnabled() {
+        return log.isDebugEnabled
+      },
+      levels: log.levels,
+      named: other => this.#recordingBugs(log.named(other), other),
+    }
+  }
+}

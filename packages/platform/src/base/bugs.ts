@@ -1,0 +1,16 @@
+import { AssertionError } from '../assert.ts'
+
+const bugTypes = [AssertionError, TypeError, RangeError, ReferenceError]
+
+/**
+ * Whether an error is a programming error, as opposed to a failure of a disk, the network or a peer. The error's
+ * cause is ignored, because code that wraps an error has expected it.
+ */
+export function isBug(error: unknown): boolean {
+  return bugTypes.some(type => error instanceof type)
+}
+
+/** Returns the error if it is a bug. Use it as a logger's last argument, so that only bugs print a stack trace. */
+export function onlyIfBug(error: unknown): unknown {
+  return isBug(error) ? error : undefined
+}
