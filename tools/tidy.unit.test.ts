@@ -95,7 +95,7 @@ const pure = [
   /^packages\/broker\/src\/groups\/(group\.ts|consumer\/(?!live-group|classic-members)|share\/delivery\/deliveries)/,
   /^packages\/broker\/src\/(transactions\/transaction\.ts|tiering\/remote-retention)/,
   /^packages\/broker\/src\/controller\/(?!control-queues|controller\.ts|controller-election|event-queue|known-changes|znode-effects)/,
-  /^packages\/broker\/src\/planner\//,
+  /^packages\/broker\/src\/(planner\/|rebalance\/(auto-rebalance|measurement|obstacles|plan|progress-watch))/,
   /^packages\/broker\/src\/failover\/verdicts/,
   /^packages\/broker\/src\/replication\/(fetch-plan|fetch-sessions|replica-progress|replica-selector|truncation)/,
   /^packages\/kafka-client\/src\/consumer\/(membership\/(assignors|classic-membership)|progress\/positions|processing\/(partition-task|failures))/,

@@ -2,7 +2,7 @@
  * Runs a broker's periodic tasks, and makes the bugs of all its background work visible.
  *
  * Nobody waits for the result of a background task. If its errors were only logged and retried, a bug would look
- * like a slow peer for ever. If a bug crashed the process, then stored data that triggers the bug would crash
+ * like a slow peer forever. If a bug crashed the process, then stored data that triggers the bug would crash
  * every broker that reads it, after every restart. So a bug (see `isBug`) has these consequences:
  *
  *     kind of task                                      operational error      bug
@@ -23,7 +23,8 @@ import { isBug } from '@vivarium/platform/internal/base'
 /** This logger reports failed requests. They are not background work, and a client must not be able to raise the alert. */
 const requestLogger = 'kafka.network.Processor'
 
-type Task = () => void | Promise<unknown>
+/** A task may return a promise. */
+type Task = () => unknown
 
 export class BackgroundTasks {
   /** The broker's root logger. It records each bug that is logged, under the name of the logger. */

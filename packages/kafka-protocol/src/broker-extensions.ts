@@ -88,6 +88,18 @@ export const rebalance = api(
   },
 )
 
+/** Asks a broker for the facts about its log directories that DescribeLogDirs lacks. */
+export const describeDisks = api(
+  { key: 20_031, name: 'DescribeDisks', versions: [0, 0], flexibleFrom: 0 },
+  {},
+  {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    /** Directories of one machine that have the same `fileSystemId` share their free space. */
+    directories: array({ path: string(), fileSystemId: string(), reserveBytes: int64() }),
+  },
+)
+
 const offsetRange = { topic: string(), partition: int32(), offset: int64(), nextOffset: int64() }
 
 /** Asks any replica for verified batches. It returns all that it has up to its `nextOffset`, or null if it lacks those offsets. */

@@ -9,6 +9,7 @@ export {
 } from './backup-extensions.ts'
 export {
   checkReplicas,
+  describeDisks,
   peerHeartbeat,
   readReplica,
   rebalance,

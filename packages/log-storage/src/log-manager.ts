@@ -276,7 +276,9 @@ export class LogManager {
     const throttle = async (bytes: number) => {
       await this.#moveThrottle.take(bytes)
       signal.throwIfAborted()
-      if (this.#options.reserves?.get(to.path)?.isFull) throw new Error(`the disk of ${to.path} is full`)
+      if (this.#options.reserves?.get(to.path)?.hasSpaceForCopy(bytes) === false)
+        throw new Error(`the disk of ${to.path} is full, or nearly full`)
+      this.#options.reserves?.get(to.path)?.consume(bytes)
     }
     try {
       await to.receive(log, from, this.#uniqueName(), async (context, folder, enter) => {

@@ -12,6 +12,14 @@ const maxBallastBytes = 16 * 1024 * 1024
 const slackBytes = 64 * 1024
 const retryMs = 100
 
+/** The free space that copying a replica must leave, as a multiple of the reserve. */
+export const reservesLeftByCopies = 1.5
+
+/** The size of the reserve on a disk of `totalBytes`. */
+export function effectiveReserveBytes(configuredBytes: number, totalBytes: number): number {
+  return Math.min(configuredBytes, Math.floor(totalBytes * maxShare))
+}
+
 export function isOutOfSpace(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException
   return code === 'ENOSPC' || code === 'EDQUOT'
@@ -79,6 +87,16 @@ export class DiskReserve {
     return !this.isFull && this.freeBytes > 2 * this.#reserveBytes
   }
 
+  /** @internal The size of the reserve on this disk. */
+  get reserveBytes(): number {
+    return this.#reserveBytes
+  }
+
+  /** @internal Whether a copy of a replica may grow by this much. Copies stop well before producers are rejected. */
+  hasSpaceForCopy(sizeBytes: number): boolean {
+    return !this.isFull && this.freeBytes - sizeBytes > reservesLeftByCopies * this.#reserveBytes
+  }
+
   /** @internal Accounts for bytes that will be written, because a fast writer could use up the reserve between two checks. */
   consume(sizeBytes: number): void {
     this.freeBytes -= sizeBytes
@@ -100,7 +118,7 @@ export class DiskReserve {
     const { totalBytes, usableBytes } = await disk.space(this.path)
     // Some network and FUSE file systems report no size.
     this.freeBytes = totalBytes > 0 ? usableBytes : Number.POSITIVE_INFINITY
-    this.#reserveBytes = Math.min(this.#maxReserveBytes, Math.floor(totalBytes * maxShare))
+    this.#reserveBytes = effectiveReserveBytes(this.#maxReserveBytes, totalBytes)
     this.#ballastBytes = Math.min(maxBallastBytes, Math.floor(this.#reserveBytes / 2))
     this.#hasBallast ||= (await disk.stat(this.#ballast))?.sizeBytes === this.#ballastBytes
     const neededBytes = this.#reserveBytes + (this.isFull || !this.#hasBallast ? this.#ballastBytes : 0)

@@ -38,6 +38,8 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>
   /** Size of the file system that holds `path`, and the space that this user can still use. */
   space(path: string): Promise<{ totalBytes: number; usableBytes: number }>
+  /** @internal Identifies the file system that holds `path` on this machine. Without it, the machine has one file system. */
+  fileSystemId?(path: string): Promise<string>
   /**
    * Locks a file exclusively; creates it if it is missing. Rejects with FileLockedError if it is already locked, by this process
    * or another one. The lock is released by `release`, or when the process exits or crashes.

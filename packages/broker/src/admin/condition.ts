@@ -50,10 +50,20 @@ function catchingUp({ id, metadata, replicas }: Broker): string[] {
     : [`Replicas on this broker that are outside the ISR and have to catch up: ${behind}.`]
 }
 
+function pausedCopies({ id, replicas }: Broker): string[] {
+  const paused = [...replicas.partitions()].filter(
+    ({ lacksSpace, state }) => lacksSpace && state.adding.includes(id),
+  )
+  if (paused.length === 0) return []
+  return [
+    `Reassignments to this broker that are paused, because its disk is nearly full: ${paused.length}, for example ${paused[0]!.log.name}. Free some space, or cancel them.`,
+  ]
+}
+
 /** Describes the problems that an operator should look at. The broker keeps running. */
 export function problemsOf(broker: Broker): string[] {
   const { zookeeper, replicas, tiered, hanging, sharing, reachability } = broker
-  const problems = [...catchingUp(broker), ...reachability.reasons()]
+  const problems = [...catchingUp(broker), ...pausedCopies(broker), ...reachability.reasons()]
   if (!zookeeper.isConnected) problems.push(zookeeper.dataLoss ?? 'The connection to ZooKeeper is lost.')
   for (const { path, failure, damaged } of replicas.directories()) {
     if (failure !== null) problems.push(`The log directory ${path} has failed: ${failure.message}`)

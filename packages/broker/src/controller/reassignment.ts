@@ -1,5 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { paths, readReassignment, writeReassignment, writeTopic } from '../metadata/zookeeper-layout.ts'
+import { awaitedReplicas } from './awaited-replicas.ts'
 import { ControlBatch } from './control-batch.ts'
 import type { ControlledPartition, ControllerContext } from './controller-context.ts'
 import { type Deciding, read, write, znodeCode } from './effects.ts'
@@ -157,14 +158,14 @@ function lossWithout(
   return `No other live broker has all records that ${needed.join(', ')} would delete.`
 }
 
-function isCaughtUp(partition: ControlledPartition): boolean {
+function isCaughtUp(context: ControllerContext, partition: ControlledPartition): boolean {
   const isr = partition.leadership?.isr ?? []
-  return partition.target.every(broker => isr.includes(broker))
+  return awaitedReplicas(partition, isr, broker => context.isOnline(partition, broker)).length === 0
 }
 
 function* completeIfCaughtUp(context: ControllerContext, partition: ControlledPartition): Deciding<void> {
   const [readable] = yield* refresh(context, [partition])
-  if (readable === undefined || !isCaughtUp(partition)) return
+  if (readable === undefined || !isCaughtUp(context, partition)) return
   const batch = new ControlBatch(context)
   const { target, removing } = partition
   const arrived: Replica[] = target

@@ -6,7 +6,9 @@
  * writers one class after another, the least important class first:
  *
  *     free space below     consequence                                              decided by
+ *     the headroom         a rebalance or drain plans no more replicas here         headroomBytes
  *     2 × reserve          the broker takes over from no leader with a full disk    hasSpaceToLead
+ *     1½ × reserve         replicas that a reassignment is adding stop copying      mayCopy
  *     1 × reserve          producers are rejected, and leaders try to hand over     rejectsProducers
  *     ½ × reserve          followers stop appending records, and leave the ISR      mayAppendFetched
  *     nothing              the ballast file is deleted; after that, writes wait     DiskReserve
@@ -16,6 +18,7 @@
  *
  * Invariants:
  * - A lack of space never takes a log directory offline, and writes resume without a restart.
+ * - Copying stops before producers are rejected, so no reassignment, whichever tool started it, stops writes.
  * - Followers stop later than leaders. Otherwise, replicas whose disks fill together would drop out of the ISR.
  * - Transaction markers and the coordinators' topics may use the whole reserve, so that consumers can go on
  *   reading and committing offsets.
@@ -30,6 +33,16 @@ const essentialTopics: ReadonlySet<string> = new Set([
   '__share_group_state',
   '__remote_log_metadata',
 ])
+
+/** The free space that plans leave on a disk. `capacityBytes` is the space that replicas use or could use. */
+export function headroomBytes(capacityBytes: number, reserveBytes: number, maxUsedPercent: number): number {
+  return Math.max(2 * reserveBytes, Math.ceil((capacityBytes * (100 - maxUsedPercent)) / 100))
+}
+
+/** Whether a replica that a reassignment is adding, and that is not in the ISR yet, may copy more bytes. */
+export function mayCopy({ reserve }: PartitionLog, sizeBytes: number): boolean {
+  return sizeBytes === 0 || reserve === undefined || reserve.hasSpaceForCopy(sizeBytes)
+}
 
 /** Whether the leader of this log must reject the records of producers for lack of space. */
 export function rejectsProducers({ reserve, topic }: PartitionLog): boolean {

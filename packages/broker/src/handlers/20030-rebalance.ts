@@ -1,5 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { rebalance } from '@vivarium/kafka-protocol/internal'
+import { isBug } from '@vivarium/platform/internal/base'
 import { handler, type Service } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 
@@ -27,11 +28,15 @@ const service = handler(rebalance, [0, 0], async (request, _context, { controlle
       }))
       return { ...rebalancer.status, moves: plan.moves, brokers }
     }
-    if (action === 'cancel') await rebalancer.cancel()
-    else if (action === 'undrain') await rebalancer.undrain(ids)
+    if (action === 'cancel') {
+      const problem = await rebalancer.cancel()
+      return { ...rebalancer.status, problem }
+    }
+    if (action === 'undrain') await rebalancer.undrain(ids)
     else if (action !== '') throw new Error('The action is unknown')
     return rebalancer.status
   } catch (error) {
+    if (isBug(error)) throw error
     return { errorCode: errorCode.INVALID_REQUEST, problem: (error as Error).message }
   }
 })

@@ -21,6 +21,7 @@ const names = Object.keys(newestLevels) as FeatureName[]
 const fastFailover = 'vivarium.fast.failover.version'
 /** The requests with which brokers recover from disk faults. */
 const diskRecovery = 'vivarium.disk.recovery.version'
+/** Level 2 adds the request DescribeDisks. */
 const rebalancer = 'vivarium.rebalance.version'
 const keptTopics = 'vivarium.kept.topics.version'
 
@@ -47,7 +48,7 @@ export function featuresOf({ values }: Pick<BrokerSettings, 'values'>): BrokerZn
     ...(values['vivarium.fast.failover.enable'] && {
       [fastFailover]: upTo(values['vivarium.fast.failover.timeout.ms'] === 0 ? 1 : 2),
     }),
-    [rebalancer]: upTo(1),
+    [rebalancer]: upTo(2),
   }
 }
 
@@ -142,6 +143,11 @@ export class ClusterFeatures {
    */
   get hasRebalancer(): boolean {
     return this.#peers.values().every(({ features }) => rebalancer in features)
+  }
+
+  /** @internal Whether a broker serves the request DescribeDisks. */
+  describesDisks(id: number): boolean {
+    return id === this.#broker.id || (this.#peers.get(id)?.features[rebalancer]?.max_version ?? 0) >= 2
   }
 
   /**

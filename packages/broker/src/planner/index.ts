@@ -1,2 +1,4 @@
 // The dashboard plans reassignments with the same code as the controller. Not part of the public API.
-export { effectOf, type PartitionLoad, Planner, type Target } from './planner.ts'
+export { effectOf } from './effect.ts'
+export type { DiskLoad, Move, PartitionLoad, Target } from './model.ts'
+export { Planner } from './planner.ts'

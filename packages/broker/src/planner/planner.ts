@@ -1,81 +1,52 @@
-/** A partition as the planner sees it. */
-export interface PartitionLoad {
-  topic: string
-  partition: number
-  replicas: readonly number[]
-  /** Needed only to remove replicas. */
-  leader?: number
-  isr?: readonly number[]
-  bytes: number
-  /** null if it was not measured. */
-  bytesPerSecond: number | null
-}
+/**
+ * Plans reassignments, for the controller and for the dashboard. The planner is pure.
+ *
+ * An optimal placement is a bin-packing problem, and every move costs a copy. So the planner starts from the present
+ * placement and improves it greedily, largest partition first. Callers chain the steps that they need:
+ *
+ *     drain             takes all replicas off some brokers
+ *     relieve           takes replicas off the disks that are above their limit
+ *     balance           spreads partitions over racks, then evens out bytes (by capacity) and replica counts
+ *     balanceLeaders    reorders replicas, which copies nothing
+ *
+ * Invariants:
+ * - A new replica fits below the limit of one disk, without the space that other moves of the same round will free.
+ *   The moves of a round are therefore safe in any order, and never wait for each other. `nextRound` releases that space.
+ * - A partition never gives up a rack for the sake of balance or space. A replica that fits nowhere stays where it
+ *   is, and `strandedOn` reports it.
+ * - Balancing keeps only the passes that clearly reduce the imbalance, so repeated planning comes to an end.
+ */
+import { assert } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
+import { capacitiesOf, DiskLedger } from './disk-ledger.ts'
+import { Loads, tolerance } from './loads.ts'
+import type { DiskLoad, Move, PartitionLoad, Target } from './model.ts'
 
-/** A broker that may get replicas. */
-export interface Target {
-  id: number
-  rack: string | null
-}
+type DisksByBroker = ReadonlyMap<number, DiskLoad>
 
 /** A partition with its planned replicas. */
 interface Placement {
   readonly of: PartitionLoad
   replicas: readonly number[]
+  /** The disks that have a replica at the start of this round. */
+  held: DisksByBroker
+  /** The disks that get a new replica in this round. */
+  added: DisksByBroker
 }
 
-/** The brokers' shares of one resource. */
-class Loads {
-  readonly weightOf: (partition: PartitionLoad) => number
-  readonly #minScale: number
-  readonly #byBroker: Map<number, number>
-
-  /** Differences are relative to the mean, or to `minScale` in a cluster that is almost empty. */
-  constructor(brokers: readonly Target[], weightOf: Loads['weightOf'], minScale = 1) {
-    this.#byBroker = new Map(brokers.map(({ id }) => [id, 0]))
-    this.weightOf = weightOf
-    this.#minScale = minScale
-  }
-
-  add(brokers: readonly number[], partition: PartitionLoad, sign: 1 | -1): void {
-    for (const id of brokers)
-      if (this.#byBroker.has(id)) this.#byBroker.set(id, this.of(id) + sign * this.weightOf(partition))
-  }
-
-  of(id: number): number {
-    return this.#byBroker.get(id) ?? Number.MAX_VALUE
-  }
-
-  get ascending(): number[] {
-    return [...this.#byBroker.keys()].sort((a, b) => this.of(a) - this.of(b) || a - b)
-  }
-
-  get mean(): number {
-    return this.#byBroker.values().reduce((sum, load) => sum + load, 0) / this.#byBroker.size
-  }
-
-  get scale(): number {
-    return Math.max(this.mean, this.#minScale)
-  }
-
-  /** The sum of the squared relative deviations from the mean; 0 if all are tolerated. */
-  get imbalance(): number {
-    const { mean, scale } = this
-    const deviations = [...this.#byBroker.values()].map(load => Math.abs(load - mean) / scale)
-    return Math.max(...deviations) <= tolerance ? 0 : deviations.reduce((sum, one) => sum + one ** 2, 0)
-  }
-}
-
-/** Balancing begins when a broker differs from the mean by this share. It aims much closer, so that it does not begin again soon. */
-const tolerance = 0.08
+const noDisks: DisksByBroker = new Map()
 /** A smaller reduction of the imbalance is not worth any reassignment. */
 const minGain = 0.005
-/** How much more balanced data counts than balanced numbers of replicas. */
+/** Weight of the balance of data relative to the balance of replica counts. */
 const dataPriority = 4
+/** A move may be this many times as heavy as the move that would make two brokers equal. */
+const maxOvershoot = 1.2
 const minScales = { bytes: 1_000_000, bytesPerSecond: 100 }
 
-/** Plans reassignments, for the controller and the dashboard. Replicas stay in as many racks as possible. Pure. */
 export class Planner {
   readonly #racks: ReadonlyMap<number, string | null>
+  readonly #disks: ReadonlyMap<number, readonly DiskLoad[]>
+  readonly #ledger = new DiskLedger()
   /** Largest first: small partitions even out the rest. */
   readonly #placements: Placement[]
   readonly #data: Loads
@@ -89,17 +60,19 @@ export class Planner {
   ) {
     const weightOf = (partition: PartitionLoad) => partition[measure] ?? 0
     this.#racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
-    this.#data = new Loads(brokers, weightOf, minScales[measure])
+    this.#disks = new Map(brokers.map(({ id, disks = [] }) => [id, disks]))
+    const capacities = measure === 'bytes' ? capacitiesOf(brokers) : null
+    this.#data = new Loads(brokers, weightOf, minScales[measure], capacities)
     this.#replicas = new Loads(brokers, () => 1)
     this.#leaders = new Loads(brokers, () => 1)
     this.#placements = partitions
       .toSorted((a, b) => weightOf(b) - weightOf(a))
-      .map(of => ({ of, replicas: of.replicas }))
+      .map(of => ({ of, replicas: of.replicas, held: of.disks ?? noDisks, added: noDisks }))
     for (const placement of this.#placements) this.#count(placement, 1)
   }
 
   /** The planned changes, with the bytes that each copies. */
-  get moves() {
+  get moves(): Move[] {
     return this.#placements.flatMap(({ of: { topic, partition, replicas: from, bytes }, replicas: to }) => {
       if (from.join() === to.join()) return []
       const added = to.filter(id => !from.includes(id)).length
@@ -112,12 +85,42 @@ export class Planner {
     for (const placement of this.#placements)
       for (const from of placement.replicas.filter(id => brokers.includes(id))) {
         const to = this.#bestAddition(
-          placement.of,
+          placement,
           placement.replicas.filter(id => !brokers.includes(id)),
         )
         if (to !== undefined) this.#place(placement, exchanged(placement.replicas, from, to))
       }
     return this
+  }
+
+  /** The partitions that still have a replica on these brokers, once for each such replica, largest first. */
+  strandedOn(brokers: readonly number[]): PartitionLoad[] {
+    return this.#placements.flatMap(({ of, replicas }) =>
+      replicas.filter(id => brokers.includes(id)).map(() => of),
+    )
+  }
+
+  /** Moves replicas away from the disks that are above their limit, as far as other brokers have room. */
+  relieve(): this {
+    for (const placement of this.#placements)
+      for (const [from, disk] of placement.held) {
+        const { replicas, of } = placement
+        if (of.bytes === 0 || !replicas.includes(from) || this.#ledger.excessOn(disk) <= 0) continue
+        const allowed = [...this.#racks.keys()].filter(id => this.#mayMove(placement, from, id))
+        const to = this.#leastLoaded(of, allowed)
+        if (to !== undefined) this.#place(placement, exchanged(replicas, from, to))
+      }
+    return this
+  }
+
+  /** Lets the following steps use the space that the moves so far will free. Returns false if they free none. */
+  nextRound(): boolean {
+    for (const placement of this.#placements) {
+      const { held, added, replicas } = placement
+      placement.held = new Map([...held, ...added].filter(([id]) => replicas.includes(id)))
+      placement.added = noDisks
+    }
+    return this.#ledger.settle()
   }
 
   /** Spreads partitions over the racks, then balances data and numbers of replicas. */
@@ -144,12 +147,16 @@ export class Planner {
     return this
   }
 
-  /** Adds and removes replicas until each partition has `factor`, which must not exceed the number of targets. */
+  /** Adds and removes replicas until each partition has `factor`. A partition gets fewer if no target can take more. */
   replicate(factor: number): this {
-    for (const one of this.#placements) {
-      while (one.replicas.length < factor)
-        this.#place(one, [...one.replicas, this.#bestAddition(one.of, one.replicas)!])
-      while (one.replicas.length > factor) this.#place(one, without(one.replicas, this.#replicaToRemove(one)))
+    for (const placement of this.#placements) {
+      while (placement.replicas.length < factor) {
+        const to = this.#bestAddition(placement, placement.replicas)
+        if (to === undefined) break
+        this.#place(placement, [...placement.replicas, to])
+      }
+      while (placement.replicas.length > factor)
+        this.#place(placement, without(placement.replicas, this.#replicaToRemove(placement)))
     }
     return this
   }
@@ -157,10 +164,10 @@ export class Planner {
   /** Repeats `step` as long as it is worthwhile, and undoes the last one. So a second plan finds nothing to do. */
   #improve(imbalance: () => number, step: () => void): void {
     for (let before = imbalance(); before > 0; before = imbalance()) {
-      const saved = this.#placements.map(({ replicas }) => replicas)
+      const saved = this.#placements.map(({ replicas, added }) => ({ replicas, added }))
       step()
       if (imbalance() < before - minGain) continue
-      for (const [at, placement] of this.#placements.entries()) this.#place(placement, saved[at]!)
+      for (const [at, placement] of this.#placements.entries()) this.#update(placement, saved[at]!)
       return
     }
   }
@@ -168,61 +175,97 @@ export class Planner {
   /** First moves load only from above the mean to below it, which wastes nothing. Racks and large partitions may need more. */
   #even(loads: Loads, candidates: readonly Placement[]): void {
     const { mean, scale } = loads
-    this.#transfer(loads, candidates, (from, to) => Math.min(from - mean, mean - to))
-    this.#transfer(loads, candidates, (from, to) => (from - to > tolerance * scale ? (from - to) * 0.6 : 0))
+    this.#transfer(loads, candidates, (from, to) =>
+      Math.min((loads.of(from) - mean) * loads.sizeOf(from), (mean - loads.of(to)) * loads.sizeOf(to)),
+    )
+    this.#transfer(loads, candidates, (from, to) => {
+      const gap = loads.of(from) - loads.of(to)
+      const closingWeight = gap / (1 / loads.sizeOf(from) + 1 / loads.sizeOf(to))
+      return gap > tolerance * scale ? maxOvershoot * closingWeight : 0
+    })
   }
 
-  /** Moves each candidate that fits into the `room` between the loads of two brokers. */
+  /** Moves each candidate that is no heavier than `room`, the weight that one broker may still pass to another. */
   #transfer(
     loads: Loads,
     candidates: readonly Placement[],
     room: (from: number, to: number) => number,
   ): void {
     const negligible = (loads.scale * tolerance) / 10
+    const byBroker = new Map<number, Placement[]>()
+    for (const placement of candidates)
+      if (loads.weightOf(placement.of) > 0)
+        for (const id of placement.replicas) pushTo(byBroker, id, placement)
     for (const from of loads.ascending.reverse()) {
-      const held = candidates.filter(({ replicas }) => replicas.includes(from))
+      const held = byBroker.get(from) ?? []
       // Redirecting a planned move costs nothing.
       if (loads === this.#data)
         held.sort((a, b) => Number(a.of.replicas.includes(from)) - Number(b.of.replicas.includes(from)))
-      for (const to of loads.ascending)
+      for (const to of loads.ascending) {
+        let left = room(from, to)
         for (const placement of held) {
-          const left = room(loads.of(from), loads.of(to))
           if (left <= negligible) break
           const { replicas, of } = placement
-          const weight = loads.weightOf(of)
-          if (weight === 0 || weight > left) continue
+          if (loads.weightOf(of) > left) continue
           const isAllowed =
             loads === this.#leaders
               ? replicas[0] === from && replicas.includes(to)
-              : this.#mayMove(replicas, from, to)
-          if (isAllowed) this.#place(placement, exchanged(replicas, from, to))
+              : this.#mayMove(placement, from, to)
+          if (!isAllowed) continue
+          this.#place(placement, exchanged(replicas, from, to))
+          if (loads !== this.#leaders) pushTo(byBroker, to, placement)
+          left = room(from, to)
         }
+      }
     }
   }
 
-  #mayMove(replicas: readonly number[], from: number, to: number): boolean {
+  #mayMove(placement: Placement, from: number, to: number): boolean {
+    const { replicas } = placement
     if (!replicas.includes(from) || replicas.includes(to)) return false
-    return this.#rackCount(exchanged(replicas, from, to)) >= this.#rackCount(replicas)
+    const sharesRack = (id: number) =>
+      replicas.some(other => other !== from && this.#rackOf(other) === this.#rackOf(id))
+    const losesRack = sharesRack(to) && !sharesRack(from)
+    return !losesRack && this.#hasRoom(placement, to)
+  }
+
+  #hasRoom({ of, replicas, held }: Placement, broker: number): boolean {
+    const disks = this.#disks.get(broker) ?? []
+    if (disks.length === 0 || replicas.includes(broker)) return true
+    // A broker that was going to give up its replica needs no copy, but must end up below its limit.
+    const present = held.get(broker)
+    if (present !== undefined) return this.#ledger.excessOn(present) + of.bytes <= 0
+    return this.#ledger.diskFor(disks, of.bytes) !== undefined
   }
 
   #spread(placement: Placement): void {
     if (this.#rackCount(placement.replicas) === placement.replicas.length) return
     for (const from of placement.replicas.toSorted((a, b) => this.#data.of(b) - this.#data.of(a))) {
-      const { of, replicas } = placement
-      const next = exchanged(replicas, from, this.#bestAddition(of, without(replicas, from)) ?? from)
+      const { replicas } = placement
+      const next = exchanged(replicas, from, this.#bestAddition(placement, without(replicas, from)) ?? from)
       if (this.#rackCount(next) > this.#rackCount(replicas)) this.#place(placement, next)
     }
   }
 
-  /** Prefers a broker in another rack, then the one where the partition adds least to the imbalance. */
-  #bestAddition(partition: PartitionLoad, others: readonly number[]): number | undefined {
+  /** Chooses a broker with room for a replica beside `others`. It must be in another rack, if the cluster has another rack. */
+  #bestAddition(placement: Placement, others: readonly number[]): number | undefined {
     const racks = others.map(id => this.#rackOf(id))
-    const sharesRack = (id: number) => Number(racks.includes(this.#rackOf(id)))
+    const unused = [...this.#racks.keys()].filter(id => !others.includes(id))
+    const inOtherRacks = unused.filter(id => !racks.includes(this.#rackOf(id)))
+    const candidates = inOtherRacks.length > 0 ? inOtherRacks : unused
+    return this.#leastLoaded(
+      placement.of,
+      candidates.filter(id => this.#hasRoom(placement, id)),
+    )
+  }
+
+  /** The broker on which the partition adds least to the imbalance. */
+  #leastLoaded(partition: PartitionLoad, brokers: readonly number[]): number | undefined {
     const dataWeight =
       dataPriority * this.#data.weightOf(partition) * (this.#replicas.scale / this.#data.scale) ** 2
-    const cost = (id: number) => dataWeight * this.#data.of(id) + this.#replicas.of(id)
-    const free = [...this.#racks.keys()].filter(id => !others.includes(id))
-    return free.sort((a, b) => sharesRack(a) - sharesRack(b) || cost(a) - cost(b) || a - b)[0]
+    const costs = brokers.map(id => dataWeight * this.#data.of(id) + this.#replicas.of(id))
+    const lowest = Math.min(...costs)
+    return brokers.filter((_, index) => costs[index] === lowest).sort((a, b) => a - b)[0]
   }
 
   /** Keeps in-sync replicas, then the leader, then the racks, then the preferred leader. Else relieves the busiest broker. */
@@ -247,13 +290,30 @@ export class Planner {
     return new Set(brokers.map(id => this.#rackOf(id))).size
   }
 
+  /** Changes the replicas of a partition, and chooses a disk for each new replica. */
   #place(placement: Placement, replicas: readonly number[]): void {
+    const added = new Map([...placement.added].filter(([id]) => replicas.includes(id)))
+    for (const id of replicas) {
+      const disks = this.#disks.get(id) ?? []
+      if (disks.length === 0 || placement.replicas.includes(id) || placement.held.has(id)) continue
+      const disk = this.#ledger.diskFor(disks, placement.of.bytes)
+      assert(disk !== undefined, 'a replica is only planned on a broker that has room for it')
+      added.set(id, disk)
+    }
+    this.#update(placement, { replicas, added })
+  }
+
+  #update(placement: Placement, { replicas, added }: Pick<Placement, 'replicas' | 'added'>): void {
+    if (replicas === placement.replicas) return
     this.#count(placement, -1)
     placement.replicas = replicas
+    placement.added = added
     this.#count(placement, 1)
   }
 
-  #count({ of, replicas }: Placement, sign: 1 | -1): void {
+  #count({ of, replicas, held, added }: Placement, sign: 1 | -1): void {
+    for (const disk of added.values()) this.#ledger.arrive(disk, sign * of.bytes)
+    for (const [id, disk] of held) if (!replicas.includes(id)) this.#ledger.leave(disk, sign * of.bytes)
     this.#data.add(replicas, of, sign)
     this.#replicas.add(replicas, of, sign)
     this.#leaders.add(replicas.slice(0, 1), of, sign)
@@ -265,32 +325,4 @@ const without = (replicas: readonly number[], id: number) => replicas.filter(oth
 /** Puts `to` in the position of `from`, and the other way round if both are replicas. */
 function exchanged(replicas: readonly number[], from: number, to: number): number[] {
   return replicas.map(id => (id === from ? to : id === to ? from : id))
-}
-
-/** The load of each broker before and after `moves`. */
-export function effectOf(
-  moves: Planner['moves'],
-  partitions: readonly PartitionLoad[],
-  brokers: readonly number[],
-) {
-  const targets = new Map(moves.map(({ topic, partition, to }) => [`${topic} ${partition}`, to]))
-  const after = partitions.map(one => ({
-    ...one,
-    replicas: targets.get(`${one.topic} ${one.partition}`) ?? one.replicas,
-  }))
-  return brokers
-    .toSorted((a, b) => a - b)
-    .map(id => ({ id, before: loadOf(id, partitions), after: loadOf(id, after) }))
-}
-
-function loadOf(broker: number, partitions: readonly PartitionLoad[]) {
-  const load = { replicas: 0, leads: 0, bytes: 0, bytesPerSecond: 0 as number | null }
-  for (const { replicas, bytes, bytesPerSecond } of partitions) {
-    if (!replicas.includes(broker)) continue
-    load.replicas++
-    if (replicas[0] === broker) load.leads++
-    load.bytes += bytes
-    load.bytesPerSecond = bytesPerSecond === null ? null : (load.bytesPerSecond ?? 0) + bytesPerSecond
-  }
-  return load
 }

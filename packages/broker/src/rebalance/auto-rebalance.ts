@@ -9,14 +9,16 @@ export class AutoRebalance {
   #members = ''
   #dueMs = Number.POSITIVE_INFINITY
 
-  /** Returns true once after each change of the brokers, unless one is down that may still return. */
+  /** Whether the brokers have changed since the last rebalance. It is false while a broker is down that may still return. */
   isDue(live: readonly number[], down: readonly number[], nowMs: number, timeoutMs: number): boolean {
     this.#downSinceMs = new Map(down.map(id => [id, this.#downSinceMs.get(id) ?? nowMs]))
     this.dead = down.filter(id => nowMs - this.#downSinceMs.get(id)! >= timeoutMs)
     if (live.join() !== this.#members) this.#dueMs = nowMs + Math.min(settleMs, timeoutMs)
     this.#members = live.join()
-    if (nowMs < this.#dueMs || this.dead.length < down.length) return false
+    return nowMs >= this.#dueMs && this.dead.length === down.length
+  }
+
+  noteStarted(): void {
     this.#dueMs = Number.POSITIVE_INFINITY
-    return true
   }
 }

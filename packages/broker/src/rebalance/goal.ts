@@ -1,5 +1,7 @@
 import { background } from '@vivarium/platform'
+import { isJsonObject, onlyIfBug, tryParseJson } from '@vivarium/platform/internal/base'
 import type { ControllerHost } from '../controller/controller.ts'
+import { isCode, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
 
 const path = '/brokers/rebalance'
 
@@ -16,7 +18,10 @@ const none: Goal = { state: 'done', drained: [], throttle: 0 }
 
 /** The goal in ZooKeeper. Every broker watches it, because each places new topics and throttles its own fetches. */
 export class StoredGoal {
+  /** The last valid goal. */
   current = none
+  /** The reason why the znode is ignored; null if it is valid or missing. */
+  problem: string | null = null
   readonly #broker: ControllerHost
   readonly #onChange: () => void
   #version: number | null = null
@@ -42,18 +47,48 @@ export class StoredGoal {
   }
 
   readonly #watch = () =>
-    background(this.#load(), error => this.#broker.log.warn(`Could not read ${path}: ${error.message}`))
+    background(this.#load(), error =>
+      this.#broker.log.warn(`Could not read ${path}: ${error.message}`, onlyIfBug(error)),
+    )
 
+  /** Every broker reads the znode at startup, so nothing that is stored there may make this fail. */
   async #load(): Promise<void> {
-    const { zookeeper, log } = this.#broker
-    const znode = (await zookeeper.exists(path, { watch: this.#watch })) && (await zookeeper.read(path))
-    this.#version = znode?.stat.version ?? null
+    const { zookeeper } = this.#broker
     try {
-      const { state, drained, throttle } = znode === null ? none : JSON.parse(String(znode.data))
-      this.current = { state: String(state) as Goal['state'], drained: drained.map(Number), throttle }
+      const znode = (await zookeeper.exists(path, { watch: this.#watch })) && (await zookeeper.read(path))
+      this.#version = znode?.stat.version ?? null
+      this.#adopt(znode === null ? none : parseGoal(String(znode.data)))
     } catch (error) {
-      log.error(`Ignoring ${path}, which is invalid (${(error as Error).message}). Fix: delete it`)
+      if (!isCode(error, zooKeeperErrorCode.NOAUTH)) throw error
+      this.#adopt('its ACL does not let the brokers read it')
     }
     this.#onChange()
   }
+
+  #adopt(goalOrDefect: Goal | string): void {
+    if (typeof goalOrDefect === 'string') {
+      this.problem = `Ignoring ${path}, which is invalid (${goalOrDefect}). Fix: delete it, and repeat any drain`
+      this.#broker.log.error(this.problem)
+    } else {
+      this.current = goalOrDefect
+      this.problem = null
+    }
+  }
+}
+
+/** Returns the goal, or a description of what is wrong with it. */
+function parseGoal(text: string): Goal | string {
+  const json: unknown = tryParseJson(text)
+  if (!isJsonObject(json)) return 'it is not a JSON object'
+  const { state, drained, throttle = 0 } = json
+  if (state !== 'running' && state !== 'cancelled' && state !== 'done')
+    return '"state" is not running, cancelled or done'
+  if (!Array.isArray(drained) || !drained.every(isBrokerId)) return '"drained" is not a list of broker ids'
+  if (typeof throttle !== 'number' || !Number.isFinite(throttle) || throttle < 0)
+    return '"throttle" is not a number of bytes per second'
+  return { state, drained, throttle }
+}
+
+function isBrokerId(id: unknown): id is number {
+  return typeof id === 'number' && Number.isInteger(id) && id >= 0 && id < 2 ** 31
 }

@@ -1,87 +1,80 @@
-import { partitionKey } from '@vivarium/kafka-protocol/internal'
-import { replicaSizes } from '../cluster/replica-sizes.ts'
-import type { Controller, ControllerHost } from '../controller/controller.ts'
-import type { ClusterFeatures } from '../metadata/cluster-features.ts'
-import type { MetadataCache } from '../metadata/metadata-cache.ts'
-import { effectOf, Planner } from '../planner/index.ts'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
+import { counted, formatSize } from '@vivarium/platform/internal/base'
+import type { AssignableBroker } from '../metadata/replica-assignment.ts'
+import { effectOf, type PartitionLoad, Planner, type Target } from '../planner/index.ts'
+import type { Measurement } from './measurement.ts'
+import { brokerIsDown } from './obstacles.ts'
 
-/** The parts of its broker that the rebalancer uses. */
-export interface RebalanceHost extends ControllerHost {
-  readonly controller: Controller
-  readonly metadata: MetadataCache
-  readonly features: ClusterFeatures
-  readonly channels: ControllerHost['controlChannels']
-  readonly earlyRequests: { readonly isClusterKnown: boolean }
+/** A drain may need space that other moves free first. This many rounds are tried before the drain is refused. */
+const maxRounds = 8
+const maxBrokersInMessage = 5
+
+interface Wanted {
+  /** The brokers that must give up all their replicas. */
+  readonly leaving: readonly number[]
+  readonly balances: boolean
 }
 
-export type Move = Planner['moves'][number]
-
-/** A broker fills at most this many new replicas at a time. Each start and end of a reassignment makes clients retry. */
-const maxMovesPerBroker = 5
-
-/** Measures the cluster, and plans the way to the goal. Rejects with the reason if there is none. */
-export async function planRebalance(broker: RebalanceHost, leaving: readonly number[]) {
-  const { metadata, controller, features } = broker
-  if (!features.hasRebalancer)
-    throw new Error(
-      'Some brokers run Apache Kafka or an earlier release. Fix: upgrade them, or use kafka-reassign-partitions.sh',
-    )
-  const live = metadata.liveBrokers()
-  const sizes = await Promise.all(live.map(({ id }) => replicaSizes(broker.channels, id)))
-  const ongoing = ongoingMoves(broker)
-  const partitions = [...metadata.partitions()]
-    .filter(({ topic }) => !controller.isDeleting(topic))
-    .map(one => {
-      const key = partitionKey(one)
-      const bytes = Math.max(0, ...sizes.map(own => own.get(key) ?? 0))
-      return { ...one, replicas: ongoing.get(key)?.to ?? one.replicas, bytes, bytesPerSecond: null }
-    })
+/**
+ * Plans the way to the goal, or throws an error that says why there is none. `moves` is the whole plan, and
+ * `firstRound` has the moves that fit on the disks as they are now. Pure.
+ */
+export function planRebalance(
+  measurement: Measurement,
+  live: readonly AssignableBroker[],
+  { leaving, balances }: Wanted,
+) {
+  const partitions = [...measurement.partitions.values()]
   const known = [...new Set([...live.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])]
   // Without racks, replicas at least stay on different machines.
   const targets = live
     .filter(({ id }) => !leaving.includes(id))
-    .map(({ id, rack, machine }) => ({ id, rack: rack ?? machine ?? null }))
+    .map(({ id, rack, machine }) => ({ id, rack: rack ?? machine ?? null, disks: measurement.disksOf(id) }))
   const down = known.find(id => !leaving.includes(id) && !targets.some(target => target.id === id))
   if (down !== undefined) throw new Error(brokerIsDown(down))
+  for (const [id, failure] of measurement.failures)
+    if (!leaving.includes(id))
+      throw new Error(`Broker ${id} has not reported its disks: ${failure}. Fix: see vivarium doctor`)
   const wide = partitions.find(({ replicas }) => replicas.length > targets.length)
   if (wide !== undefined)
     throw new Error(
       `The topic ${wide.topic} has ${wide.replicas.length} replicas, but only ${targets.length} brokers would remain. Fix: add a broker, or lower its replication factor`,
     )
-  const { moves } = new Planner(partitions, targets).drain(leaving).balance().balanceLeaders()
-  return { moves, brokers: effectOf(moves, partitions, known) }
-}
 
-/** The controller's reassignments, by `partitionKey`. */
-export function ongoingMoves({ controller }: RebalanceHost): Map<string, Move> {
-  const moves = (controller.reassignments() ?? []).map(({ topic, index, origin, target }) => {
-    return { topic, partition: index, from: [...origin], to: [...target], bytes: 0 }
-  })
-  return new Map(moves.map(move => [partitionKey(move), move]))
-}
-
-/** Why a reassignment cannot complete now; null if it can. */
-export function obstacleTo({ topic, partition, to }: Move, { metadata }: RebalanceHost): string | null {
-  const down = to.find(id => !metadata.isAlive(id))
-  if (down !== undefined) return brokerIsDown(down)
-  const state = metadata.partition(topic, partition)
-  if (state === null || (state.leader >= 0 && !to.some(id => state.offlineReplicas.includes(id)))) return null
-  return `${topic}-${partition} has no leader, or a replica on a failed disk. Fix: see vivarium doctor`
-}
-
-const brokerIsDown = (id: number) =>
-  `Broker ${id} is down. Fix: start it, or replace its replicas with vivarium drain ${id}`
-
-/** Chooses the waiting moves that may start beside the ongoing ones. */
-export function nextMoves(waiting: readonly Move[], ongoing: readonly Move[]): Move[] {
-  const counts = new Map<number, number>()
-  const admit = ({ from, to }: Move) => {
-    const added = to.filter(id => !from.includes(id))
-    const busy = added.length > 0 ? added : to.slice(0, 1)
-    if (busy.some(id => counts.get(id) === maxMovesPerBroker)) return false
-    for (const id of busy) counts.set(id, (counts.get(id) ?? 0) + 1)
-    return true
+  const planner = new Planner(partitions, targets)
+  const planRound = () => {
+    planner.drain(leaving)
+    if (balances) planner.relieve().balance().balanceLeaders()
+    return planner.strandedOn(leaving)
   }
-  for (const move of ongoing) admit(move)
-  return waiting.filter(admit)
+  let stranded = planRound()
+  const firstRound = planner.moves
+  for (let round = 1; stranded.length > 0 && round < maxRounds && planner.nextRound(); round++)
+    stranded = planRound()
+  if (stranded.length > 0) throw new Error(lackOfSpace(stranded, leaving, targets))
+  const { moves } = planner
+  return { moves, firstRound, brokers: effectOf(moves, partitions, known) }
+}
+
+function lackOfSpace(
+  stranded: readonly PartitionLoad[],
+  leaving: readonly number[],
+  targets: readonly Target[],
+): string {
+  const sources = leaving.filter(id => stranded.some(({ replicas }) => replicas.includes(id)))
+  const strandedBytes = stranded.reduce((sum, { bytes }) => sum + bytes, 0)
+  const largest = stranded[0]!
+  const rooms = targets
+    .map(({ id, disks = [] }) => ({
+      id,
+      bytes: disks.reduce((sum, { limitBytes, usedBytes }) => sum + Math.max(0, limitBytes - usedBytes), 0),
+    }))
+    .sort((a, b) => b.bytes - a.bytes)
+    .slice(0, maxBrokersInMessage)
+    .map(({ id, bytes }) => `${formatSize(bytes)} on broker ${id}`)
+  return [
+    `The replicas of broker ${sources.join(', ')} do not fit on the other brokers' disks: there is no space for ${counted(stranded.length, 'replica')} with ${formatSize(strandedBytes)}, such as ${partitionName(largest)} (${formatSize(largest.bytes)}).`,
+    `The most space available for new replicas is ${rooms.join(', ')}; the replicas of a partition must also stay in different racks.`,
+    'Fix: add a broker, enlarge the disks, lower the retention, purge deleted topics, or raise vivarium.rebalance.max.disk.percent',
+  ].join(' ')
 }

@@ -1,24 +1,65 @@
+/**
+ * Reassigns partitions until the cluster matches the operator's goal: drained brokers are empty, and the others are
+ * balanced. It acts only on the active controller, with ordinary reassignments (KIP-455).
+ *
+ * A rebalance can take days, during which controllers, brokers, topics and free space all change. So only the goal is
+ * stored, and plans are disposable. The rebalancer repeats this loop until a fresh plan is empty:
+ *
+ *     measure the disks   →   plan a round   →   start a few moves at a time   →   no move can go on
+ *     measure.ts              plan.ts            round.ts                          obstacles.ts
+ *
+ * Invariants:
+ * - A rebalance never fills a disk. A goal that does not fit is refused, each move claims its space in a recent
+ *   measurement before it starts, and a move whose space has vanished is reverted. Between two measurements, the
+ *   receiving broker protects itself (`disk-space/full-disks.ts`).
+ * - A move that cannot complete is not started, and holds no slot if it has started. Otherwise it could block the
+ *   moves that would remove its obstacle.
+ * - A running rebalance makes progress, or `status.problem` says what it is waiting for (`progress-watch.ts`).
+ * - The throttle is derived from the goal, so it cannot outlive the rebalance.
+ * - A bug stops the rebalancer but not the broker, because the same goal would crash the next controller too.
+ */
 import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { type Log, Semaphore, type Timer } from '@vivarium/platform'
-import { partitionKey } from '../coordination/topic-partitions.ts'
+import { counted, isBug } from '@vivarium/platform/internal/base'
+import type { Move } from '../planner/index.ts'
+import { minInSyncReplicas } from '../settings/log-config.ts'
 import { AutoRebalance } from './auto-rebalance.ts'
 import { type Goal, StoredGoal } from './goal.ts'
-import { type Move, nextMoves, obstacleTo, ongoingMoves, planRebalance, type RebalanceHost } from './plan.ts'
+import { ongoingMoves, type RebalanceHost } from './host.ts'
+import { measure } from './measure.ts'
+import type { Measurement } from './measurement.ts'
+import { planRebalance } from './plan.ts'
+import { ProgressWatch } from './progress-watch.ts'
+import { Round } from './round.ts'
 
+const taskName = 'The rebalancer'
 const stepMs = 500
 const idleStepMs = 3_000
-const maxElectionsPerStep = 20
+/** The cost of a measurement grows with the number of partitions, so large clusters are measured less often. */
+const measuring = { minIntervalMs: 2_000, maxIntervalMs: 12_000, msPerPartition: 1 }
+/** Producers and retention can upset the balance as fast as it is restored. After this many rounds, only drains go on. */
+const maxBalancingRounds = 20
 
-/** Reassigns partitions, a few at a time, until the cluster matches the stored goal. Acts only on the active controller. */
+/** The controller's memory of a running rebalance. Nothing breaks if it is lost. */
+interface Run {
+  round: Round | null
+  measurement: Measurement | null
+  finishedRounds: number
+  /** Additional bytes to keep free on the disks where a move was reverted, so that the same move is not tried forever. */
+  readonly margins: Map<string, number>
+  readonly progress: ProgressWatch
+}
+
 export class Rebalancer {
   readonly #broker: RebalanceHost
   readonly #log: Log
   readonly #goal: StoredGoal
   #auto = new AutoRebalance()
-  /** The unfinished moves of the current plan, and those of them that have not started. */
-  #planned: Move[] = []
-  #waiting = new Set<Move>()
-  #problem = ''
+  #run: Run | null = null
+  /** The reason why the last step could not go on; empty if it could. */
+  #obstacle = ''
+  #loggedProblem = ''
   readonly #mutex = new Semaphore(1)
   #timer: Timer | null = null
   #isStopped = false
@@ -43,7 +84,12 @@ export class Rebalancer {
     return this.#goal.current
   }
 
-  /** Bytes/s at which this broker may fill new replicas; null outside a rebalance, so there is no throttle to forget. */
+  /** The brokers that are drained, or that the automatic rebalance has given up. */
+  get retiredBrokers(): readonly number[] {
+    return [...this.goal.drained, ...this.#auto.dead]
+  }
+
+  /** Bytes/s at which this broker may fill new replicas; null outside a rebalance. */
   get throttle(): number | null {
     const { state, throttle } = this.goal
     return state === 'running'
@@ -52,67 +98,128 @@ export class Rebalancer {
   }
 
   get status() {
-    const bytesLeft = this.#planned.reduce((sum, { bytes }) => sum + bytes, 0)
-    return { ...this.goal, problem: this.#problem, partitionsLeft: this.#planned.length, bytesLeft }
+    const left = this.#run?.round?.unfinished ?? []
+    const bytesLeft = left.reduce((sum, { bytes }) => sum + bytes, 0)
+    return { ...this.goal, problem: this.#problem, partitionsLeft: left.length, bytesLeft }
+  }
+
+  get #problem(): string {
+    const { controller, clock } = this.#broker
+    if (!controller.isActive) return ''
+    if (this.#goal.problem !== null) return this.#goal.problem
+    if (this.goal.state !== 'running') return ''
+    const known = this.#bug ?? this.#obstacle
+    if (known !== '' || this.#run === null) return known
+    return this.#run.progress.problem(clock.monotonicMs(), this.throttle!)
+  }
+
+  get #bug(): string | null {
+    const { tasks, id } = this.#broker
+    const bug = tasks.bugs.get(taskName)
+    if (bug === undefined) return null
+    return `${taskName} has stopped because of a bug (${bug}). Fix: report it, and restart broker ${id}`
   }
 
   /** Adds to the goal, and returns the plan. Rejects with the reason, and changes nothing, if the goal cannot be reached. */
   begin(wanted: Omit<Goal, 'state'>, isDryRun: boolean) {
-    return this.#mutex.run(async () => {
+    return this.#exclusively(async () => {
+      if (this.#bug !== null) throw new Error(this.#bug)
       const running = this.goal.state === 'running' ? this.goal : wanted
       const drained = [...new Set([...this.goal.drained, ...wanted.drained])]
-      const plan = await planRebalance(this.#broker, [...drained, ...this.#auto.dead])
+      const run = this.#newRun()
+      const plan = await this.#planRound(run, drained)
       const known = [...this.goal.drained, ...plan.brokers.map(({ id }) => id)]
       const unknown = drained.find(id => !known.includes(id))
       if (unknown !== undefined)
         throw new Error(`There is no broker ${unknown}: it is not running and has no replicas`)
       if (isDryRun) return plan
       await this.#goal.store({ state: 'running', drained, throttle: wanted.throttle || running.throttle })
-      this.#adopt(plan.moves)
+      this.#replaceRun(run)
+      this.#logPlan()
       return plan
     })
   }
 
   undrain(brokers: readonly number[]): Promise<void> {
-    return this.#mutex.run(async () => {
+    return this.#exclusively(async () => {
       await this.#goal.store({ ...this.goal, drained: this.goal.drained.filter(id => !brokers.includes(id)) })
-      this.#adopt([])
+      this.#replaceRun(null)
     })
   }
 
-  /** Also reverts the reassignments in progress, which would otherwise continue without a throttle. */
-  cancel(): Promise<void> {
-    return this.#mutex.run(async () => {
-      if (this.goal.state !== 'running') return
-      for (const move of ongoingMoves(this.#broker).values()) await this.#reassign(move, null)
+  /**
+   * Ends the rebalance, and reverts the reassignments in progress, which would otherwise continue without a throttle.
+   * Returns a notice if some of them have to continue, and an empty string otherwise.
+   */
+  cancel(): Promise<string> {
+    return this.#exclusively(async () => {
+      if (this.goal.state !== 'running') return ''
+      const continuing: Move[] = []
+      for (const move of ongoingMoves(this.#broker).values())
+        if (!(await this.#revert(move))) continuing.push(move)
       await this.#goal.store({ ...this.goal, state: 'cancelled' })
-      this.#adopt([])
+      this.#replaceRun(null)
+      if (continuing.length === 0) return ''
+      const notice = `${counted(continuing.length, 'reassignment')} will continue, for example that of ${partitionName(continuing[0]!)}, because too few of the old replicas are in sync.`
+      this.#log.warn(notice)
+      return notice
     })
   }
 
-  #adopt(moves: Move[]): void {
-    // Reassignments of an earlier plan or controller count as well.
-    const inherited = this.goal.state === 'running' ? ongoingMoves(this.#broker).values() : []
-    this.#planned = [...inherited, ...moves]
-    this.#waiting = new Set(moves)
-    this.#problem = ''
-    if (moves.length > 0)
-      this.#log.info(`Reassigning ${moves.length} partitions, which copies ${this.status.bytesLeft} bytes`)
+  /** Runs commands and steps one at a time. */
+  async #exclusively<T>(action: () => Promise<T>): Promise<T> {
+    try {
+      return await this.#mutex.run(action)
+    } catch (error) {
+      if (!isBug(error)) throw error
+      this.stop()
+      this.#broker.tasks.reportStopped(taskName, error as Error)
+      throw new Error(this.#bug!, { cause: error })
+    }
+  }
+
+  #newRun(): Run {
+    const progress = new ProgressWatch(this.#broker.clock.monotonicMs())
+    return { round: null, measurement: null, finishedRounds: 0, margins: new Map(), progress }
+  }
+
+  #replaceRun(run: Run | null): void {
+    this.#run = run
+    this.#obstacle = ''
+  }
+
+  #logPlan(): void {
+    const { partitionsLeft, bytesLeft } = this.status
+    if (partitionsLeft > 0)
+      this.#log.info(`Reassigning ${partitionsLeft} partitions, which copies ${bytesLeft} bytes`)
+  }
+
+  get #measureIntervalMs(): number {
+    const { minIntervalMs, maxIntervalMs, msPerPartition } = measuring
+    return Math.min(
+      maxIntervalMs,
+      Math.max(minIntervalMs, this.#broker.metadata.partitionCount * msPerPartition),
+    )
   }
 
   #schedule(): void {
     const { clock, settings } = this.#broker
     const isRunning = this.goal.state === 'running'
-    if (this.#isStopped || !(isRunning || settings.values['vivarium.auto.rebalance.enable'])) return
-    this.#timer ??= clock.after(isRunning && this.#problem === '' ? stepMs : idleStepMs, async () => {
-      const problem = await this.#mutex
-        .run(() => this.#step())
-        .then(
-          () => '',
-          (error: Error) => error.message,
-        )
-      if (problem !== '' && problem !== this.#problem) this.#log.warn(`The rebalance is waiting: ${problem}`)
-      this.#problem = problem
+    if (!isRunning) this.#replaceRun(null)
+    if (this.#isStopped || this.#timer !== null) return
+    if (!isRunning && !settings.values['vivarium.auto.rebalance.enable']) return
+    const delayMs =
+      isRunning && this.#obstacle === '' ? stepMs : Math.max(idleStepMs, this.#measureIntervalMs)
+    this.#timer = clock.after(delayMs, async () => {
+      this.#obstacle = await this.#exclusively(() => this.#step()).then(
+        () => '',
+        (error: Error) => error.message,
+      )
+      if (this.#isStopped) return
+      const problem = this.#obstacle || this.#problem
+      if (problem !== '' && withoutFigures(problem) !== withoutFigures(this.#loggedProblem))
+        this.#log.warn(`The rebalance is waiting: ${problem}`)
+      this.#loggedProblem = problem
       this.#timer = null
       this.#schedule()
     })
@@ -121,18 +228,21 @@ export class Rebalancer {
   /** Rejects with the reason if the rebalance cannot go on for now. */
   async #step(): Promise<void> {
     const { id, controller, metadata, earlyRequests, settings } = this.#broker
-    const isController = controller.isActive && metadata.controllerId === id && earlyRequests.isClusterKnown
-    if (isController && settings.values['vivarium.auto.rebalance.enable']) await this.#beginIfDue()
+    const isInformed = metadata.controllerId === id && earlyRequests.isClusterKnown
+    // An invalid goal may hide drained brokers, so only the operator may replace it.
+    const mayAct = controller.isActive && this.#goal.problem === null
+    if (mayAct && isInformed && settings.values['vivarium.auto.rebalance.enable']) await this.#beginIfDue()
     else this.#auto = new AutoRebalance()
-    if (!isController || this.goal.state !== 'running') return this.#adopt([])
-    if (await this.#advance()) return
+    if (!mayAct || this.goal.state !== 'running') return this.#replaceRun(null)
+    this.#run ??= this.#newRun()
+    const run = this.#run
+    if (!isInformed || (await this.#advance(run))) return
     // Only a fresh plan shows that nothing is left: topics and brokers may have changed.
-    const { moves } = await planRebalance(this.#broker, [...this.goal.drained, ...this.#auto.dead])
-    const left = [...moves, ...ongoingMoves(this.#broker).values()]
-    const obstacles = left.map(move => obstacleTo(move, this.#broker))
-    if (left.length > 0 && !obstacles.includes(null)) throw new Error(obstacles[0]!)
-    this.#adopt(moves)
-    if (left.length > 0 || !controller.isActive) return
+    const { round, measurement } = await this.#planRound(run, this.goal.drained)
+    const obstacle = round.obstacle(measurement)
+    if (obstacle !== null) throw new Error(obstacle)
+    this.#logPlan()
+    if (round.unfinished.length > 0 || !controller.isActive) return
     await this.#goal.store({ ...this.goal, state: 'done' })
     this.#log.info('The rebalance is complete')
   }
@@ -147,35 +257,71 @@ export class Rebalancer {
       `Checking the balance of brokers ${live.join()}; dead brokers: ${this.#auto.dead.join() || 'none'}`,
     )
     await this.#goal.store({ ...this.goal, state: 'running', throttle: this.throttle ?? 0 })
+    this.#auto.noteStarted()
   }
 
-  /** Starts the next reassignments and leader elections. Returns false if there is nothing to start or wait for. */
-  async #advance(): Promise<boolean> {
-    const { metadata, controller } = this.#broker
-    const ongoing = ongoingMoves(this.#broker)
-    const isPossible = (move: Move) => obstacleTo(move, this.#broker) === null
-    this.#planned = this.#planned.filter(move => this.#waiting.has(move) || ongoing.has(partitionKey(move)))
-    const copying = [...ongoing.values()].filter(isPossible)
-    const starting = nextMoves([...this.#waiting].filter(isPossible), copying)
-    const misled = metadata
-      .partitions()
-      .filter(({ leader, replicas: [first], isr }) => leader >= 0 && leader !== first && isr.includes(first!))
-      .filter(one => !ongoing.has(partitionKey(one)) && !this.goal.drained.includes(one.replicas[0]!))
-      .map(({ topic, partition }) => ({ topic, index: partition }))
-    const elected = await controller.electLeaders([...misled.take(maxElectionsPerStep)], false)
-    for (const move of starting) {
-      this.#waiting.delete(move)
-      const present =
-        ongoing.get(partitionKey(move))?.to ?? metadata.partition(move.topic, move.partition)?.replicas
-      // Somebody else may have reassigned or deleted the partition since it was planned.
-      if (present?.join() === move.from.join()) await this.#reassign(move, move.to)
+  /** Measures the cluster, and gives the run its next round. Rejects with the reason if the goal cannot be reached. */
+  async #planRound(run: Run, drained: readonly number[]) {
+    const { features, metadata } = this.#broker
+    if (!features.hasRebalancer)
+      throw new Error(
+        'Some brokers run Apache Kafka or an earlier release. Fix: upgrade them, or use kafka-reassign-partitions.sh',
+      )
+    const measurement = await measure(this.#broker, run.margins)
+    const { moves, firstRound, brokers } = planRebalance(measurement, metadata.liveBrokers(), {
+      leaving: [...drained, ...this.#auto.dead],
+      balances: run.finishedRounds < maxBalancingRounds,
+    })
+    if (run.round?.hasStarted && ++run.finishedRounds === maxBalancingRounds)
+      this.#log.warn(`Balancing ends after ${maxBalancingRounds} rounds, because the cluster keeps changing`)
+    const round = new Round(this.#broker, this.#log, firstRound, measurement)
+    run.round = round
+    run.measurement = measurement
+    return { moves, brokers, round, measurement }
+  }
+
+  /** Continues the current round. Returns false if there is nothing to start or wait for. */
+  async #advance(run: Run): Promise<boolean> {
+    const { clock } = this.#broker
+    if (run.measurement === null || clock.monotonicMs() - run.measurement.atMs >= this.#measureIntervalMs) {
+      run.measurement = await measure(this.#broker, run.margins)
+      await this.#revertOverflowing(run, run.measurement)
     }
-    const hasElected = elected?.some(one => one.errorCode === errorCode.NONE) === true
-    return hasElected || (this.#planned.length > 0 && starting.length + copying.length > 0)
+    // A new controller first sees the inherited reassignments through.
+    run.round ??= new Round(this.#broker, this.#log, [], run.measurement)
+    const outcome = await run.round.advance(run.measurement, this.goal.drained)
+    if (outcome === 'acted' || this.#obstacle !== '') run.progress.noteProgress(clock.monotonicMs())
+    run.progress.observe(run.round.ongoing, clock.monotonicMs())
+    return outcome !== 'idle'
   }
 
-  async #reassign({ topic, partition }: Move, to: readonly number[] | null): Promise<void> {
-    const answer = await this.#broker.controller.reassign(topic, partition, to)
-    if (answer?.message) throw new Error(`Could not reassign ${topic}-${partition}: ${answer.message}`)
+  /** Reverting deletes the incomplete copy, and so gives its space back to the producers. */
+  async #revertOverflowing({ margins }: Run, measurement: Measurement): Promise<void> {
+    const overflowed = new Map<string, number>()
+    for (const { move, broker, disk } of measurement.overflowing(ongoingMoves(this.#broker).values())) {
+      if (!(await this.#revert(move))) continue
+      overflowed.set(disk.id, disk.slackBytes)
+      this.#log.warn(
+        `Reverted the reassignment of ${partitionName(move)}, which no longer fits on the disk of broker ${broker}`,
+      )
+    }
+    for (const [id, slackBytes] of overflowed) margins.set(id, (margins.get(id) ?? 0) + slackBytes)
   }
+
+  /** Returns false, and changes nothing, if the partition needs its new replicas to accept writes or to keep its records. */
+  async #revert({ topic, partition, from }: Move): Promise<boolean> {
+    const { controller, metadata, settings, configs } = this.#broker
+    const isr = metadata.partition(topic, partition)?.isr ?? []
+    const minIsr = Math.min(from.length, minInSyncReplicas(settings.values, configs.topicTexts(topic)))
+    if (isr.length >= minIsr && isr.filter(id => from.includes(id)).length < minIsr) return false
+    const answer = await controller.reassign(topic, partition, null)
+    if (answer === null || answer.errorCode === errorCode.UNKNOWN_SERVER_ERROR)
+      throw new Error(`Could not revert the reassignment of ${topic}-${partition}. Fix: try again`)
+    return answer.errorCode !== errorCode.INVALID_REPLICA_ASSIGNMENT
+  }
+}
+
+/** Free space changes all the time, which is no reason to log the same problem again. */
+function withoutFigures(problem: string): string {
+  return problem.replace(/[\d.]+ [kMGT]?B\b( on broker \d+)?/g, '')
 }

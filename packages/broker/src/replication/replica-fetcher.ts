@@ -11,7 +11,7 @@ import { LogError, type RemotePart } from '@vivarium/log-storage'
 import { background, backoff, type Clock, type Log } from '@vivarium/platform'
 import { isBug, onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
-import { hasSpaceToFollow, mayAppendFetched } from '../disk-space/full-disks.ts'
+import { hasSpaceToFollow, mayAppendFetched, mayCopy } from '../disk-space/full-disks.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopicId } from './by-topic-id.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
@@ -312,7 +312,7 @@ export class ReplicaFetcher {
       return false
     }
     try {
-      partition.lacksSpace = records !== null && !mayAppendFetched(partition.log, records)
+      partition.lacksSpace = records !== null && !this.#hasSpaceFor(partition, records)
       if (records !== null && records.length > 0 && !partition.lacksSpace) {
         if (hasNewGaps(partition, records, highWatermark)) {
           // The checkpoint must be written first, so these records are fetched again. The high watermark
@@ -336,6 +336,12 @@ export class ReplicaFetcher {
     const hasChanged = log.logEndOffset !== one.fetchOffset || logStartOffset > one.startOffset
     if (partition.lacksSpace && !hasChanged) this.#delay(one, null)
     return hasChanged
+  }
+
+  #hasSpaceFor(partition: Partition, records: Buffer): boolean {
+    return this.#options.throttle.isBeingAdded(partition)
+      ? mayCopy(partition.log, records.length)
+      : mayAppendFetched(partition.log, records)
   }
 
   /** A request for the next offset tells the leader that this broker has all earlier records. So write them first. */

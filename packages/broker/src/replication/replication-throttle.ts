@@ -53,6 +53,12 @@ export class ReplicationThrottle {
     return Math.min(maxWaitMs, Math.max(0, Math.ceil(waitMs)))
   }
 
+  /** @internal Whether a reassignment is adding this broker's replica, and producers do not wait for it yet. */
+  isBeingAdded({ topic, partition, state }: Partition): boolean {
+    const { id, metadata } = this.#host
+    return state.adding.includes(id) && !metadata?.partition(topic, partition)?.isr.includes(id)
+  }
+
   get #bytesPerSecond(): number {
     return Math.max(1, Math.min(this.#host.settings.values[this.#rateKey], this.#rebalanceRate ?? Infinity))
   }

@@ -137,6 +137,7 @@ export const brokerKeys = {
   'controller.socket.timeout.ms': int(30000, 'How long the controller waits for a broker’s response.'),
   'auto.leader.rebalance.enable': boolean(true, 'Whether leadership moves back to the preferred replicas automatically.'),
   'vivarium.rebalance.throttled.rate': long(20000000, 'Maximum bytes per second that this broker fetches for new replicas during a rebalance or drain.', { min: 1000, ...live }),
+  'vivarium.rebalance.max.disk.percent': int(90, 'How full a rebalance or drain may make a disk, as a percentage of the space that replicas use or could use. Twice `vivarium.disk.reserve.bytes` always stays free.', { min: 1, max: 100, ...live }),
   'vivarium.auto.rebalance.enable': boolean(false, 'Whether the controller rebalances by itself when brokers are added, and replaces the replicas of brokers that stay down.', live),
   'vivarium.auto.rebalance.broker.timeout.ms': long(1800000, 'How long a broker may be down before an automatic rebalance replaces its replicas.', { min: 1000, ...live }),
   'leader.imbalance.per.broker.percentage': int(10, 'Leader imbalance per broker, in percent, above which the controller elects the preferred leaders.'),

@@ -60,7 +60,8 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'does not notice that the replicas of a reassignment are in sync': {
     file: `${controller}/reassignment.ts`,
-    right: 'return partition.target.every(broker => isr.includes(broker))',
+    right:
+      'return awaitedReplicas(partition, isr, broker => context.isOnline(partition, broker)).length === 0',
     wrong: 'return partition.target.every((broker, at) => isr[at] === broker)',
   },
   'keeps the fence of a broker that has registered again': {

@@ -132,8 +132,10 @@ async function ask(cluster: Cluster, request: object) {
 }
 
 function progressText({ state, problem, partitionsLeft, bytesLeft }: Status, out: Output): string {
-  if (state !== 'running')
-    return state === 'done' ? 'Done: no rebalance is running.' : 'The rebalance was cancelled.'
+  if (state !== 'running') {
+    const outcome = state === 'done' ? 'Done: no rebalance is running.' : 'The rebalance was cancelled.'
+    return problem === '' ? outcome : `${outcome} ${problem}`
+  }
   if (problem !== '') return `Waiting: ${problem}`
   return partitionsLeft === 0
     ? 'Checking the balance …'

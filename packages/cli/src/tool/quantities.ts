@@ -95,14 +95,7 @@ function quantityIn(quantity: Quantity, text: string, nowMs: number): number | n
   }
 }
 
-/** Formats a size with a unit that fits it: `0 B`, `312 kB`, `1.5 GB`. */
-export function formatSize(sizeBytes: number): string {
-  const units = ['B', 'kB', 'MB', 'GB', 'TB']
-  let value = sizeBytes
-  let index = 0
-  for (; value >= 999.5 && index < units.length - 1; index++) value /= 1000
-  return `${index === 0 || value >= 99.95 ? Math.round(value) : value.toFixed(1)} ${units[index]}`
-}
+export { formatSize } from '@vivarium/platform/internal/base'
 
 /** Formats a duration in the largest unit that gives a value of 2 or more: `45 s`, `3 min`, `24 h`, `7 d`. */
 export function formatDuration(ms: number): string {

@@ -12,4 +12,5 @@ export {
 } from './json.ts'
 export { isLoopback } from './loopback.ts'
 export { nullIfMissing } from './missing-file.ts'
+export { fileSystemSpace, formatSize } from './sizes.ts'
 export { counted, splitList } from './words.ts'

@@ -13,7 +13,7 @@ import {
   writeFile,
 } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { nullIfMissing } from '../base/index.ts'
+import { fileSystemSpace, nullIfMissing } from '../base/index.ts'
 import type { Disk, DiskFile } from '../disk.ts'
 import { isQuickRead, mayWriteInEventLoop, noteRead, smallReadBytes, writeInEventLoop } from './disk-speed.ts'
 import { lockFile } from './file-lock.ts'
@@ -101,9 +101,10 @@ export const nodeDisk: Disk = {
     }
   },
   space: async path => {
-    const { bsize, blocks, bavail } = await statfs(path)
-    return { totalBytes: blocks * bsize, usableBytes: bavail * bsize }
+    const { totalBytes, freeBytes } = fileSystemSpace(await statfs(path))
+    return { totalBytes, usableBytes: freeBytes }
   },
+  fileSystemId: async path => String((await stat(path, { bigint: true })).dev),
   lock: lockFile,
   isolated: timeoutMs => isolatedFiles(timeoutMs, flags),
 }

@@ -1,6 +1,12 @@
 // For Vivarium's own packages: these names may change in any release.
 
-export { DiskReserve, defaultReserveBytes, isOutOfSpace } from '../disk-reserve.ts'
+export {
+  DiskReserve,
+  defaultReserveBytes,
+  effectiveReserveBytes,
+  isOutOfSpace,
+  reservesLeftByCopies,
+} from '../disk-reserve.ts'
 export { KerberosError } from '../kerberos/errors.ts'
 export {
   isKerberosFlag,

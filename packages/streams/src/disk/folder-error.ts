@@ -1,4 +1,5 @@
 import { existsSync, statfsSync } from 'node:fs'
+import { fileSystemSpace } from '@vivarium/platform/internal/base'
 import { StorageError } from '../state/engine.ts'
 
 /** Runs a write to a state folder, adding the folder and its free space to any error. */
@@ -8,7 +9,8 @@ export function writingTo<T>(folder: string, write: () => T): T {
   } catch (error) {
     if (error instanceof StorageError) throw error
     const space = existsSync(folder) ? statfsSync(folder) : null
-    const free = space === null ? '' : `, where ${Math.floor((space.bavail * space.bsize) / 1e6)} MB are free`
+    const free =
+      space === null ? '' : `, where ${Math.floor(fileSystemSpace(space).freeBytes / 1e6)} MB are free`
     throw storageError(`write state to ${folder}${free}`, error as Error)
   }
 }

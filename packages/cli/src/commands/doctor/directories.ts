@@ -1,6 +1,7 @@
 import { access, constants, readdir, readFile, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeText, parseProperties } from '@vivarium/platform'
+import { fileSystemSpace } from '@vivarium/platform/internal/base'
 import { nodeDisk } from '@vivarium/platform/node'
 import { looksWhole } from '@vivarium/zookeeper-server/files'
 import { openTxnLog } from '../../zookeeper-files/txn-log.ts'
@@ -44,8 +45,7 @@ export async function examineDisk(path: string): Promise<Finding[]> {
       ),
     )
   }
-  const { bavail, blocks, bsize } = await statfs(path)
-  findings.push(examineSpace(path, { totalBytes: blocks * bsize, freeBytes: bavail * bsize }))
+  findings.push(examineSpace(path, fileSystemSpace(await statfs(path))))
   return findings
 }
 

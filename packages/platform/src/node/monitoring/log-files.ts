@@ -1,6 +1,6 @@
 import { statSync, watch } from 'node:fs'
 import { open, statfs } from 'node:fs/promises'
-import { nullIfMissing } from '../../base/index.ts'
+import { fileSystemSpace, nullIfMissing } from '../../base/index.ts'
 import type { LogFile, LogFiles } from '../../monitoring/log-files.ts'
 import { byAge, scanRotated } from './rotated-files.ts'
 import { RotationTracker } from './rotation-tracker.ts'
@@ -43,8 +43,6 @@ export const nodeLogFiles: LogFiles = {
   },
   disk: async path => {
     const disk = await statfs(path).catch(nullIfMissing)
-    return disk === null
-      ? null
-      : { totalBytes: disk.blocks * disk.bsize, freeBytes: disk.bavail * disk.bsize }
+    return disk === null ? null : fileSystemSpace(disk)
   },
 }

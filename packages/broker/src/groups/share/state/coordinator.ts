@@ -1,5 +1,5 @@
 import { buildBatch, errorCode } from '@vivarium/kafka-protocol'
-import { type Clock, type Log, type Timer } from '@vivarium/platform'
+import type { Clock, Log, Timer } from '@vivarium/platform'
 import type { BackgroundTasks } from '../../../background-tasks.ts'
 import { coordinatorErrors } from '../../../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../../../coordination/coordinator-runtime.ts'

@@ -1,0 +1,166 @@
+import { alterReplicaLogDirs, errorCode, errorName } from '@vivarium/kafka-protocol'
+import { partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
+import type { Log } from '@vivarium/platform'
+import type { Move } from '../planner/index.ts'
+import { addedBrokers, ongoingMoves, type RebalanceHost } from './host.ts'
+import type { MeasuredDisk, Measurement } from './measurement.ts'
+import { obstacleTo } from './obstacles.ts'
+
+/** A broker fills at most this many new replicas at a time. Each start and end of a reassignment makes clients retry. */
+const maxMovesPerBroker = 5
+/** A broker becomes the leader of at most this many partitions in one step, for the same reason. */
+const maxElectionsPerBroker = 10
+const requestOptions = { timeoutMs: 5_000, purpose: 'sizes' }
+
+/** Carries out one round of a plan: starts its moves a few at a time, and elects the preferred leaders. */
+export class Round {
+  /** Whether any move of this round has been started. */
+  hasStarted = false
+  readonly #broker: RebalanceHost
+  readonly #log: Log
+  /** The moves that have not started yet. */
+  readonly #waiting: Set<Move>
+  #ongoing: readonly Move[] = []
+  /** Each partition has one election per assignment. An unfit leader hands over again, which could go on forever. */
+  readonly #elected = new Set<string>()
+
+  constructor(broker: RebalanceHost, log: Log, moves: readonly Move[], measurement: Measurement) {
+    this.#broker = broker
+    this.#log = log
+    this.#waiting = new Set(moves)
+    this.#noteOngoing(measurement)
+  }
+
+  /** The reassignments in progress, whoever started them, with the bytes that they have left to copy. */
+  get ongoing(): readonly Move[] {
+    return this.#ongoing
+  }
+
+  get unfinished(): Move[] {
+    return [...this.#ongoing, ...this.#waiting]
+  }
+
+  /** Returns the reason why none of the unfinished moves can complete; null if a move can, or if none is left. */
+  obstacle(measurement: Measurement): string | null {
+    const ongoing = ongoingMoves(this.#broker)
+    const obstacles = this.unfinished.map(move => this.#obstacleTo(move, ongoing, measurement))
+    return obstacles.includes(null) ? null : (obstacles[0] ?? null)
+  }
+
+  /** Starts the next reassignments and leader elections. The result is `idle` if there is nothing to start or wait for. */
+  async advance(measurement: Measurement, drained: readonly number[]): Promise<'acted' | 'copying' | 'idle'> {
+    const hasElected = await this.#electPreferredLeaders(measurement, drained)
+    const ongoing = ongoingMoves(this.#broker)
+    const canComplete = (move: Move) => this.#obstacleTo(move, ongoing, measurement) === null
+    const copying = [...ongoing.values()].filter(canComplete)
+    const slots = new Slots(maxMovesPerBroker)
+    for (const move of copying) slots.take(busyBrokers(move))
+    let hasActed = hasElected
+    for (const move of this.#waiting) {
+      if (!slots.areFree(busyBrokers(move)) || !canComplete(move)) continue
+      this.#waiting.delete(move)
+      // If the partition has been reassigned, deleted or has grown too much since it was planned, the next plan decides.
+      const present =
+        ongoing.get(partitionKey(move))?.to ??
+        this.#broker.metadata.partition(move.topic, move.partition)?.replicas
+      const disks = present?.join() === move.from.join() ? measurement.claim(move) : null
+      if (disks === null) continue
+      for (const [id, disk] of disks)
+        if (measurement.disksOf(id).length > 1) await this.#chooseDirectory(move, id, disk)
+      slots.take(busyBrokers(move))
+      await this.#start(move)
+      hasActed = true
+    }
+    this.#noteOngoing(measurement)
+    if (hasActed) return 'acted'
+    return copying.length > 0 ? 'copying' : 'idle'
+  }
+
+  #noteOngoing(measurement: Measurement): void {
+    this.#ongoing = Array.from(ongoingMoves(this.#broker).values(), move => ({
+      ...move,
+      bytes: measurement.bytesLeftOf(move),
+    }))
+  }
+
+  /** A move that changes the target of an ongoing reassignment starts from the origin of that reassignment. */
+  #obstacleTo(move: Move, ongoing: ReadonlyMap<string, Move>, measurement: Measurement): string | null {
+    const { from } = ongoing.get(partitionKey(move)) ?? move
+    return obstacleTo({ ...move, from }, this.#broker.metadata, measurement)
+  }
+
+  async #start(move: Move): Promise<void> {
+    this.#elected.delete(partitionKey(move))
+    const answer = await this.#broker.controller.reassign(move.topic, move.partition, move.to)
+    if (answer === null) throw new Error('The controller is overloaded, or has resigned')
+    // The topic has just been deleted.
+    if (answer.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return
+    if (answer.errorCode !== errorCode.NONE)
+      throw new Error(`Could not reassign ${partitionName(move)}: ${answer.message}`)
+    this.hasStarted = true
+  }
+
+  /** Tells a broker with several disks where to create a replica, as `kafka-reassign-partitions.sh` does (KIP-113). */
+  async #chooseDirectory(move: Move, id: number, disk: MeasuredDisk): Promise<void> {
+    const { path } = disk.directories.find(({ broker }) => broker === id)!
+    const dirs = [{ path, topics: [{ name: move.topic, partitions: [move.partition] }] }]
+    const { results } = await this.#broker.channels.request(
+      id,
+      alterReplicaLogDirs,
+      2,
+      { dirs },
+      requestOptions,
+    )
+    const code = results[0]?.partitions[0]?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR
+    // REPLICA_NOT_AVAILABLE means that the broker has noted the directory for a replica that does not exist yet.
+    if (code === errorCode.NONE || code === errorCode.REPLICA_NOT_AVAILABLE) return
+    this.#log.warn(
+      `Broker ${id} will choose the log directory of ${partitionName(move)} itself, because it rejected ${path} with ${errorName(code)}`,
+    )
+  }
+
+  async #electPreferredLeaders(measurement: Measurement, drained: readonly number[]): Promise<boolean> {
+    const { metadata, controller } = this.#broker
+    const ongoing = ongoingMoves(this.#broker)
+    const slots = new Slots(maxElectionsPerBroker)
+    const needElection: { topic: string; index: number }[] = []
+    for (const state of metadata.partitions()) {
+      const preferred = state.replicas[0]!
+      if (state.leader < 0 || state.leader === preferred || !state.isr.includes(preferred)) continue
+      const key = partitionKey(state)
+      if (!slots.areFree([preferred]) || ongoing.has(key) || this.#elected.has(key)) continue
+      // A leader with a full disk would reject producers.
+      if (drained.includes(preferred) || measurement.isNearlyFull(state, preferred)) continue
+      slots.take([preferred])
+      this.#elected.add(key)
+      needElection.push({ topic: state.topic, index: state.partition })
+    }
+    if (needElection.length === 0) return false
+    const results = await controller.electLeaders(needElection, false)
+    return results?.some(result => result.errorCode === errorCode.NONE) === true
+  }
+}
+
+/** The brokers whose slots a move takes. A move that only reorders replicas takes a slot of the new preferred leader. */
+function busyBrokers(move: Move): number[] {
+  const added = addedBrokers(move)
+  return added.length > 0 ? added : move.to.slice(0, 1)
+}
+
+/** Limits the number of changes that each broker takes part in. */
+class Slots {
+  readonly #perBroker: number
+  readonly #taken = new Map<number, number>()
+
+  constructor(perBroker: number) {
+    this.#perBroker = perBroker
+  }
+
+  areFree(brokers: readonly number[]): boolean {
+    return brokers.every(id => (this.#taken.get(id) ?? 0) < this.#perBroker)
+  }
+
+  take(brokers: readonly number[]): void {
+    for (const id of brokers) this.#taken.set(id, (this.#taken.get(id) ?? 0) + 1)
+  }
+}
