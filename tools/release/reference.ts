@@ -1,4 +1,5 @@
 // Writes the reference of the libraries from the declarations in their sources, a page for each: `npm run reference -- FOLDER`.
+// These pages go into the package, whose build must not need the generators of the site (tools/site/).
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseSync } from 'rolldown/utils'
@@ -13,21 +14,28 @@ interface Declaration {
   readonly code: string
 }
 
-/** Writes the pages of the libraries that are made for programs. The others are parts of servers. */
+/** The packages that users import. The other packages are parts of servers. */
+const libraryFolders = ['kafka-client', 'zookeeper-client', 'streams', 'testing', 'kafkajs']
+
+/** Lists the public entry points of the libraries, each with the name under which programs import it. */
+export function libraryEntries(): { name: string; library: Published; entry: Entry }[] {
+  return publishedPackages()
+    .filter(({ folder }) => libraryFolders.includes(folder))
+    .flatMap(library =>
+      library.entries
+        .filter(({ name, hasTypes }) => hasTypes && !name.startsWith('./internal'))
+        .map(entry => ({ name: importName(library.folder, entry.name), library, entry })),
+    )
+}
+
+/** Writes a page for each entry point of the libraries, and an index. */
 export function writeReference(into: string, types: Types): void {
   mkdirSync(into, { recursive: true })
-  const made = publishedPackages().filter(({ folder }) => /-client$|^streams$|^testing$/.test(folder))
-  const pages = made.flatMap(library =>
-    library.entries
-      .filter(({ name, hasTypes }) => hasTypes && !name.startsWith('./internal'))
-      .map(entry => {
-        const name = importName(library.folder, entry.name)
-        const file = `${name.replace(/^vivarium\//, '').replaceAll('/', '-')}.md`
-        const text = page(name, library, entry, types)
-        writeFileSync(join(into, file), text)
-        return `- [${name}](${file})\n`
-      }),
-  )
+  const pages = libraryEntries().map(({ name, library, entry }) => {
+    const file = `${name.replace(/^vivarium\//, '').replaceAll('/', '-')}.md`
+    writeFileSync(join(into, file), page(name, library, entry, types))
+    return `- [${name}](${file})\n`
+  })
   writeFileSync(
     join(into, 'README.md'),
     `# Reference\n\nEach page lists what a library exports, with the types and comments of its sources.\n\n${pages.join('')}`,

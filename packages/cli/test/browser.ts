@@ -20,7 +20,16 @@ export const withoutBrowser: string | false =
 const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core'), 'utf8')
 
 export function launchBrowser(): Promise<Browser> {
-  return chromium.launch({ executablePath: executablePath!, args: ['--no-sandbox'] })
+  // These flags keep Chromium from contacting any host but the one under test. Playwright adds --no-sandbox.
+  const args = [
+    '--disable-gpu',
+    '--disable-quic',
+    '--no-first-run',
+    '--disable-background-networking',
+    '--disable-component-update',
+    '--disable-sync',
+  ]
+  return chromium.launch({ executablePath: executablePath!, args })
 }
 
 /** For steps that a busy machine may slow down. */
