@@ -64,6 +64,64 @@ test('the index of the manual links to every page of docs/', () => {
   assert.deepEqual(unlinked, [])
 })
 
+test('every page that a message, a comment or a configuration file names exists', () => {
+  const args = ['grep', '-IoE', 'docs/[a-z/-]+\\.md', '--', 'packages/*/src/*', 'conf', 'config', 'deploy']
+  const mentions = execFileSync('git', args, { encoding: 'utf8' }).trim().split('\n')
+  assert.deepEqual(
+    mentions.filter(mention => !pages.has(mention.split(':')[1]!)),
+    [],
+  )
+})
+
+test('the pages that alerts and messages of release 0.1 name still exist', () => {
+  const names = [
+    'alerts',
+    'backup',
+    'dashboard-api',
+    'dashboard-logins',
+    'exactly-once',
+    'logs',
+    'operations',
+    'record-browser',
+    'schema-registry',
+    'security',
+    'settings',
+    'tiered-storage',
+    'watch',
+  ]
+  assert.deepEqual(
+    names.filter(name => !pages.has(`docs/${name}.md`)),
+    [],
+  )
+  assert.match(pages.get('docs/alerts.md')!, /^## Receivers$/m)
+})
+
+test('the tutorials print each of their programs as it is', () => {
+  const tutorials = [...pages].filter(([page]) => page.startsWith('docs/tutorials/'))
+  const printed = tutorials.flatMap(([, text]) => [...text.matchAll(fence)].map(([, , code]) => code))
+  const programs = files.filter(path => path.startsWith('examples/tutorials/'))
+  assert.notEqual(programs.length, 0)
+  assert.deepEqual(
+    programs.filter(path => !printed.includes(readFileSync(path, 'utf8'))),
+    [],
+  )
+})
+
+test('the reference lists every private Kafka request that brokers serve', () => {
+  const served = captured(files.join('\n'), /^packages\/broker\/src\/handlers\/(2\d{4})-/gm)
+  const documented = captured(pages.get('docs/reference/kafka-extensions.md')!, /^\| (\d+) /gm)
+  assert.deepEqual(documented.sort(), served.sort())
+})
+
+test('all packages have the same version, and depend on that version of each other', () => {
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8'))
+  assert.ok(pages.get('CHANGELOG.md')!.includes(`\n## ${version}\n`), `the changelog lacks ${version}`)
+  for (const path of files.filter(file => /^packages\/[^/]+\/package\.json$/.test(file))) {
+    const versions = captured(readFileSync(path, 'utf8'), /"(?:version|@vivarium\/[\w-]+)": "(.*)"/g)
+    assert.deepEqual([...new Set(versions)], [version], path)
+  }
+})
+
 test('the figures of the README are the summary of the benchmarks', () => {
   const firstTable = (page: string) => /^\| workload .*?\n\n/ms.exec(pages.get(page)!)![0]
   assert.equal(firstTable('README.md'), firstTable('benchmarks/results.md'))

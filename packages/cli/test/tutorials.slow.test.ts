@@ -31,6 +31,7 @@ async function readerOf(t: TestContext, commands: string[][]) {
       .replace(':2181', `:${cluster.zookeeperPort}`)
       .replace(' zk ', ` zk -server ${cluster.zookeeperConnect} `)
       .replace(' kill ', ` kill --data '${cluster.folder}' `)
+      .replace(' alerts list', ` alerts list --data '${cluster.folder}'`)
       .replace(/^bin/, 'exec bin')
     const child = spawn('sh', ['-c', moved], {
       cwd: root,
@@ -55,7 +56,9 @@ async function readerOf(t: TestContext, commands: string[][]) {
 type Reader = Awaited<ReturnType<typeof readerOf>>
 
 test('a reader tries the README, and then the tutorial on the same cluster', async t => {
-  const commands = commandsIn('README.md', 'Try it')
+  const commands = ["Use Apache's tools", 'Turn logs into alerts'].flatMap(heading =>
+    commandsIn('README.md', heading),
+  )
   const reader = await readerOf(t, commands)
   await t.test('the commands of the README work', () => tryReadme(reader, commands))
   await reader.cluster.until('the killed server is back', () =>
@@ -73,6 +76,13 @@ async function tryReadme({ cluster, start, run }: Reader, commands: string[][]):
   await cluster.until('the record is printed', () => consumer.output.includes('first record'))
   await run()
   assert.match(await run(), /^Killed server-\d/)
+  const [consumeLogs, listAlerts] = commands.splice(0, 2)
+  await cluster.until('log entries are printed', async () =>
+    /"server":"server-\d"/.test(await run(consumeLogs)),
+  )
+  await cluster.until('an alert is listed', async () =>
+    /ServerDown|LeaderChanged/.test(await run(listAlerts)),
+  )
   assert.deepEqual(commands, [])
 }
 
