@@ -19,6 +19,8 @@ import type { Writer } from './writer.ts'
 const settleTimeoutMs = 60_000
 /** Brokers look for purged and expired topics every 30 seconds, and remote segments go after that. */
 const erasureTimeoutMs = 100_000
+/** A broker keeps reporting the damage that a failing disk has caused, although nothing is left to do. */
+const finishedRepair = 'files, which are repaired'
 
 /** Waits until `obstacle` returns nothing, and otherwise fails the run with the last obstacle. */
 async function settle(scene: Scene, obstacle: () => string | undefined): Promise<void> {
@@ -47,9 +49,9 @@ function healthObstacle(scene: Scene): string | undefined {
   const deleting = scene.liveTopics.find(({ name }) => controller.isDeleting(name))
   if (deleting !== undefined) return `the deletion of ${deleting} has not finished`
   if (isWhole(fleet.inService))
-    return fleet.serving.flatMap(({ id, broker }) =>
-      broker!.problems().map(problem => `broker ${id} reports: ${problem}`),
-    )[0]
+    return fleet.serving
+      .flatMap(({ id, broker }) => broker!.problems().map(problem => `broker ${id} reports: ${problem}`))
+      .find(problem => !problem.includes(finishedRepair))
   const odd = fleet.partitions.find(
     ({ leader, isr, replicas }) =>
       leader < 0 || isr.length !== replicationFactor || replicas.length !== replicationFactor,
