@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MovePlan } from '../src/api/moves.ts'
+import { disksOf } from '../src/server/moves/disks.ts'
 import { type PartitionLoad, planBalance, planEmptying, planReplication } from '../src/server/moves/plan.ts'
 
 const mb = 1_000_000
@@ -100,4 +101,20 @@ test('a lower replication factor keeps the leader and in-sync replicas, and copi
       ({ to, bytes }) => [to, bytes],
     )
   assert.deepEqual([kept(3), kept(2), kept(1)], [[], [[[1, 2], 0]], [[[2], 0]]])
+})
+
+test('a plan that would fill the disks of a broker is refused', () => {
+  const partitions = place([[0], 100])
+  const withFree = (freeBytes: number | null) => [
+    { id: 0, rack: null },
+    {
+      id: 1,
+      rack: null,
+      disks: disksOf([{ path: '/data', error: null, totalBytes: 200e6, freeBytes, replicas: [] }]),
+    },
+  ]
+  assert.throws(() => planEmptying(partitions, withFree(105e6), 0), /more than 90 %/)
+  assert.throws(() => planReplication(partitions, withFree(105e6), 2), /more than 90 %/)
+  for (const freeBytes of [120e6, null])
+    assert.equal(planEmptying(partitions, withFree(freeBytes), 0).moves.length, 1)
 })

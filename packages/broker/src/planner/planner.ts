@@ -161,6 +161,10 @@ export class Planner {
     return this
   }
 
+  withFewerReplicasThan(factor: number): PartitionLoad[] {
+    return this.#placements.filter(({ replicas }) => replicas.length < factor).map(({ of }) => of)
+  }
+
   /** Repeats `step` as long as it is worthwhile, and undoes the last one. So a second plan finds nothing to do. */
   #improve(imbalance: () => number, step: () => void): void {
     for (let before = imbalance(); before > 0; before = imbalance()) {

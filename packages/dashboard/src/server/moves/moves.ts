@@ -12,6 +12,7 @@ import type { MovePlan, NewMoves, PlanQuery, RunningMoves } from '../../api/move
 import { readable } from '../brokers/broker-pings.ts'
 import { RequestError } from '../http.ts'
 import { manyTopics } from '../topics/topics.ts'
+import { disksOf } from './disks.ts'
 import { type PartitionLoad, planBalance, planEmptying, planReplication, type Target } from './plan.ts'
 
 /** Traffic is the mean of this time. */
@@ -165,7 +166,13 @@ export class Moves {
     const drained = canDrain ? (await cluster.broker(controllerId, rebalance, {})).drained : []
     // Without racks, replicas at least stay on different machines.
     const all = [...cluster.brokers].map(([id, { rack, host }]) => ({ id, rack: rack ?? host }))
-    return all.filter(({ id }) => !drained.includes(id))
+    const targets = all.filter(({ id }) => !drained.includes(id))
+    const reports = await Promise.allSettled(targets.map(({ id }) => this.#admin.describeLogDirs(id, null)))
+    // As with the sizes of partitions, the plan does without the figures of a broker that does not report them.
+    return reports.map((report, index) => ({
+      ...targets[index]!,
+      disks: report.status === 'fulfilled' ? disksOf(report.value) : [],
+    }))
   }
 
   async #measure(topics: readonly TopicInfo[], hasTraffic: boolean): Promise<PartitionLoad[]> {

@@ -1,5 +1,7 @@
 import { effectOf, type PartitionLoad, Planner, type Target } from '@vivarium/broker/internal/planner'
 import type { MovePlan } from '../../api/moves.ts'
+import { RequestError } from '../http.ts'
+import { maxDiskPercent } from './disks.ts'
 
 export type { PartitionLoad, Target }
 
@@ -18,12 +20,28 @@ export function planBalance(partitions: Partitions, brokers: Brokers, by: 'size'
 /** Moves everything away from a broker that is to leave. */
 export function planEmptying(partitions: Partitions, brokers: Brokers, broker: number): MovePlan {
   const others = brokers.filter(({ id }) => id !== broker)
-  return planOf(new Planner(partitions, others).drain([broker]), partitions, brokers)
+  const planner = new Planner(partitions, others).drain([broker])
+  // A partition that already has a replica on every other broker stays for another reason than space.
+  const stranded = planner
+    .strandedOn([broker])
+    .find(({ replicas }) => others.some(({ id }) => !replicas.includes(id)))
+  if (stranded !== undefined) throw lackOfSpace(stranded)
+  return planOf(planner, partitions, brokers)
 }
 
 /** Gives each partition `factor` replicas, which must not exceed the number of brokers. */
 export function planReplication(partitions: Partitions, brokers: Brokers, factor: number): MovePlan {
-  return planOf(new Planner(partitions, brokers).replicate(factor), partitions, brokers)
+  const planner = new Planner(partitions, brokers).replicate(factor)
+  const [incomplete] = planner.withFewerReplicasThan(factor)
+  if (incomplete !== undefined) throw lackOfSpace(incomplete)
+  return planOf(planner, partitions, brokers)
+}
+
+function lackOfSpace({ topic, partition }: PartitionLoad): RequestError {
+  return new RequestError(
+    409,
+    `a new replica of ${topic}-${partition} would fill the disks of any suitable broker to more than ${maxDiskPercent} %; add a broker, or free some space`,
+  )
 }
 
 function planOf({ moves: all }: Planner, partitions: Partitions, brokers: Brokers): MovePlan {
