@@ -149,3 +149,53 @@ test('the queue of a broker that does not answer for hours stays short, and ends
   queues.push(requests[0]!, broker as never)
   assert.equal(sent.length, count)
 })
+
+test('a long series of partition changes reaches a broker in few requests, but urgent changes do not wait', async () => {
+  const world = new World(1)
+  const known = new Knowledge()
+  let sent = 0
+  const channels = {
+    requestTo: async (_address: unknown, { name }: { name: string }, _version: number, body: object) => {
+      sent++
+      known.take({ api: name, broker: 1, body } as unknown as ControlRequest)
+      return { errorCode: 0 }
+    },
+  } as unknown as BrokerChannels
+  const queues = new ControlQueues({
+    controllerId: 2,
+    controllerEpoch: 1,
+    channels,
+    clock: world.machine('10.0.0.1').start().clock,
+    log: silentLog,
+    listener: 'PLAINTEXT',
+    requestTimeoutMs: 30_000,
+    onLeaderAndIsr: () => {},
+    onStopReplica: () => {},
+  })
+  const broker = { id: 1, epoch: 5, endpoints: [{ listener: 'PLAINTEXT', host: 'a', port: 9092 }] }
+  let changes = 0
+  const change = async (brokerCount: number) => {
+    const partitionStates = [{ partitionIndex: changes++, leader: 1, leaderEpoch: 1 }]
+    const body = {
+      type: updateMetadataType.partial,
+      liveBrokers: Array.from({ length: brokerCount }, (_, id) => ({ id })),
+      topicStates: [{ topicName: 'orders', topicId: 'id', partitionStates }],
+    }
+    queues.push({ api: 'UpdateMetadata', broker: 1, body } as never, broker as never)
+    await world.pass(1)
+  }
+  while (changes < 500) await change(60)
+  await world.pass(250)
+  assert.equal(known.metadata.size, changes)
+  assert.ok(sent < 30, `${sent} were sent`)
+
+  await change(60)
+  assert.equal(known.metadata.size, changes - 1, 'the change is held back')
+  await queues.delivered(1_000)
+  assert.equal(known.metadata.size, changes, 'a waiting client ends the delay')
+
+  await change(60)
+  await change(59)
+  await change(59)
+  assert.equal(known.metadata.size, changes, 'the failure of a broker ends the delay')
+})

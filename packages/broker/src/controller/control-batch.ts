@@ -9,7 +9,7 @@ type LeaderState = LeaderAndIsrRequest['topicStates'][number]['partitionStates']
 type MetadataState = UpdateMetadataRequest['topicStates'][number]['partitionStates'][number]
 type StopState = StopReplicaRequest['topicStates'][number]['partitionStates'][number]
 
-const leaderDuringDelete = -2
+export const leaderDuringDelete = -2
 const epochDuringDelete = -2
 /** A new replica costs a broker several syncs of its disk, and it must respond within `controller.socket.timeout.ms`. */
 const maxRolesPerRequest = 500

@@ -13,6 +13,7 @@ import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { condensed } from './condensed-requests.ts'
 import type { LiveBroker } from './controller-context.ts'
 import type { ControlRequest } from './effects.ts'
+import { MetadataPace } from './metadata-pace.ts'
 
 /** Backoff before a failed request is retried. */
 const retryMs = 100
@@ -50,6 +51,9 @@ class ControlQueue {
   readonly #host: QueueHost
   #waiting: ControlRequest[] = []
   #maxWaiting = manyWaiting
+  readonly #pace = new MetadataPace()
+  /** Ends the wait of the metadata updates that are being held back; null if none are. */
+  #release: (() => void) | null = null
   #isSending = false
   #isClosed = false
   #pushed = 0
@@ -67,6 +71,7 @@ class ControlQueue {
   push(request: ControlRequest): void {
     this.#waiting.push(request)
     this.#pushed++
+    if (this.#release !== null && !this.#pace.mayHold(request)) this.#release()
     if (this.#waiting.length > this.#maxWaiting) {
       // The first request has already been sent.
       const [sent, ...others] = this.#waiting
@@ -83,6 +88,7 @@ class ControlQueue {
   /** Resolves when the broker has answered all requests so far, when one fails, or after `timeoutMs`. */
   async delivered(timeoutMs: number): Promise<void> {
     const { clock } = this.#host
+    this.#release?.()
     const leftMs = Math.min(timeoutMs, this.#sentMs + maxWaitMs - clock.monotonicMs())
     if (this.#waiting.length === 0 || leftMs <= 0) return
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -97,6 +103,7 @@ class ControlQueue {
   close(): void {
     this.#isClosed = true
     this.#waiting = []
+    this.#release?.()
     this.#tellWatchers(this.#pushed)
   }
 
@@ -107,8 +114,13 @@ class ControlQueue {
   async #sendAll(): Promise<void> {
     let hasWarned = false
     while (!this.#isClosed && this.#waiting.length > 0) {
+      const { clock } = this.#host
+      if (!hasWarned) this.#sentMs = clock.monotonicMs()
+      const waitMs = this.#pace.waitMs(clock.monotonicMs())
+      if (waitMs > 0) await this.#gatherMetadata(waitMs)
+      if (this.#isClosed) break
       const request = this.#waiting[0]!
-      if (!hasWarned) this.#sentMs = this.#host.clock.monotonicMs()
+      this.#pace.noteSent(request, clock.monotonicMs())
       try {
         await this.#sendOne(request)
         this.#waiting.shift()
@@ -129,6 +141,22 @@ class ControlQueue {
       }
     }
     this.#isSending = false
+  }
+
+  /** Waits for more metadata updates unless something is urgent, and merges the updates at the head of the queue. */
+  async #gatherMetadata(waitMs: number): Promise<void> {
+    const isUrgent = (request: ControlRequest) => !this.#pace.mayHold(request)
+    if (this.#watchers.size === 0 && !this.#waiting.some(isUrgent)) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const timer = this.#host.clock.after(waitMs, resolve)
+      this.#release = resolve
+      await promise
+      this.#release = null
+      timer.cancel()
+    }
+    const firstUrgent = this.#waiting.findIndex(isUrgent)
+    const count = firstUrgent === -1 ? this.#waiting.length : firstUrgent
+    if (count > 1) this.#waiting.splice(0, count, ...condensed(this.#waiting.slice(0, count)))
   }
 
   async #sendOne(request: ControlRequest): Promise<void> {

@@ -9,15 +9,16 @@
  * is measured for comparison.
  */
 import assert from 'node:assert/strict'
+import { createTopics } from '@vivarium/kafka-protocol'
 import { World } from '@vivarium/simulator'
 import { during, SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
 import { ensembleOf } from '../../../test-support/src/simulation/ensemble.ts'
 import { Administrator } from './administrator.ts'
-import { createTopic } from './orders.ts'
 
 const racks = [0, 1, 2]
 const partitionsPerBroker = 200
 const partitionsPerTopic = 100
+const topicsPerRequest = 40
 const checkIntervalMs = 500
 
 const brokerCount = Number(process.argv[2] ?? 6)
@@ -97,14 +98,30 @@ await world.until('the controller is elected', 60_000, () => controller.isServin
 for (const broker of brokers.slice(1)) broker.boot()
 await world.until('all brokers have started', 60_000, () => brokers.every(({ isServing }) => isServing))
 await world.pass(1_000)
-const cluster = { world, ensemble, brokers }
-const client = new Administrator('10.0.4.1', cluster, new Set())
-for (let topic = 0; topic < (brokerCount * partitionsPerBroker) / partitionsPerTopic; topic++) {
-  const assignments = Array.from({ length: partitionsPerTopic }, (_, partition) => unevenReplicas(partition))
-  await createTopic({ world, cluster, client }, `topic-${topic}`, assignments)
+const client = new Administrator('10.0.4.1', { world, ensemble, brokers }, new Set())
+const topics = Array.from(
+  { length: (brokerCount * partitionsPerBroker) / partitionsPerTopic },
+  (_, index) => ({
+    name: `topic-${index}`,
+    numPartitions: -1,
+    replicationFactor: -1,
+    assignments: Array.from({ length: partitionsPerTopic }, (_, partitionIndex) => ({
+      partitionIndex,
+      brokerIds: unevenReplicas(partitionIndex),
+    })),
+    configs: [],
+  }),
+)
+while (topics.length > 0) {
+  const request = { topics: topics.splice(0, topicsPerRequest), timeoutMs: 0 }
+  await during(world, 'topics are requested', client.ask(controller.id, createTopics, 5, request))
 }
+await measure('the topics are created', () =>
+  brokers.every(({ broker }) => broker!.metadata.partitionCount === brokerCount * partitionsPerBroker),
+)
 console.log(`${brokerCount} brokers, ${controller.broker!.metadata.partitionCount} partitions`)
-await world.pass(2_000)
+const idleUntilMs = world.nowMs + 2_000
+await measure('the cluster is idle', () => world.nowMs >= idleUntilMs)
 
 for (const { host } of lostRack) world.machine(host).losePower()
 for (const broker of lostRack) broker.kill()

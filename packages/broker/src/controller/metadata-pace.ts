@@ -1,0 +1,63 @@
+/**
+ * Limits the rate of UpdateMetadata requests to one broker while many partitions change one after another.
+ *
+ * Every change of a partition is sent to every broker, and every such request lists all brokers. A reassignment makes
+ * about six changes, so its cost would grow with the square of the number of brokers. Instead, each broker has a token
+ * bucket. When the bucket is empty, updates are held back briefly, and are then merged into a single request.
+ *
+ * Invariants:
+ * - Only changes of partitions are held. A change of the brokers, a deletion or a full update is sent at once, and
+ *   refills the bucket, so that the elections after a failure are not delayed.
+ * - No request overtakes another. Any other request to the broker, or a client that waits for the broker to learn of a
+ *   change, ends the wait (`control-queues.ts`).
+ */
+import { updateMetadataType } from '@vivarium/kafka-protocol'
+import { leaderDuringDelete } from './control-batch.ts'
+import type { ControlRequest } from './effects.ts'
+
+/** This many updates in a row are sent without delay. */
+const burst = 20
+/** The sustained interval grows with the cluster, so that the controller's total rate of requests stays the same. */
+const intervalMsPerBroker = 4
+const maxIntervalMs = 250
+
+export class MetadataPace {
+  #brokerIds: readonly number[] = []
+  /** The time at which the bucket will be full again. */
+  #refilledMs = Number.NEGATIVE_INFINITY
+
+  /** Whether the request only changes the states of partitions, compared with the last update that was sent. */
+  mayHold(request: ControlRequest): boolean {
+    if (request.api !== 'UpdateMetadata') return false
+    const { type, liveBrokers, topicStates } = request.body
+    return (
+      type !== updateMetadataType.full &&
+      liveBrokers.length === this.#brokerIds.length &&
+      liveBrokers.every(({ id }, index) => id === this.#brokerIds[index]) &&
+      topicStates.every(({ partitionStates }) =>
+        partitionStates.every(({ leader }) => leader !== leaderDuringDelete),
+      )
+    )
+  }
+
+  /** The time until the bucket has a token. */
+  waitMs(nowMs: number): number {
+    return Math.max(0, this.#refilledMs - (burst - 1) * this.#intervalMs - nowMs)
+  }
+
+  noteSent(request: ControlRequest, nowMs: number): void {
+    if (request.api !== 'UpdateMetadata') return
+    const { liveBrokers } = request.body
+    if (this.mayHold(request)) {
+      const afterToken = Math.max(this.#refilledMs, nowMs) + this.#intervalMs
+      this.#refilledMs = Math.min(afterToken, nowMs + burst * this.#intervalMs)
+    } else {
+      this.#brokerIds = liveBrokers.map(({ id }) => id)
+      this.#refilledMs = nowMs
+    }
+  }
+
+  get #intervalMs(): number {
+    return Math.min(maxIntervalMs, intervalMsPerBroker * this.#brokerIds.length)
+  }
+}
