@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { Admin } from '@vivarium/kafka-client'
+import { Admin, Producer, readTopics } from '@vivarium/kafka-client'
 import { until } from '../../packages/test-support/src/until.ts'
-import { without } from './peers.ts'
+import type { BrokerProcess } from './brokers.ts'
+import { classpath, without } from './peers.ts'
+import { Worker } from './programs.ts'
 import { fill, megabytes, startSite, vivarium } from './recovery-site.ts'
 
 const keeping = ['vivarium.deleted.topic.retention.ms=86400000']
@@ -38,4 +41,139 @@ test('an Apache broker starts beside kept logs, and leaves them alone', {
   }
   await undelete('big')
   assert.equal(await site.countRecords(), 100)
+})
+
+const timeoutMs = 180_000
+
+/** Whether a segment in the broker's log directory contains the text. */
+function hasOnDisk({ logDir }: BrokerProcess, text: string): boolean {
+  return globSync('*/*.log', { cwd: logDir }).some(path => {
+    try {
+      return readFileSync(`${logDir}/${path}`).includes(text)
+    } catch (error) {
+      // Compaction is replacing the segment, and the new segment may contain the text.
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return true
+      throw error
+    }
+  })
+}
+
+for (const [follower, start] of [
+  ['our', 'startOurs'],
+  ['an Apache', 'startApache'],
+] as const) {
+  test(`${follower} broker that was down while a tombstone expired does not bring the key back`, {
+    skip: start === 'startApache' && without('apache-3.9'),
+  }, async () => {
+    await using site = await startSite([1, 2], 'startOurs', keeping)
+    const [first, second] = site.brokers as [BrokerProcess, BrokerProcess]
+    const admin = new Admin(site.cluster)
+    await using producer = new Producer(site.cluster)
+    // The replica of `lagging` stays on the second broker. The others are reassigned while that broker is down.
+    const topics = start === 'startOurs' ? ['lagging', 'moved'] : ['lagging']
+    const configs = {
+      'cleanup.policy': 'compact',
+      'delete.retention.ms': '100',
+      'max.compaction.lag.ms': '100',
+    }
+    const reassign = async (topic: string, replicas: number[]) => {
+      await admin.alterPartitionReassignments([{ topic, partition: 0, replicas }])
+      await until(
+        async () => (await admin.listPartitionReassignments()).length === 0,
+        `${topic} has not moved`,
+        timeoutMs,
+      )
+    }
+    await admin.createTopics(
+      ['lagging', 'moved', 'purged'].map(name => ({ name, partitions: 1, replicas: [[1, 2]], configs })),
+    )
+    await producer.send(topics.flatMap(topic => ['erased', 'kept'].map(key => ({ topic, key, value: '1' }))))
+    await producer.send([{ topic: 'purged', key: 'secret', value: '1' }])
+    await second.stop()
+    for (const topic of ['moved', 'purged']) await reassign(topic, [1])
+    await producer.send(topics.map(topic => ({ topic, key: 'erased', value: null })))
+    await until(() => !hasOnDisk(first, 'erased'), 'the tombstones have not expired', timeoutMs)
+    await second[start]()
+    await until(
+      async () => (await site.cluster.refresh(['lagging']))[0]?.partitions[0]?.isr.length === 2,
+      'the follower lags',
+      timeoutMs,
+    )
+    for (const topic of topics) {
+      await reassign(topic, [2])
+      const keys: string[] = []
+      for await (const records of readTopics(site.cluster, [{ topic, last: Number.POSITIVE_INFINITY }], {
+        untilEnd: true,
+      }))
+        keys.push(...records.map(({ key }) => String(key)))
+      assert.deepEqual(keys, ['kept'], topic)
+    }
+    if (start === 'startApache') return
+    await admin.deleteTopics(['purged'])
+    await vivarium('undelete', 'purge', 'purged', ...site.addresses.slice(0, 2))
+    assert.equal(hasOnDisk(second, 'secret'), false)
+  })
+}
+
+test('a topic with 15,000 consumer groups is undeleted and purged, and ZooKeeper never disconnects the broker', async t => {
+  await using site = await startSite([1], 'startOurs', keeping)
+  await using zookeeper = site.brokers[0]!.openZooKeeper()
+  const admin = new Admin(site.cluster)
+  const offsets = [{ topic: 'popular', partition: 0, offset: 7, metadata: '' }]
+  await admin.createTopics([{ name: 'popular', partitions: 1 }])
+  const path = `/admin/kept_topics/${(await site.cluster.topic('popular')).topicId}`
+  for (let batch = 0; batch < 150; batch++)
+    await Promise.all(
+      Array.from({ length: 100 }, (_, index) =>
+        admin.alterConsumerGroupOffsets(`g-${batch}-${index}`, offsets),
+      ),
+    )
+  for (const words of [['popular'], ['purge', 'popular']]) {
+    await admin.deleteTopics(['popular'])
+    await until(
+      async () => (await zookeeper.exists(path))?.numChildren === 15_000,
+      'some groups are not kept',
+      timeoutMs,
+    )
+    t.diagnostic((await vivarium('undelete', ...words, ...site.addresses.slice(0, 2))).cost)
+    assert.equal(await zookeeper.exists(path), null)
+  }
+  assert.doesNotMatch(site.brokers[0]!.output, /jute\.maxbuffer/)
+})
+
+test('a Java consumer that has recreated a deleted topic continues at its position after the undelete', {
+  skip: without('apache-3.9'),
+}, async () => {
+  await using site = await startSite([1], 'startOurs', keeping)
+  const admin = new Admin(site.cluster)
+  const send = async (value: string) => {
+    await using producer = new Producer(site.cluster)
+    await producer.send([{ topic: 'orders', value }])
+  }
+  const untilCommitted = (offset: number) =>
+    until(
+      async () => (await admin.listConsumerGroupOffsets('java'))[0]?.offset === offset,
+      `offset ${offset} is not committed`,
+      timeoutMs,
+    )
+  await admin.createTopics([{ name: 'orders', partitions: 1 }])
+  await send('before')
+  const { topicId } = await site.cluster.topic('orders')
+  const options = `--bootstrap-server ${site.options.bootstrapServers} --topic orders --group java --from-beginning`
+  const mainClass = 'org.apache.kafka.tools.consumer.ConsoleConsumer'
+  await using consumer = new Worker('java', [
+    '-XX:TieredStopAtLevel=1',
+    '-cp',
+    classpath('apache-3.9'),
+    mainClass,
+    ...options.split(' '),
+  ])
+  await untilCommitted(1)
+  await admin.deleteTopics(['orders'])
+  await untilCommitted(0)
+  assert.notEqual((await site.cluster.refresh(['orders']))[0]!.topicId, topicId)
+  await vivarium('undelete', 'orders', ...site.addresses.slice(0, 2))
+  await send('after')
+  await untilCommitted(2)
+  assert.deepEqual(consumer.lines, ['before', 'after'])
 })

@@ -1,10 +1,11 @@
 // Building blocks for Vivarium's own packages. They may change in any release.
 export { byTopic, partitionKey } from '@vivarium/kafka-protocol/internal'
 export { groupProgress } from './admin/group-progress.ts'
-export { type KeptTopic, listKept, obstacleToUndelete, purge, undelete } from './admin/kept-topics.ts'
+export { type KeptTopic, listKept, purge } from './admin/kept-topics.ts'
 export { brokersWith, checked, commitRestored } from './admin/own-requests.ts'
 export { ReplicationKeeper, replicationRecord } from './admin/replication-keeper.ts'
 export { ReplicationThrottles } from './admin/replication-throttles.ts'
+export { obstacleToUndelete, undelete } from './admin/undelete.ts'
 export { clusterOptionsOf } from './cluster/cluster-options.ts'
 export {
   type Assignment,

@@ -59,6 +59,8 @@ export const describeKeptTopics = api(
       replicas: array({ partition: int32(), logEndOffset: int64(), sizeBytes: int64() }),
       /** Empty unless the request has a name. */
       groups: array({ groupId: string(), offsets }),
+      /** The brokers that are down and may have a log of the topic: its replicas, and drained brokers. */
+      absentBrokers: array(int32(), { tag: 0, taggedSince: 0 }),
     }),
   },
 )
@@ -67,5 +69,16 @@ export const describeKeptTopics = api(
 export const alterKeptTopic = api(
   { key: 20_024, name: 'AlterKeptTopic', versions: [0, 0], flexibleFrom: 0 },
   { topicId: uuid(), isPurge: bool(), partitions: array({ isr: array(int32()) }) },
+  outcome,
+)
+
+/**
+ * Stops one broker from creating a topic of this name, and from appending to the topic `replacedTopicId`, for
+ * `durationMs`. A duration of 0 ends the reservation. Fails with TOPIC_ALREADY_EXISTS if a replica of that topic on
+ * the broker has ever had a record.
+ */
+export const reserveTopicName = api(
+  { key: 20_040, name: 'ReserveTopicName', versions: [0, 0], flexibleFrom: 0 },
+  { name: string(), replacedTopicId: uuid(), durationMs: int32() },
   outcome,
 )

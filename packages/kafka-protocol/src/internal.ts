@@ -4,6 +4,7 @@ export {
   alterKeptTopic,
   describeKeptTopics,
   pauseCommits,
+  reserveTopicName,
   restoreOffsets,
   restoreRecords,
 } from './backup-extensions.ts'

@@ -8,6 +8,7 @@
  * | `orders-0.<32 hex digits>-future` | a replica being moved to this directory    | removed, and the move restarts   |
  * | `orders-0.<32 hex digits>-stray`  | a replica that the cluster knew nothing of | left to the operator             |
  * | the same, with a `kept.json`      | a deleted topic that is kept               | listed in `kept-logs.ts`         |
+ * | the same, with `unassigned.json`  | a replica that was taken from this broker  | listed in `kept-logs.ts`         |
  * | anything else                     | somebody else                              | the broker refuses to start      |
  */
 export interface FolderName {

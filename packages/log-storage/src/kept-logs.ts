@@ -1,27 +1,42 @@
 import { join } from 'node:path'
 import { Semaphore } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { LogWorld } from './log-context.ts'
 import type { KnownState } from './log-recovery.ts'
 import type { PartitionLog } from './partition-log.ts'
 
-/** The closed log of a deleted topic, with the offsets that the checkpoints of its directory no longer have. */
+/** Why a log was set aside: its topic was deleted, or the controller no longer assigns the replica to this broker. */
+export type KeepReason = 'deleted' | 'unassigned'
+
+/** A closed log that was set aside, with the offsets that the checkpoints of its directory no longer have. */
 export interface KeptLog extends KnownState {
+  readonly reason: KeepReason
   readonly topic: string
   readonly topicId: string
   readonly partition: number
   readonly logEndOffset: number
   readonly sizeBytes: number
   readonly keptMs: number
+  /** The leader epoch of the last committed record, or else of the first record. Missing in files of release 0.1. */
+  readonly committedEpoch?: number
+  /** The replica has since started with an empty log, so this log must never be opened again. */
+  readonly isSuperseded?: boolean
+  /** The partition's leader was found to lack committed records of this log. */
+  readonly isOnlyCopy?: boolean
 }
 
-const stateFile = 'kept.json'
+/** The names differ because release 0.1 erases every folder with a `kept.json` whose topic is not in ZooKeeper. */
+const stateFiles = { deleted: 'kept.json', unassigned: 'unassigned.json' } as const
+const reasons = Object.keys(stateFiles) as KeepReason[]
 
 /**
- * The logs of deleted topics in one log directory. Each is a `-stray` folder, which Apache's brokers leave alone, with a `kept.json`.
+ * The logs in one log directory that are set aside. They are closed, so they are not served, and retention does
+ * not apply to them. Each log is a `-stray` folder, which Apache's brokers leave alone, with a state file.
  */
 export class KeptLogs {
   readonly #world: LogWorld
   readonly #folders = new Map<KeptLog, string>()
+  readonly #byPartition = new Map<string, KeptLog[]>()
   readonly #mutex = new Semaphore(1)
 
   constructor(world: LogWorld) {
@@ -32,37 +47,84 @@ export class KeptLogs {
     return [...this.#folders.keys()]
   }
 
-  /** Registers a stray folder at startup. Returns false if it is not a kept log. */
+  /** The logs of a partition, for all topics that have had this name. */
+  of(topic: string, partition: number): readonly KeptLog[] {
+    return this.#byPartition.get(`${topic} ${partition}`) ?? []
+  }
+
+  folderOf(kept: KeptLog): string | undefined {
+    return this.#folders.get(kept)
+  }
+
+  /** Registers a stray folder at startup. Returns false if it has no valid state file. */
   async load(folder: string): Promise<boolean> {
-    try {
-      this.#folders.set(JSON.parse(String(await this.#world.disk.readFile(join(folder, stateFile)))), folder)
-      return true
-    } catch (error) {
-      if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === 'ENOENT') return false
-      throw error
+    for (const reason of reasons) {
+      try {
+        const state = JSON.parse(String(await this.#world.disk.readFile(join(folder, stateFiles[reason]))))
+        if (typeof state?.topic !== 'string' || typeof state.topicId !== 'string') continue
+        this.#register({ ...state, reason }, folder)
+        return true
+      } catch (error) {
+        if (!(error instanceof SyntaxError) && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+      }
     }
+    return false
   }
 
   /** Closes a log gracefully. `setAside` then renames its folder. */
-  async add(log: PartitionLog, setAside: () => Promise<string | null>): Promise<void> {
+  async add(log: PartitionLog, reason: KeepReason, setAside: () => Promise<string | null>): Promise<void> {
     const { disk, clock } = this.#world
     await log.close()
     const { topic, partition, sizeBytes, logStartOffset, logEndOffset, highWatermark, cleanedTo } = log
-    const kept = {
-      ...{ version: 1, topic, topicId: log.topicId!, partition, sizeBytes, keptMs: clock.wallMs() },
-      ...{
-        isClean: true,
-        recoveryPoint: logEndOffset,
-        logStartOffset,
-        logEndOffset,
-        highWatermark,
-        cleanedTo,
-        expiredTo: log.expiredTombstones.endOffset,
-      },
+    const kept: KeptLog = {
+      reason,
+      topic,
+      topicId: log.topicId!,
+      partition,
+      sizeBytes,
+      keptMs: clock.wallMs(),
+      isClean: true,
+      recoveryPoint: logEndOffset,
+      logStartOffset,
+      logEndOffset,
+      highWatermark,
+      cleanedTo,
+      expiredTo: log.expiredTombstones.endOffset,
+      committedEpoch: log.leaderEpochs.epochOf(Math.max(logStartOffset, highWatermark - 1)),
     }
-    await disk.replaceFile(join(log.folder, stateFile), JSON.stringify(kept))
+    // A crash may have left a state file in the folder of an open log.
+    for (const name of Object.values(stateFiles)) await disk.remove(join(log.folder, name))
+    await this.#store(kept, log.folder)
     const folder = await setAside()
-    if (folder !== null) this.#folders.set(kept, folder)
+    if (folder !== null) this.#register(kept, folder)
+  }
+
+  /** Durably sets a flag of a log. Does nothing if the log is not in this directory. */
+  mark(kept: KeptLog, flag: 'isSuperseded' | 'isOnlyCopy'): Promise<void> {
+    return this.#mutex.run(async () => {
+      const folder = this.#folders.get(kept)
+      if (folder !== undefined) await this.#store(Object.assign(kept, { [flag]: true }), folder)
+    })
+  }
+
+  #store(kept: KeptLog, folder: string): Promise<void> {
+    return this.#world.disk.replaceFile(
+      join(folder, stateFiles[kept.reason]),
+      JSON.stringify({ version: 1, ...kept }),
+    )
+  }
+
+  #register(kept: KeptLog, folder: string): void {
+    this.#folders.set(kept, folder)
+    pushTo(this.#byPartition, `${kept.topic} ${kept.partition}`, kept)
+  }
+
+  #unregister(kept: KeptLog): void {
+    const key = `${kept.topic} ${kept.partition}`
+    const others = this.of(kept.topic, kept.partition).filter(other => other !== kept)
+    if (others.length > 0) this.#byPartition.set(key, others)
+    else this.#byPartition.delete(key)
+    this.#folders.delete(kept)
   }
 
   /** Moves a kept log back to the folder of its partition. */
@@ -70,7 +132,7 @@ export class KeptLogs {
     return this.#take(kept, async folder => {
       await this.#world.disk.rename(folder, home)
       await this.#world.disk.syncDirectory(join(home, '..'))
-      await this.#world.disk.remove(join(home, stateFile))
+      await this.#world.disk.remove(join(home, stateFiles[kept.reason]))
     })
   }
 
@@ -87,8 +149,8 @@ export class KeptLogs {
   #take(kept: KeptLog, move: (folder: string) => Promise<void>): Promise<void> {
     return this.#mutex.run(async () => {
       const folder = this.#folders.get(kept)
-      this.#folders.delete(kept)
-      if (folder !== undefined) await move(folder)
+      // The log stays listed until it is gone, so that a second removal waits for the first.
+      if (folder !== undefined) await move(folder).finally(() => this.#unregister(kept))
     })
   }
 }

@@ -4,6 +4,7 @@ import { isBug } from '@vivarium/platform/internal/base'
 import { type Compact, compactInline } from './compaction/compaction.ts'
 import { type CleanerSettings, LogCleaner } from './compaction/log-cleaner.ts'
 import { Throttle } from './compaction/throttle.ts'
+import type { KeepReason } from './kept-logs.ts'
 import type { LogWorld } from './log-context.ts'
 import { LogCopy } from './log-copy.ts'
 import { LogDirectory } from './log-directory.ts'
@@ -205,26 +206,13 @@ export class LogManager {
    * Removes a partition, but keeps its files for `revive`.
    * @internal
    */
-  async keep(log: PartitionLog): Promise<void> {
-    if (log.reserve?.isFull) throw new Error('its disk is full')
+  async keep(log: PartitionLog, reason: KeepReason): Promise<void> {
     const move = this.#requested.get(log)
     move?.abort.abort()
     // The move reports its own error.
     await move?.done.catch(() => {})
     const directory = this.#directories.find(each => each.get(log.topic, log.partition) === log)
-    await directory?.kept.add(log, () => this.setAside(log.topic, log.partition))
-  }
-
-  /**
-   * Opens the kept log of an undeleted topic. Returns null if there is none.
-   * @internal
-   */
-  revive(topicId: string, partition: number): Promise<PartitionLog> | null {
-    for (const directory of this.#directories) {
-      const kept = directory.kept.all.find(log => log.topicId === topicId && log.partition === partition)
-      if (kept !== undefined && directory.failure === null) return directory.revive(kept)
-    }
-    return null
+    await directory?.kept.add(log, reason, () => this.setAside(log.topic, log.partition))
   }
 
   /** Closes a log and cancels its move. Afterwards it stays in one directory. */

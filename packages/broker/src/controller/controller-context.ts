@@ -92,7 +92,12 @@ export interface ControllerSettings {
    * Whether, and for how long, a topic that is deleted now can be kept.
    * @internal
    */
-  keeping?: () => { nowMs: number; retentionMs: number; isSupported: boolean }
+  keeping?: () => { nowMs: number; retentionMs: number; isSupported: boolean; chrootBytes?: number }
+  /**
+   * The brokers that are drained or have been declared dead. Topic deletions do not wait for them to return.
+   * @internal
+   */
+  retiredBrokers?: () => readonly number[]
   /** `min.insync.replicas` of topics without an override. */
   minIsr: number
   /** If more than this percentage of a broker's preferred partitions have another leader, leadership is moved back. */

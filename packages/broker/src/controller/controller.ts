@@ -24,10 +24,12 @@ import { type AllocationAnswer, allocateProducerIds } from './producer-id-blocks
 import { alterReassignment, type ReassignmentAnswer, reassignmentRequested } from './reassignment.ts'
 import { type Resignation, resignReplicas } from './resignation.ts'
 import { topicChanged, topicsChanged } from './topic-changes.ts'
-import { deletionsRequested } from './topic-deletion.ts'
+import { blockingBrokers, deletionsRequested, resumeDeletions } from './topic-deletion.ts'
 import { ControllerMovedError, ZnodeEffects } from './znode-effects.ts'
 
 const firstRebalanceMs = 5_000
+/** How often a deletion that waits for a broker checks whether that broker has been drained. */
+const deletionCheckMs = 1_000
 
 /** A broker that failed as controller waits this long, so that others can be elected. */
 const backoffAfterFailureMs = 1_000
@@ -40,6 +42,8 @@ export interface ControllerHost {
   readonly configs: EntityConfigs
   /** @internal */
   readonly features: { readonly keepsDeletedTopics: boolean }
+  /** @internal */
+  readonly rebalancer?: { readonly retiredBrokers: readonly number[] }
   readonly controlChannels: BrokerChannels
   readonly clock: Clock
   readonly random: Random
@@ -53,6 +57,7 @@ interface ControllerTerm {
   readonly znodes: ZnodeEffects
   readonly queues: ControlQueues
   rebalance: Timer | null
+  deletionCheck: Timer | null
 }
 
 /** Stops the handling of an event because the controller's term has ended. */
@@ -230,6 +235,11 @@ export class Controller {
     return this.#term?.context.isDeleting(topic) ?? false
   }
 
+  /** @internal The brokers that are down, and for which the deletion of a topic waits. */
+  brokersBlockingDeletions(): number[] {
+    return this.#term === null ? [] : blockingBrokers(this.#term.context)
+  }
+
   // ---- the queue -----------------------------------------------------------------------------------------------------
 
   async #handle(name: string, run: () => Promise<void>): Promise<void> {
@@ -240,6 +250,15 @@ export class Controller {
       await this.#handleFailure(name, term, error)
     }
     this.#term?.queues.keep(this.#term.context.brokers)
+    if (this.#term !== null) this.#watchBlockedDeletions(this.#term)
+  }
+
+  #watchBlockedDeletions(term: ControllerTerm): void {
+    if (term.context.ineligibleForDeletion.size === 0) return
+    term.deletionCheck ??= this.#broker.clock.after(deletionCheckMs, () => {
+      term.deletionCheck = null
+      this.#decide('TopicDeletionCheck', resumeDeletions)
+    })
   }
 
   async #handleFailure(event: string, term: ControllerTerm | null, error: unknown): Promise<void> {
@@ -424,7 +443,9 @@ export class Controller {
           nowMs: this.#broker.clock.wallMs(),
           retentionMs: values['vivarium.deleted.topic.retention.ms'],
           isSupported: this.#broker.features.keepsDeletedTopics,
+          chrootBytes: zookeeper.chrootBytes,
         }),
+        retiredBrokers: () => this.#broker.rebalancer?.retiredBrokers ?? [],
         minIsr: values['min.insync.replicas'],
         imbalancePercentage: values['leader.imbalance.per.broker.percentage'],
         interBrokerListener,
@@ -450,6 +471,7 @@ export class Controller {
           this.#decide('StopReplica response', decider => replicasStopped(decider, broker, request, answer)),
       }),
       rebalance: null,
+      deletionCheck: null,
     }
     // Nobody would end the term of a broker that has stopped since it won the election.
     if (this.#isStopped) return
@@ -477,6 +499,7 @@ export class Controller {
     if (term === null) return
     this.#term = null
     term.rebalance?.cancel()
+    term.deletionCheck?.cancel()
     term.queues.close()
     this.#log.info(`[Controller id=${this.#broker.id} epoch=${term.context.epoch}] Resigned: ${reason}`)
   }

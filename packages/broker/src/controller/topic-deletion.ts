@@ -1,4 +1,10 @@
-import { type KeptTopic, keptTopicPath, keptTopicsPath } from '../metadata/kept-topic-znode.ts'
+import {
+  type KeptTopic,
+  keptTopicPath,
+  keptTopicsPath,
+  purgedTopicPath,
+  purgedTopicsPath,
+} from '../metadata/kept-topic-znode.ts'
 import { paths, readConfig } from '../metadata/zookeeper-layout.ts'
 import { ControlBatch } from './control-batch.ts'
 import type { ControlledPartition, ControllerContext } from './controller-context.ts'
@@ -8,7 +14,11 @@ import { moveReplicas, type Replica, replicasOf } from './replica-states.ts'
 
 /**
  * Deletes topics. All brokers first delete their replicas, then the controller deletes the topic's znodes. While one of the
- * brokers is unreachable, the topic waits.
+ * brokers is unreachable, the topic waits, as in Apache Kafka.
+ *
+ * The exception is a broker that has been drained, because its machine may be lost for good. If that broker does
+ * return, it sets its logs aside, and erases them when ZooKeeper has the proof that the topic is gone
+ * (`undelete/stray-logs.ts`).
  */
 
 /** Handles requests to delete topics, which are the children of `/admin/delete_topics`. */
@@ -31,8 +41,16 @@ export function* markForDeletion(context: ControllerContext, topics: readonly st
   }
 }
 
-/** An undelete creates two znodes for each partition in one transaction, which ZooKeeper limits to 1 MB. */
-const maxKeptPartitions = (name: string) => Math.floor(900_000 / (2 * name.length + 320))
+/**
+ * The most partitions with which this topic could be undeleted. An undelete creates the configuration, the
+ * assignment and two znodes for each partition in one transaction, which ZooKeeper limits to 1 MB.
+ */
+function maxKeptPartitions({ name, config, partitions }: KeptTopic, chrootBytes: number): number {
+  // The 320 bytes include a list of replicas and an ISR of 12 characters each.
+  const longestList = partitions.reduce((max, { replicas }) => Math.max(max, replicas.join().length), 12)
+  const partitionBytes = 320 + 2 * (chrootBytes + name.length + longestList - 12)
+  return Math.max(0, Math.floor((900_000 - Buffer.byteLength(JSON.stringify(config))) / partitionBytes))
+}
 
 /** Stores what an undelete needs, before the deletion shrinks the ISRs. Returns the reason if it cannot. */
 function* keep(context: ControllerContext, name: string): Deciding<string | null> {
@@ -43,7 +61,6 @@ function* keep(context: ControllerContext, name: string): Deciding<string | null
   if (String(request?.data) === 'kept') return null
   if (!keeping.isSupported) return 'not every broker has vivarium.deleted.topic.retention.ms'
   const partitions = context.partitionsOf(name).sort((a, b) => a.index - b.index)
-  if (partitions.length > maxKeptPartitions(name)) return `it has over ${maxKeptPartitions(name)} partitions`
   const kept: KeptTopic = {
     version: 1,
     name,
@@ -51,12 +68,14 @@ function* keep(context: ControllerContext, name: string): Deciding<string | null
     deletedMs: keeping.nowMs,
     expiresMs: Math.min(keeping.nowMs + keeping.retentionMs, Date.UTC(9999, 0)),
     config: readConfig(paths.config('topics', name), config?.data ?? null),
-    partitions: partitions.map(({ replicas, leadership }) => ({
-      replicas,
-      isr: leadership?.isr ?? replicas,
+    partitions: partitions.map(({ origin, leadership }) => ({
+      replicas: origin,
+      isr: leadership?.isr ?? origin,
       leaderEpoch: leadership?.leaderEpoch ?? 0,
     })),
   }
+  const maxPartitions = maxKeptPartitions(kept, keeping.chrootBytes ?? 0)
+  if (partitions.length > maxPartitions) return `it has over ${maxPartitions} partitions`
   const [, created] = yield* write([
     { op: 'create', path: keptTopicsPath, data: null },
     { op: 'create', path: keptTopicPath(kept.topicId), data: JSON.stringify(kept) },
@@ -91,13 +110,59 @@ export function* replicasRemoved(
   yield* resumeDeletions(context)
 }
 
+/** The replicas of a deleted topic that cannot be deleted, because their brokers are down. */
+function absentReplicas(context: ControllerContext, topic: string): Replica[] {
+  return replicasOf(context.partitionsOf(topic)).filter(
+    ({ partition, broker }) =>
+      !context.brokers.has(broker) && partition.statusOf(broker) !== 'deletion-successful',
+  )
+}
+
+/** The brokers that are down, and for which the deletion of one of these topics waits. */
+export function blockingBrokers(
+  context: ControllerContext,
+  topics: Iterable<string> = context.deleting,
+): number[] {
+  return [
+    ...new Set([...topics].flatMap(topic => absentReplicas(context, topic).map(({ broker }) => broker))),
+  ]
+}
+
+/** Stops waiting for the brokers that are down and drained. */
+function skipRetiredBrokers(context: ControllerContext, topic: string): void {
+  const retired = context.settings.retiredBrokers?.() ?? []
+  if (retired.length === 0) return
+  const skipped = absentReplicas(context, topic).filter(({ broker }) => retired.includes(broker))
+  if (skipped.length === 0) return
+  for (const { partition, broker } of skipped) partition.replicaStatus.set(broker, 'deletion-successful')
+  context.ineligibleForDeletion.delete(topic)
+  const brokers = [...new Set(skipped.map(({ broker }) => broker))]
+  context.note(`The deletion of topic ${topic} does not wait for the drained brokers ${brokers.join(', ')}`)
+}
+
+/** Lets drained brokers erase their logs of a deleted topic when they return. A kept topic gets this proof when it is purged. */
+function* leaveProofOfDeletion(context: ControllerContext, topic: string): Deciding<void> {
+  if ((context.settings.retiredBrokers?.() ?? []).length === 0) return
+  const { topicId } = context.topics.get(topic)!
+  const [kept] = yield* read([keptTopicPath(topicId)])
+  if (kept !== null) return
+  yield* write([
+    { op: 'create', path: purgedTopicsPath, data: null },
+    { op: 'create', path: purgedTopicPath(topicId), data: JSON.stringify({ version: 1 }) },
+  ])
+}
+
 /** Takes the next possible step for each topic that is being deleted. */
 export function* resumeDeletions(context: ControllerContext): Deciding<void> {
   const eligible: string[] = []
   for (const topic of [...context.deleting]) {
+    skipRetiredBrokers(context, topic)
     const partitions = context.partitionsOf(topic)
     const statuses = replicasOf(partitions).map(({ partition, broker }) => partition.statusOf(broker))
     if (statuses.every(status => status === 'deletion-successful')) {
+      // If all replicas were skipped, the brokers have not heard of the deletion yet.
+      if (!context.deletionStarted.has(topic)) yield* beginDeletion(context, [topic])
+      yield* leaveProofOfDeletion(context, topic)
       yield* completeDeletion(context, topic)
       continue
     }
@@ -122,6 +187,11 @@ function* beginDeletion(context: ControllerContext, topics: readonly string[]): 
     if (context.deletionStarted.has(topic)) continue
     for (const partition of context.partitionsOf(topic)) partition.status = 'non-existent'
     context.deletionStarted.add(topic)
+    const blocking = blockingBrokers(context, [topic])
+    if (blocking.length > 0)
+      context.note(
+        `The deletion of topic ${topic} waits for the brokers ${blocking.join(', ')}. Start them, or drain them if they are lost`,
+      )
   }
   const metadata = new ControlBatch(context)
   metadata.addMetadata(partitions)

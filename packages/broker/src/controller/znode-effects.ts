@@ -1,4 +1,6 @@
 import type { Operation, WatchListener } from '@vivarium/zookeeper-client'
+import { TooLargeForZooKeeperError } from '../metadata/limits.ts'
+import { inBatches, inWindows, maxBatchBytes } from '../metadata/many-znodes.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
 import {
   zooKeeperErrorCode as code,
@@ -12,16 +14,6 @@ import type { SingleWrite, Write, WriteResult, Znode } from './effects.ts'
 export class ControllerMovedError extends Error {
   override name = 'ControllerMovedError'
 }
-
-/** Maximum number of in-flight requests to ZooKeeper. */
-const maxInFlight = 500
-/**
- * Maximum size of a transaction that batches many writes, far below ZooKeeper's limit. It costs about as much as a few single-write
- * transactions.
- */
-const maxGroupBytes = 64 * 1024
-/** Allowance for the header and the ACL of a write. */
-const stepBytes = 100
 
 /** Reads and writes znodes for the controller. `watch` gets the changes of znodes that were read with a watch. */
 export class ZnodeEffects {
@@ -51,7 +43,9 @@ export class ZnodeEffects {
   /** Writes in the given order. Rejects with ControllerMovedError if another controller has been elected. */
   async write(writes: readonly Write[]): Promise<WriteResult[]> {
     const results: WriteResult[] = []
-    for (const group of inGroups(writes)) {
+    // A write of several steps gets a transaction of its own.
+    const bytesOf = (write: Write) => (write.op === 'all' ? maxBatchBytes : this.#zookeeper.bytesOf(write))
+    for (const group of inBatches(writes, bytesOf)) {
       const together = group.length > 1 ? await this.#transact(group.flatMap(stepsOf)) : null
       if (Array.isArray(together)) results.push(...together)
       // One failure has rolled back the whole group.
@@ -84,6 +78,8 @@ export class ZnodeEffects {
       const results = await this.#zookeeper.multi([check, ...steps.map(operation)])
       return results.slice(1).map(result => ({ code: code.OK, version: result?.stat?.version ?? 0 }))
     } catch (error) {
+      // Resigning would not help, because the next controller would attempt the same write.
+      if (error instanceof TooLargeForZooKeeperError) return { code: code.BADARGUMENTS, version: -1 }
       if (!(error instanceof MultiError)) throw error
       if (error.failedIndex === 0) {
         throw new ControllerMovedError(
@@ -102,24 +98,6 @@ function stepsOf(one: Write): readonly SingleWrite[] {
   return one.op === 'all' ? one.writes : [one]
 }
 
-/** Splits writes into groups for one transaction each. A write of several steps stays alone. */
-function* inGroups(writes: readonly Write[]): Generator<Write[]> {
-  let group: Write[] = []
-  let groupBytes = 0
-  for (const one of writes) {
-    const dataBytes = 'data' in one ? (one.data?.length ?? 0) : 0
-    const sizeBytes = one.op === 'all' ? maxGroupBytes : stepBytes + one.path.length + dataBytes
-    if (group.length > 0 && groupBytes + sizeBytes > maxGroupBytes) {
-      yield group
-      group = []
-      groupBytes = 0
-    }
-    group.push(one)
-    groupBytes += sizeBytes
-  }
-  if (group.length > 0) yield group
-}
-
 function operation(one: SingleWrite): Operation {
   switch (one.op) {
     case 'create':
@@ -129,16 +107,4 @@ function operation(one: SingleWrite): Operation {
     case 'delete':
       return { op: 'delete', path: one.path, version: one.version }
   }
-}
-
-async function inWindows<T, R>(list: readonly T[], each: (one: T) => Promise<R>): Promise<R[]> {
-  const results: R[] = []
-  for (let at = 0; at < list.length; at += maxInFlight) {
-    const window = await Promise.allSettled(list.slice(at, at + maxInFlight).map(each))
-    for (const one of window) {
-      if (one.status === 'rejected') throw one.reason
-      results.push(one.value)
-    }
-  }
-  return results
 }

@@ -436,6 +436,11 @@ export class GroupCoordinator {
     }
   }
 
+  /** @internal Whether the offsets of a deleted topic wait to be dropped, because their partition is still loading. */
+  hasPendingDeletion(topic: string): boolean {
+    return [...this.#runtime.all()].some(({ state }) => state.deletedIds.has(topic))
+  }
+
   #forgetDeleted({ state }: Coordinated<GroupsOfPartition>): void {
     for (const id of state.deleted.size === 0 ? [] : [...state.offsets.groupIds()])
       background(

@@ -20,7 +20,7 @@ export async function dropDeletedOffsets(
   try {
     for (const [topicId, list] of Map.groupBy(gone, ({ topic }) => deletedIds.get(topic)!)) {
       const kept = list.map(({ partition, offset, metadata }) => ({ partition, offset, metadata }))
-      await keptTopics.keepOffsets(topicId, { version: 1, groupId, offsets: kept })
+      await keptTopics.store.keepOffsets(topicId, { version: 1, groupId, offsets: kept })
     }
   } finally {
     await writeTombstones(

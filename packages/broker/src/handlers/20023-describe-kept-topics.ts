@@ -1,19 +1,23 @@
 import { describeKeptTopics } from '@vivarium/kafka-protocol/internal'
+import { inWindows } from '../metadata/many-znodes.ts'
 import { handler } from '../requests/handler.ts'
 import { forOwnTools } from './own-tool-requests.ts'
 
 export { permission } from './own-tool-requests.ts'
 
 export default forOwnTools(
-  handler(describeKeptTopics, [0, 0], async ({ name }, _context, { keptTopics }) => {
+  handler(describeKeptTopics, [0, 0], async ({ name }, _context, { keptTopics, metadata, rebalancer }) => {
     const wanted = (await keptTopics.list()).filter(topic => name === null || topic.name === name)
     const logs = Map.groupBy(keptTopics.logs, log => log.topicId)
-    const topics = wanted.map(async topic => ({
+    const topics = await inWindows(wanted, async topic => ({
       ...topic,
-      isDeleting: (await keptTopics.idOf(topic.name)) !== null,
+      isDeleting: (await keptTopics.store.idOf(topic.name)) !== null,
       replicas: logs.get(topic.topicId) ?? [],
-      groups: name === null ? [] : await keptTopics.offsetsOf(topic.topicId),
+      groups: name === null ? [] : await keptTopics.store.offsetsOf(topic.topicId),
+      absentBrokers: [
+        ...new Set([...topic.partitions.flatMap(({ replicas }) => replicas), ...rebalancer.goal.drained]),
+      ].filter(id => !metadata.isAlive(id)),
     }))
-    return { topics: await Promise.all(topics) }
+    return { topics }
   }),
 )

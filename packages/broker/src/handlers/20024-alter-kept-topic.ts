@@ -1,4 +1,3 @@
-import { errorCode } from '@vivarium/kafka-protocol'
 import { alterKeptTopic } from '@vivarium/kafka-protocol/internal'
 import { handler } from '../requests/handler.ts'
 import { forOwnTools } from './own-tool-requests.ts'
@@ -8,8 +7,6 @@ export { permission } from './own-tool-requests.ts'
 export default forOwnTools(
   handler(alterKeptTopic, [0, 0], async ({ topicId, isPurge, partitions }, _context, { keptTopics }) => {
     const isrs = partitions.map(({ isr }) => isr)
-    if (!isPurge) return { errorCode: await keptTopics.undelete(topicId, isrs) }
-    await keptTopics.purge(topicId)
-    return { errorCode: errorCode.NONE }
+    return { errorCode: await (isPurge ? keptTopics.purge(topicId) : keptTopics.undelete(topicId, isrs)) }
   }),
 )

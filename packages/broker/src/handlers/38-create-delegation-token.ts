@@ -1,4 +1,5 @@
 import { createDelegationToken, errorCode } from '@vivarium/kafka-protocol'
+import { TooLargeForZooKeeperError } from '../metadata/limits.ts'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 import { tokenRefusal } from '../security/tokens/token-requests.ts'
@@ -26,7 +27,11 @@ export default handler(
       return refuse(errorCode.INVALID_PRINCIPAL_TYPE)
     const names = renewers.map(({ principalType, principalName }) => `${principalType}:${principalName}`)
     const principals = { owner, requester: client.principal, renewers: names }
-    const token = await tokens!.create(principals, maxLifetimeMs)
+    const token = await tokens!.create(principals, maxLifetimeMs).catch(error => {
+      if (error instanceof TooLargeForZooKeeperError) return null
+      throw error
+    })
+    if (token === null) return refuse(errorCode.INVALID_REQUEST)
     const requester = principalParts(token.requester)
     return {
       errorCode: errorCode.NONE,

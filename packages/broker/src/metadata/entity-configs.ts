@@ -1,5 +1,6 @@
 import type { Clock, Log } from '@vivarium/platform'
 import { ChangeNotices } from './change-notices.ts'
+import { inWindows } from './many-znodes.ts'
 import { SyncedTopics } from './synced-topics.ts'
 import {
   type ConfigEntityType,
@@ -201,15 +202,15 @@ export class EntityConfigs {
     await this.#notices.follow()
     for (const type of ['topics', 'brokers', 'users', 'clients', 'ips', 'groups'] as const) {
       const names = await this.#childrenOf(paths.configs(type))
-      await Promise.all(names.map(name => this.#load(`${type}/${name}`)))
-      if (type === 'users') await Promise.all(names.map(name => this.#loadClientsOf(name)))
+      await inWindows(names, name => this.#load(`${type}/${name}`))
+      if (type === 'users') await inWindows(names, name => this.#loadClientsOf(name))
     }
   }
 
   /** Loads the configuration for a user together with client ids. */
   async #loadClientsOf(user: string): Promise<void> {
     const clients = await this.#childrenOf(`${paths.config('users', user)}/clients`)
-    await Promise.all(clients.map(client => this.#load(`users/${user}/clients/${client}`)))
+    await inWindows(clients, client => this.#load(`users/${user}/clients/${client}`))
   }
 
   /** None if there is no such znode. */

@@ -4,14 +4,23 @@ import { parseObject, ZnodeError } from './zookeeper-layout.ts'
 export const keptTopicsPath = '/admin/kept_topics'
 export const keptTopicPath = (topicId: string): string => `${keptTopicsPath}/${topicId}`
 
+/** Has a child for each topic whose logs every broker must erase, named by the topic id. */
+export const purgedTopicsPath = '/admin/purged_topics'
+export const purgedTopicPath = (topicId: string): string => `${purgedTopicsPath}/${topicId}`
+
+/** Has a child for each topic id. The children of that znode hold one `KeptTransaction` each. */
+export const keptTransactionsPath = '/admin/kept_transactions'
+
 /** A deleted topic, as it was just before. */
 export interface KeptTopic {
   readonly version: 1
   readonly name: string
   readonly topicId: string
   readonly deletedMs: number
+  /** 0 if the topic has been purged, and only its znodes are left. */
   readonly expiresMs: number
   readonly config: Record<string, string>
+  /** `replicas` lacks the replicas that a reassignment was adding, but `isr` may have them. */
   readonly partitions: { replicas: readonly number[]; isr: readonly number[]; leaderEpoch: number }[]
 }
 
@@ -21,8 +30,54 @@ export interface KeptOffsets {
   readonly offsets: { partition: number; offset: number; metadata: string }[]
 }
 
-export function readKept<T extends KeptTopic | KeptOffsets>(path: string, data: Buffer | null): T {
+export interface PurgedTopic {
+  readonly version: 1
+  /** If the topic has expired: the leader epoch of each partition at the time of the deletion. */
+  readonly leaderEpochs?: readonly number[]
+}
+
+/** The outcome of a transaction that ended while a topic to which it had written was deleted. */
+export interface KeptTransaction {
+  readonly version: 1
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly isCommitted: boolean
+  /** The partitions of the transaction, each with its leader epoch at the time of the deletion. */
+  readonly partitions: { partition: number; leaderEpoch: number }[]
+}
+
+/** Parses a znode, and checks its version and the type of each of the given fields. */
+function parse<T>(path: string, data: Buffer | null, types: { [Field in keyof T]?: string }): T {
   const json = parseObject(path, data)
   if (json.version !== 1) throw new ZnodeError(path, `has version ${json.version}, not 1`)
-  return json as unknown as T
+  for (const [field, type] of Object.entries(types)) {
+    const actual = Array.isArray(json[field]) ? 'array' : typeof json[field]
+    if (actual !== type) throw new ZnodeError(path, `lacks the ${type} ${field}`)
+  }
+  return json as T
+}
+
+export function readKeptTopic(path: string, data: Buffer | null): KeptTopic {
+  return parse<KeptTopic>(path, data, {
+    name: 'string',
+    topicId: 'string',
+    expiresMs: 'number',
+    partitions: 'array',
+  })
+}
+
+export function readKeptOffsets(path: string, data: Buffer | null): KeptOffsets {
+  return parse<KeptOffsets>(path, data, { groupId: 'string', offsets: 'array' })
+}
+
+export function readPurgedTopic(path: string, data: Buffer | null): PurgedTopic {
+  return parse<PurgedTopic>(path, data, {})
+}
+
+export function readKeptTransaction(path: string, data: Buffer | null): KeptTransaction {
+  return parse<KeptTransaction>(path, data, {
+    producerId: 'number',
+    isCommitted: 'boolean',
+    partitions: 'array',
+  })
 }

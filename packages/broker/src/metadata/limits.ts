@@ -28,3 +28,14 @@ export function znodeSizeProblem(what: string, data: string): string | null {
     ? null
     : `${what} takes ${sizeBytes} bytes, and at most ${maxZnodeBytes} fit into ZooKeeper.`
 }
+
+/** A request to ZooKeeper, or its response, is too large. A retry would fail in the same way. */
+export class TooLargeForZooKeeperError extends Error {
+  override name = 'TooLargeForZooKeeperError'
+}
+
+/** Throws a TooLargeForZooKeeperError if ZooKeeper cannot store `data`. `what` is as for `znodeSizeProblem`. */
+export function checkZnodeSize(what: string, data: string): void {
+  const problem = znodeSizeProblem(what, data)
+  if (problem !== null) throw new TooLargeForZooKeeperError(problem)
+}

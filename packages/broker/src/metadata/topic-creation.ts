@@ -23,6 +23,8 @@ export interface TopicHost {
   readonly settings: BrokerSettings
   readonly metadata: MetadataCache
   readonly rebalancer?: { readonly goal: { readonly drained: readonly number[] } }
+  /** @internal */
+  readonly keptTopics?: { readonly reservations: { has(name: string): boolean } }
   readonly zookeeper: ZooKeeperSession
   readonly clock: Clock
   readonly random: Random
@@ -266,13 +268,13 @@ function defaultsFor({ settings: { values } }: TopicHost, name: string): WantedT
   return { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] }
 }
 
-async function isTaken({ zookeeper }: TopicHost, name: string): Promise<boolean> {
+async function isTaken({ zookeeper, keptTopics }: TopicHost, name: string): Promise<boolean> {
   if (topicNameProblem(name) !== null) return false
   const [topic, deletion] = await Promise.all([
     zookeeper.exists(paths.topic(name)),
     zookeeper.exists(paths.deleteTopic(name)),
   ])
-  return topic !== null || deletion !== null
+  return topic !== null || deletion !== null || keptTopics?.reservations.has(name) === true
 }
 
 function assignmentFor(broker: TopicHost, wanted: WantedTopic): readonly (readonly number[])[] | Refusal {

@@ -1,3 +1,4 @@
+import { MalformedBytesError } from '@vivarium/bytes'
 import { background, type Clock, type Log, type Network, type Random, type Timer } from '@vivarium/platform'
 import { onlyIfBug } from '@vivarium/platform/internal/base'
 import {
@@ -12,7 +13,7 @@ import {
   ZooKeeperError,
 } from '@vivarium/zookeeper-client'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
-import { maxZnodeBytes } from './limits.ts'
+import { TooLargeForZooKeeperError } from './limits.ts'
 import type { Acl } from './zookeeper-acl.ts'
 import { aclOf } from './zookeeper-layout.ts'
 
@@ -38,6 +39,21 @@ export interface ZooKeeperSessionOptions {
 const loginRetryMs = 1_000
 /** How often a disconnected broker looks for the cause. */
 const diagnosisMs = 10_000
+
+/** The default of the servers' `jute.maxbuffer`. A server closes the connection on a larger request. */
+const defaultMaxRequestBytes = 0xfffff
+/** Allowance for the header and the ACL of an operation. */
+const operationOverheadBytes = 64
+/** Paths contain names that clients choose. This leaves room for two URL-encoded names of 32 KB. */
+const maxPathBytes = 200_000
+/** A request that has lost its connection this many times is reported, because it may be the cause. */
+const suspiciousAttempts = 5
+
+/** The parts of an operation that determine its size. */
+interface SizedOperation {
+  readonly path: string
+  readonly data?: Uint8Array | string | null
+}
 
 /** Called when a session expires and is replaced. Listeners are called in the order in which they were added. */
 export interface SessionListener {
@@ -196,18 +212,18 @@ export class ZooKeeperSession {
     path: string,
     options: { watch?: WatchListener } = {},
   ): Promise<{ data: Buffer | null; stat: Stat }> {
-    return this.#retry(client => client.getData(path, options))
+    return this.#retry(client => client.getData(path, options), [{ path }])
   }
 
   exists(path: string, options: { watch?: WatchListener } = {}): Promise<Stat | null> {
-    return this.#retry(client => client.exists(path, options))
+    return this.#retry(client => client.exists(path, options), [{ path }])
   }
 
   getChildren(
     path: string,
     options: { watch?: WatchListener } = {},
   ): Promise<{ children: string[]; stat: Stat }> {
-    return this.#retry(client => client.getChildren(path, options))
+    return this.#retry(client => client.getChildren(path, options), [{ path }])
   }
 
   setData(path: string, data: Data, version = -1): Promise<Stat> {
@@ -242,7 +258,7 @@ export class ZooKeeperSession {
   }
 
   delete(path: string, version = -1): Promise<void> {
-    return this.#retry(client => client.delete(path, version))
+    return this.#retry(client => client.delete(path, version), [{ path }])
   }
 
   multi(operations: readonly Operation[]): Promise<OperationResult[]> {
@@ -253,7 +269,17 @@ export class ZooKeeperSession {
   }
 
   sync(path: string): Promise<void> {
-    return this.#retry(client => client.sync(path))
+    return this.#retry(client => client.sync(path), [{ path }])
+  }
+
+  /** @internal An upper estimate of the bytes that an operation adds to a request, including the chroot. */
+  bytesOf({ path, data }: SizedOperation): number {
+    return operationOverheadBytes + this.chrootBytes + Buffer.byteLength(path) + Buffer.byteLength(data ?? '')
+  }
+
+  /** @internal */
+  get chrootBytes(): number {
+    return Buffer.byteLength(/\/.*/.exec(this.#options.connect)?.[0] ?? '')
   }
 
   // ---- sessions ------------------------------------------------------------------------------------------------------
@@ -335,15 +361,20 @@ export class ZooKeeperSession {
     }
   }
 
-  /** Retries a request after lost connections, as long as its session lives, unless the size of its `writes` may be the cause. */
+  /** Retries a request after lost connections, as long as its session lives, unless its size may be the cause. */
   async #retry<T>(
     request: (client: ZooKeeper) => Promise<T>,
-    writes: readonly { path: string; data?: Uint8Array | string | null }[] = [],
+    operations: readonly SizedOperation[],
   ): Promise<T> {
+    for (const { path } of operations)
+      if (Buffer.byteLength(path) > maxPathBytes)
+        throw new TooLargeForZooKeeperError(
+          `The znode path ${path.slice(0, 60)}… has over ${maxPathBytes} bytes. Fix: use a shorter name`,
+        )
     let client = this.#client
     const { clock, metrics } = this.#options
     const startMs = clock.monotonicMs()
-    for (;;) {
+    for (let attempt = 1; ; attempt++) {
       try {
         const answer = await request(client)
         const nowMs = clock.monotonicMs()
@@ -356,18 +387,37 @@ export class ZooKeeperSession {
           continue
         }
         if (!isCode(error, errorCode.CONNECTIONLOSS)) throw error
-        const sizeBytes = writes.reduce((sum, { data }) => sum + Buffer.byteLength(data ?? ''), 0)
-        if (sizeBytes > maxZnodeBytes)
-          throw new Error(
-            `ZooKeeper closed the connection on a request of ${sizeBytes} bytes for ${writes.at(-1)!.path}. Fix: raise jute.maxbuffer on its servers`,
-            { cause: error },
-          )
+        this.#examineLostRequest(operations, error, attempt)
         await client.connected().catch(reason => {
           // The next attempt fails with the same error.
           if (!isCode(reason, errorCode.SESSIONEXPIRED)) throw reason
         })
       }
     }
+  }
+
+  /**
+   * Throws if a request has lost its connection because of its own size or the size of its response. Retrying
+   * that request would break the connection again and again, and with it all other requests of this broker.
+   */
+  #examineLostRequest(operations: readonly SizedOperation[], error: Error, attempt: number): void {
+    const sizeBytes = operations.reduce((sum, operation) => sum + this.bytesOf(operation), 0)
+    const request = `a request of ${sizeBytes} bytes for ${operations.at(-1)?.path.slice(0, 300)}`
+    const fail = (problem: string) => {
+      this.#log.error(problem)
+      throw new TooLargeForZooKeeperError(problem, { cause: error })
+    }
+    if (sizeBytes > defaultMaxRequestBytes)
+      fail(`ZooKeeper closed the connection on ${request}. Fix: raise jute.maxbuffer on its servers`)
+    if (attempt % suspiciousAttempts !== 0) return
+    const reason = (error.cause as Error | undefined)?.cause
+    if (reason instanceof MalformedBytesError)
+      fail(
+        `Could not read ZooKeeper's response to ${request}: ${reason.message}. Fix: if the znode has millions of children, delete some`,
+      )
+    this.#log.warn(
+      `The connection to ZooKeeper was lost ${attempt} times during ${request}. If the network is stable, check that jute.maxbuffer on its servers is not below the default`,
+    )
   }
 
   #acl(path: string): readonly Acl[] {

@@ -128,7 +128,11 @@ export class Rebalancer {
       const drained = [...new Set([...this.goal.drained, ...wanted.drained])]
       const run = this.#newRun()
       const plan = await this.#planRound(run, drained)
-      const known = [...this.goal.drained, ...plan.brokers.map(({ id }) => id)]
+      const known = [
+        ...this.#broker.controller.brokersBlockingDeletions(),
+        ...this.goal.drained,
+        ...plan.brokers.map(({ id }) => id),
+      ]
       const unknown = drained.find(id => !known.includes(id))
       if (unknown !== undefined)
         throw new Error(`There is no broker ${unknown}: it is not running and has no replicas`)
@@ -250,7 +254,10 @@ export class Rebalancer {
   async #beginIfDue(): Promise<void> {
     const { metadata, clock, settings, features } = this.#broker
     const live = metadata.liveBrokers().map(({ id }) => id)
-    const down = new Set(metadata.partitions().flatMap(({ replicas }) => replicas)).difference(new Set(live))
+    const assigned = metadata.partitions().flatMap(({ replicas }) => replicas)
+    const down = new Set([...assigned, ...this.#broker.controller.brokersBlockingDeletions()]).difference(
+      new Set(live),
+    )
     const timeoutMs = settings.values['vivarium.auto.rebalance.broker.timeout.ms']
     if (!this.#auto.isDue(live, [...down], clock.monotonicMs(), timeoutMs) || !features.hasRebalancer) return
     this.#log.info(

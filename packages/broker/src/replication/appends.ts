@@ -46,6 +46,8 @@ interface Replicas {
 
 /** Appends records to the partitions that this broker leads, and reports when they can be acknowledged. */
 export class Appends {
+  /** @internal The ids of empty topics that must stay empty, because an undelete is about to replace them. */
+  readonly closedTopicIds = new Set<string>()
   readonly #replicas: Replicas
   readonly #clock: Clock
   readonly #acknowledgements = new WeakMap<Partition, Acknowledgements>()
@@ -99,6 +101,11 @@ export class Appends {
     const { leaderEpoch: expectedEpoch = partition.leaderEpoch } = request
     if (!partition.isSureLeader || partition.leaderEpoch !== expectedEpoch)
       return refused(errorCode.NOT_LEADER_OR_FOLLOWER, null)
+    if (this.closedTopicIds.size > 0 && this.closedTopicIds.has(partition.log.topicId ?? ''))
+      return refused(
+        errorCode.NOT_LEADER_OR_FOLLOWER,
+        `an undelete is replacing the topic ${partition.topic}`,
+      )
     if (request.origin === 'client' && rejectsProducers(partition.log))
       return refused(errorCode.KAFKA_STORAGE_ERROR, `the disk of the leader of ${partition.log.name} is full`)
     if (acks === -1 && partition.isr.length < partition.effectiveMinIsr) {

@@ -77,6 +77,11 @@ export class ControlRequests {
     await this.#last
   }
 
+  /** @internal Resolves when the requests that have arrived so far are complete. */
+  async idle(): Promise<void> {
+    await this.#last
+  }
+
   #inOrder<T>(task: () => Promise<T>): Promise<T> {
     const result = this.#last.then(task)
     this.#last = result.catch(() => {})

@@ -6,7 +6,7 @@
  *
  *     written     0: a=1   1: b=1   2: a=null   3: c=1
  *     leader               1: b=1               3: c=1     tombstones have expired before offset 3
- *     follower    0: a=1   1: b=1                          fetches offset 2, and would keep `a` for ever
+ *     follower    0: a=1   1: b=1                          fetches offset 2, and would keep `a` forever
  *
  * Without a marker, the follower would likewise keep a transaction open, or end it with the outcome of the
  * producer's next transaction.

@@ -30,6 +30,7 @@ import { Partition } from './partition.ts'
 import { PartitionMap } from './partition-map.ts'
 import type { FetcherOptions, FindRemotePart } from './replica-fetcher.ts'
 import { ReplicaFetchers } from './replica-fetchers.ts'
+import { ReplicaLogs } from './replica-logs.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 
 /** The parts of its broker that replication uses. */
@@ -49,7 +50,14 @@ export interface ReplicationHost {
   readonly metrics: BrokerMetrics
   readonly zookeeper: ZooKeeperSession
   /** @internal */
-  readonly keptTopics: { isKept(topicId: string): Promise<boolean> }
+  readonly keptTopics: {
+    isKept(topicId: string): Promise<boolean>
+    readonly strayLogs: { replicaDeleted(topic: string, partition: number): Promise<void> }
+    readonly transactions: {
+      load(topicId: string): Promise<void>
+      writeMissedMarkers(partition: Partition): void
+    }
+  }
   readonly channels: BrokerChannels
   readonly controlChannels: BrokerChannels
   readonly clock: Clock
@@ -99,6 +107,7 @@ export class ReplicaManager implements ControlledReplicas {
   /** Names of partitions whose log or log directory has failed. */
   readonly #offline = new Set<string>()
   #logs!: LogManager
+  #replicaLogs!: ReplicaLogs
   /** Partitions whose logs should have been here. */
   readonly #missing = new Set<string>()
   /** Partitions whose log was missing when this broker became their leader, so that they restarted empty. */
@@ -196,6 +205,7 @@ export class ReplicaManager implements ControlledReplicas {
         onLogOffline: () => this.#stopFailedReplicas(),
       },
     )
+    this.#replicaLogs = new ReplicaLogs(id, this.#logs, this.#log)
     for (const { path, failure } of this.directories())
       if (failure !== null) this.#reportFailure(path, failure)
   }
@@ -368,6 +378,7 @@ export class ReplicaManager implements ControlledReplicas {
     // After an unclean election, the log may end inside the compacted range that this replica was copying.
     log.expiredTombstones.limitTo(log.logEndOffset)
     this.led.add(partition)
+    this.#broker.keptTopics.transactions.writeMissedMarkers(partition)
   }
 
   async #follow(partition: Partition): Promise<void> {
@@ -383,40 +394,42 @@ export class ReplicaManager implements ControlledReplicas {
    */
   async #makeRoom(topic: string, topicId: string, index: number): Promise<void> {
     const known = this.partition(topic, index)
-    const present = (known?.log ?? this.#logs.get(topic, index))?.topicId ?? null
-    if (present === null || present === topicId) return
+    const log = known?.log ?? this.#logs.get(topic, index)
+    if (log === null || log.topicId === null || log.topicId === topicId) return
     if (known !== null) await this.#forget(known)
-    const folder = await this.#logs.setAside(topic, index)
-    this.#log.warn(
-      `[Broker id=${this.#broker.id}] ${folder} has the records of an earlier topic ${topic}. Delete it if you do not need them`,
-    )
+    await this.#replicaLogs.setAside(log, `an earlier topic ${topic}`)
   }
 
-  async #getOrCreate({
-    topic,
-    topicId,
-    index,
-    isNew,
-    configReads = new Map(),
-  }: ReplicaRole): Promise<Partition> {
+  /**
+   * Reads what ZooKeeper has about a topic, before a log of that topic is created or reopened. Nobody is notified
+   * of the configuration of a new topic. For the logs from the last run, everything was read at startup.
+   */
+  async #loadTopic({ topic, topicId }: ReplicaRole): Promise<void> {
+    await this.#broker.configs.loadTopic(topic)
+    await this.#broker.keptTopics.transactions.load(topicId)
+  }
+
+  async #getOrCreate(role: ReplicaRole): Promise<Partition> {
+    const { topic, index, isNew, configReads = new Map() } = role
     const known = this.partition(topic, index)
     if (known !== null) return known
     const { id, settings, configs, metadata, metrics } = this.#broker
+    const minIsr = () => minInSyncReplicas(settings.values, configs.topicTexts(topic))
+    await this.#replicaLogs.setAsideIfAddedAgain(role, minIsr())
     const present = this.#logs.get(topic, index)
-    // Nobody is notified of the configuration of a new topic, so it is read before a log is created. Logs from the last run have theirs.
     if (present === null) {
-      if (!configReads.has(topic)) configReads.set(topic, configs.loadTopic(topic))
+      if (!configReads.has(topic)) configReads.set(topic, this.#loadTopic(role))
       await configReads.get(topic)
     }
-    const revived = present === null ? this.#logs.revive(topicId, index) : null
-    const log = present ?? (await (revived ?? this.#logs.create(topic, index, { isNew })))
+    const revived = present === null ? await this.#replicaLogs.reopen(role) : null
+    const log = present ?? revived ?? (await this.#logs.create(topic, index, { isNew }))
     if (present === null && revived === null && !isNew) this.#missing.add(log.name)
     const partition = new Partition(log, {
       brokerId: id,
       topic,
       partition: index,
       lagLimitMs: settings.values['replica.lag.time.max.ms'],
-      minIsr: () => minInSyncReplicas(settings.values, configs.topicTexts(topic)),
+      minIsr,
       isAlive: (broker, registration) =>
         metadata.isAlive(broker) &&
         (registration === undefined || !this.#broker.features.isOutdated(broker, registration)),
@@ -442,27 +455,32 @@ export class ReplicaManager implements ControlledReplicas {
     if (partition !== null) await this.#forget(partition)
     const { id, random, keptTopics } = this.#broker
     const log = this.#logs.get(topic, index)
-    if (log?.topicId && (await keptTopics.isKept(log.topicId)))
-      await this.#logs.keep(log).then(
-        () => this.#log.info(`[Broker id=${id}] Keeping the files of ${log.name} for vivarium undelete`),
-        error => this.#log.warn(`${log.name} is not kept: ${error.message}`),
-      )
+    if (log?.topicId && (await keptTopics.isKept(log.topicId))) await this.#keepForUndelete(log)
+    await keptTopics.strayLogs.replicaDeleted(topic, index)
     await this.#logs.delete(topic, index, random.bytes(16).toString('hex'))
     this.#log.info(`[Broker id=${id}] Deleted the log of ${topic}-${index}`)
     return errorCode.NONE
   }
 
+  async #keepForUndelete(log: PartitionLog): Promise<void> {
+    if (log.reserve?.isFull) return this.#log.warn(`${log.name} is not kept: its disk is full`)
+    await this.#logs.keep(log, 'deleted').then(
+      () =>
+        this.#log.info(
+          `[Broker id=${this.#broker.id}] Keeping the files of ${log.name} for vivarium undelete`,
+        ),
+      error => this.#log.warn(`${log.name} is not kept: ${error.message}`),
+    )
+  }
+
   /**
    * Ends the roles of all replicas but these. The others were reassigned or deleted while this broker was unreachable. Their logs
-   * stay, because the controller may have forgotten them after an operator's mistake.
+   * are only set aside, because the controller may have forgotten them after an operator's mistake.
    */
   async keepOnly(names: ReadonlySet<string>): Promise<void> {
     for (const partition of [...this.#partitions.values()])
       if (!names.has(partition.log.name)) await this.#forget(partition)
-    const left = Array.from(this.#logs.logs(), ({ name }) => name).filter(name => !names.has(name))
-    if (left.length === 0) return
-    const some = `${left.slice(0, 20).join(', ')}${left.length > 20 ? ', …' : ''}`
-    this.#log.warn(`[Broker id=${this.#broker.id}] has logs of partitions that it does not serve: ${some}`)
+    await this.#replicaLogs.setAsideUnassigned(names)
   }
 
   async #endRole(partition: Partition): Promise<void> {

@@ -15,6 +15,13 @@ export interface MarkerHost extends MarkerWriter {
   readonly earlyRequests: { readonly isClusterKnown: boolean }
   readonly channels: BrokerChannels
   readonly log: Log
+  /** @internal Saves the outcomes of transactions for deleted topics that may be undeleted. */
+  readonly keptTopics?: {
+    readonly transactions: {
+      mustSave(transaction: Transaction): boolean
+      save(transaction: Transaction): Promise<void>
+    }
+  }
 }
 
 /** The markers of one transaction, on their way to its partitions. */
@@ -76,6 +83,14 @@ export class TransactionMarkers {
 
   #dispatch(delivery: Delivery, partitions: readonly string[]): void {
     if (this.#isStopped || delivery.coordinatorEpoch() === null) return delivery.settle(false)
+    const kept = this.#host.keptTopics?.transactions
+    if (kept?.mustSave(delivery.transaction)) {
+      const saved = kept.save(delivery.transaction).then(() => this.#dispatch(delivery, partitions))
+      return background(saved, error => {
+        this.#log.info('Will retry saving the outcome of a transaction for a deleted topic', error)
+        this.#dispatchLater(delivery, partitions)
+      })
+    }
     const leaderless: string[] = []
     for (const key of partitions) {
       const { topic, partition } = splitPartition(key)

@@ -20,6 +20,20 @@ export interface MarkerWriter {
 
 type Marker = Omit<WriteTxnMarkersRequest['markers'][number], 'topics' | 'transactionVersion'>
 
+/** Builds the control batch that commits or aborts a transaction. */
+export function markerBatch(marker: Marker, timestampMs: number): Buffer {
+  const { producerId, producerEpoch, transactionResult, coordinatorEpoch } = marker
+  const key = Buffer.from([0, 0, 0, transactionResult ? 1 : 0])
+  const value = encodeStored(endTxnMarker, 0, { coordinatorEpoch })
+  return buildBatch({
+    records: [{ key, value, timestampMs }],
+    producerId,
+    producerEpoch,
+    isTransactional: true,
+    isControl: true,
+  })
+}
+
 /** Appends a commit or abort marker, synchronously. Resolves to the error code once all in-sync replicas have it. */
 export async function writeMarker(
   broker: MarkerWriter,
@@ -27,23 +41,11 @@ export async function writeMarker(
   topic: string,
   partition: number,
 ): Promise<number> {
-  const { producerId, producerEpoch, transactionResult, coordinatorEpoch } = marker
+  const { producerId, transactionResult } = marker
   const { errorCode: code } = await broker.replicas.appends.append({
     topic,
     partition,
-    records: buildBatch({
-      records: [
-        {
-          key: Buffer.from([0, 0, 0, transactionResult ? 1 : 0]),
-          value: encodeStored(endTxnMarker, 0, { coordinatorEpoch }),
-          timestampMs: broker.clock.wallMs(),
-        },
-      ],
-      producerId,
-      producerEpoch,
-      isTransactional: true,
-      isControl: true,
-    }),
+    records: markerBatch(marker, broker.clock.wallMs()),
     acks: -1,
     timeoutMs: broker.settings.values['request.timeout.ms'],
     origin: 'coordinator',

@@ -1,203 +1,174 @@
+/**
+ * Keeps deleted topics for `vivarium.deleted.topic.retention.ms`, so that an operator can undelete them.
+ *
+ *     in use ── delete ──► kept ── purge, or the end of the retention ──► purged
+ *        ▲                  │
+ *        └──── undelete ────┘
+ *
+ * The controller stores a kept topic in ZooKeeper before it tells any broker of the deletion. Brokers keep its
+ * logs, offsets, share-group state and remote segments for as long as it is stored there. An undeleted topic has
+ * its former id, and continues with higher leader epochs. The client drives an undelete, because only it hears from
+ * all brokers which logs they still have (`admin/kept-topics.ts` of the Kafka client).
+ *
+ * Invariants:
+ * - A purged topic never comes back (`kept-topic-store.ts`).
+ * - An undeleted partition is led only by a replica that was in sync at the deletion.
+ * - No log is erased merely because ZooKeeper does not know it (`stray-logs.ts`).
+ */
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { LogDirectory } from '@vivarium/log-storage'
 import type { KeptLog } from '@vivarium/log-storage/internal'
-import { background, type Clock, type Log, type Timer } from '@vivarium/platform'
-import type { Operation } from '@vivarium/zookeeper-client'
-import {
-  type KeptOffsets,
-  type KeptTopic,
-  keptTopicPath,
-  keptTopicsPath,
-  readKept,
-} from '../metadata/kept-topic-znode.ts'
-import {
-  paths,
-  readTopic,
-  writeConfig,
-  writeConfigChange,
-  writePartitionState,
-  writeTopic,
-} from '../metadata/zookeeper-layout.ts'
-import { isCode, type ZooKeeperSession, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
-import type { ReplicaManager } from '../replication/replica-manager.ts'
-import type { BrokerSettings } from '../settings.ts'
+import type { Log } from '@vivarium/platform'
+import type { KeptTopic } from '../metadata/kept-topic-znode.ts'
+import { retentionMsOf, type UndeleteHost } from './host.ts'
+import { isPurged, KeptTopicStore } from './kept-topic-store.ts'
+import { KeptTransactions } from './kept-transactions.ts'
+import { NameReservations } from './name-reservations.ts'
+import { restoredZnodes } from './restored-znodes.ts'
+import { StrayLogs } from './stray-logs.ts'
 
 const sweepIntervalMs = 30_000
 
-interface KeptTopicsHost {
-  readonly id: number
-  readonly settings: BrokerSettings
-  readonly zookeeper: ZooKeeperSession
-  readonly replicas: ReplicaManager
-  readonly clock: Clock
-  readonly log: Log
-}
-
-/**
- * Deleted topics that can still be undeleted. The controller creates a topic's znode before it tells any broker of the deletion, and
- * brokers keep logs, offsets, share-group state and remote segments as long as that exists. An undeleted topic has its former id.
- */
 export class KeptTopics {
-  readonly #broker: KeptTopicsHost
+  readonly store: KeptTopicStore
+  readonly strayLogs: StrayLogs
+  readonly transactions: KeptTransactions
+  readonly reservations: NameReservations
+  readonly #broker: UndeleteHost
   readonly #log: Log
   /** Ids in the last listing, with their names. An undeleted topic is in ZooKeeper before it is in this broker's metadata. */
   #names = new Map<string, string>()
-  #timer: Timer | null = null
+  readonly #stopping = new AbortController()
 
-  constructor(broker: KeptTopicsHost) {
+  constructor(broker: UndeleteHost) {
     this.#broker = broker
     this.#log = broker.log.named('kafka.server.KeptTopics')
+    this.store = new KeptTopicStore(broker.zookeeper, this.#log)
+    this.strayLogs = new StrayLogs(broker, this.store, this.#log)
+    this.transactions = new KeptTransactions(broker, this.store, this.#log)
+    this.reservations = new NameReservations(broker)
   }
 
   get isEnabled(): boolean {
-    return this.#broker.settings.values['vivarium.deleted.topic.retention.ms'] > 0
+    return retentionMsOf(this.#broker) > 0
   }
 
-  /** This broker's replicas of kept topics. */
+  /** This broker's logs that an undelete could open again. */
   get logs(): KeptLog[] {
-    return this.#broker.replicas.directories().flatMap(({ kept, failure }) => (failure ? [] : kept.all))
+    return this.strayLogs.all.filter(log => !log.isSuperseded)
+  }
+
+  get #isUnused(): boolean {
+    return !this.isEnabled && this.strayLogs.all.length === 0
   }
 
   start(): void {
-    if (!this.isEnabled && this.logs.length === 0) return
-    this.#broker.replicas.disks.onFull(directory => this.#evictOldest(directory))
-    this.#timer = this.#broker.clock.every(sweepIntervalMs, () =>
-      background(this.#sweep(), error => this.#log.error('Could not purge expired topics', error)),
+    const { replicas, tasks } = this.#broker
+    replicas.disks.onFull(directory => this.strayLogs.evictOldest(directory, log => this.#mayEvict(log)))
+    tasks.repeat('Purging expired topics and stray logs', sweepIntervalMs, this.#stopping.signal, () =>
+      this.#sweep(),
     )
   }
 
   stop(): void {
-    this.#timer?.cancel()
+    this.#stopping.abort()
+    this.reservations.stop()
+  }
+
+  /** During and after an undelete, the controller counts on the logs that this broker has reported. */
+  #mayEvict({ topic, topicId, reason }: KeptLog): boolean {
+    if (this.reservations.has(topic) || this.#broker.metadata.topicName(topicId) !== null) return false
+    return reason === 'deleted' || this.#names.has(topicId)
   }
 
   async isKept(topicId: string): Promise<boolean> {
-    if (!this.isEnabled && this.logs.length === 0) return false
-    await this.#broker.zookeeper.sync(keptTopicsPath)
-    return (await this.#broker.zookeeper.exists(keptTopicPath(topicId))) !== null
+    return !this.#isUnused && this.store.has(topicId)
   }
 
   /** Whether a topic is kept, or has been undeleted. It may change between the two while this asks. */
   async isNeeded(topicId: string, name = this.#names.get(topicId)): Promise<boolean> {
     if (await this.isKept(topicId)) return true
-    return name !== undefined && ((await this.idOf(name)) === topicId || this.isKept(topicId))
-  }
-
-  /** The id of the topic that has this name in ZooKeeper. */
-  async idOf(name: string): Promise<string | null> {
-    const znode = await this.#broker.zookeeper.read(paths.topic(name))
-    return znode && readTopic(name, znode.data).topicId
+    return name !== undefined && ((await this.store.idOf(name)) === topicId || this.isKept(topicId))
   }
 
   async list(): Promise<KeptTopic[]> {
-    await this.#broker.zookeeper.sync(keptTopicsPath)
-    const topics = await this.#read<KeptTopic>(await this.#childrenOf(keptTopicsPath))
+    return this.#remember(await this.store.list())
+  }
+
+  /** Remembers the topics of a listing that are still kept, and returns them. */
+  #remember(listing: readonly KeptTopic[]): KeptTopic[] {
+    const topics = listing.filter(topic => !isPurged(topic))
     this.#names = new Map(topics.map(({ topicId, name }) => [topicId, name]))
+    this.transactions.noteListing(topics)
     return topics
   }
 
-  async offsetsOf(topicId: string): Promise<KeptOffsets[]> {
-    return this.#read(await this.#childrenOf(keptTopicPath(topicId)))
-  }
-
-  /** Does nothing if the topic is not kept. */
-  async keepOffsets(topicId: string, offsets: KeptOffsets): Promise<void> {
-    await this.#broker.zookeeper
-      .create(`${keptTopicPath(topicId)}/group-`, JSON.stringify(offsets), { mode: 'persistent-sequential' })
-      .catch(ignoreMissing)
-  }
-
-  /** Recreates the topic's znodes in one transaction. The controller then elects leaders from these ISRs. Returns an error code. */
+  /** Recreates the topic's znodes. The controller then elects leaders from these ISRs. Returns an error code. */
   async undelete(topicId: string, isrs: readonly (readonly number[])[]): Promise<number> {
-    const [topic] = await this.#read<KeptTopic>([keptTopicPath(topicId)])
+    const topic = await this.store.find(topicId)
     // The request may be a retry.
-    if (topic === undefined)
-      return (await this.isNeeded(topicId)) ? errorCode.NONE : errorCode.RESOURCE_NOT_FOUND
+    if (topic === null)
+      return (await this.#isUndeleted(topicId)) ? errorCode.NONE : errorCode.RESOURCE_NOT_FOUND
     const { name, partitions } = topic
-    if (
-      !partitions.every(({ isr }, index) => isrs[index]?.length && isrs[index].every(id => isr.includes(id)))
+    const wereInSync = partitions.every(
+      ({ isr }, index) => isrs[index]?.length && isrs[index].every(id => isr.includes(id)),
     )
-      return errorCode.INVALID_REQUEST
-    if ((await this.idOf(name)) !== null) return errorCode.TOPIC_ALREADY_EXISTS
-    try {
-      await this.#broker.zookeeper.multi([...(await this.#removalOf(topicId)), ...creationOf(topic, isrs)])
-    } catch (error) {
-      if (!isCode(error, zooKeeperErrorCode.NODEEXISTS)) ignoreMissing(error)
-      if ((await this.idOf(name)) !== topicId) return errorCode.TOPIC_ALREADY_EXISTS
-    }
+    if (!wereInSync) return errorCode.INVALID_REQUEST
+    if ((await this.store.idOf(name)) !== null) return errorCode.TOPIC_ALREADY_EXISTS
+    const isReplaced = await this.store.replace(topic, restoredZnodes(topic, isrs))
+    if (!isReplaced && (await this.store.idOf(name)) !== topicId) return errorCode.TOPIC_ALREADY_EXISTS
     this.#log.info(`Undeleted topic ${name} with id ${topicId}`)
     return errorCode.NONE
   }
 
-  /** Forgets a kept topic, and removes this broker's logs of it. The other brokers follow at their next sweep. */
-  async purge(topicId: string): Promise<void> {
-    await this.#broker.zookeeper.multi(await this.#removalOf(topicId)).catch(ignoreMissing)
-    await this.#removeLogs(topicId)
+  async #isUndeleted(topicId: string): Promise<boolean> {
+    const name = this.#names.get(topicId) ?? this.#broker.metadata.topicName(topicId)
+    return name !== null && this.store.isInUse(name, topicId)
   }
 
-  /** Needs no ZooKeeper, which may share the full disk. The topic stays listed, because other disks may have all its partitions. */
-  async #evictOldest({ kept, path }: LogDirectory): Promise<void> {
-    const [oldest] = kept.all.sort((a, b) => a.keptMs - b.keptMs)
-    if (oldest === undefined) return
-    this.#log.warn(`Erasing the deleted topic ${oldest.topic} from ${path}, because its disk is full`)
-    for (const log of kept.all) if (log.topicId === oldest.topicId) await kept.remove(log)
+  /** Ends the keeping of a topic, and erases this broker's logs of it. Returns an error code. */
+  async purge(topicId: string): Promise<number> {
+    const topic = await this.store.find(topicId)
+    const isFirst = topic !== null && (await this.store.markPurged(topic, { version: 1 }))
+    const isProven = isFirst || (await this.store.proofOfPurge(topicId)) !== null
+    if (!isProven && (await this.#isUndeleted(topicId))) return errorCode.TOPIC_ALREADY_EXISTS
+    // The controller's request to delete the replicas may still be setting their logs aside.
+    await this.#broker.replicas.control.idle()
+    const logs = this.strayLogs.all.filter(log => log.topicId === topicId)
+    const hasOpenLog = this.#broker.replicas.directories().some(directory => directory.failure === null && [...directory.partitions()].some(log => log.topicId === topicId))
+    // A broker of release 0.1 purges a topic without leaving a proof.
+    if (!isProven && (await this.isNeeded(topicId, logs[0]?.topic))) return errorCode.TOPIC_ALREADY_EXISTS
+    for (const log of logs) await this.strayLogs.erase(log, 'its topic has been purged')
+    if (isFirst) await this.#finishPurge(topic)
+    // The client retries until the controller has deleted the remaining replicas.
+    return hasOpenLog ? errorCode.REQUEST_TIMED_OUT : errorCode.NONE
+  }
+
+  async #finishPurge({ name, topicId }: KeptTopic): Promise<void> {
+    await this.store.removePurged(topicId)
+    this.#log.info(`Purged the deleted topic ${name} with id ${topicId}`)
   }
 
   async #sweep(): Promise<void> {
-    if (!this.#broker.zookeeper.isConnected) return
-    for (const { topicId, expiresMs } of await this.list())
-      if (expiresMs <= this.#broker.clock.wallMs()) await this.purge(topicId)
-    for (const topicId of new Set(this.logs.map(log => log.topicId)))
-      if (!this.#names.has(topicId)) await this.#removeLogs(topicId)
+    const { zookeeper, controller, clock } = this.#broker
+    if (!zookeeper.isConnected) return
+    if (controller.isActive) await this.store.forgetOldPurges()
+    if (this.#isUnused) return
+    const listing = await this.store.list()
+    this.#remember(listing)
+    const keptIds = new Set<string>()
+    for (const topic of listing) {
+      if (isPurged(topic)) await this.store.removePurged(topic.topicId)
+      else if (topic.expiresMs <= clock.wallMs()) await this.#expire(topic.topicId)
+      else keptIds.add(topic.topicId)
+    }
+    await this.strayLogs.sweep(keptIds)
   }
 
-  async #removeLogs(topicId: string): Promise<void> {
-    const logs = this.logs.filter(log => log.topicId === topicId)
-    if (logs.length === 0 || (await this.isNeeded(topicId, logs[0]!.topic))) return
-    for (const { kept } of this.#broker.replicas.directories()) for (const log of logs) await kept.remove(log)
-    this.#log.info(`Purged the deleted topic ${logs[0]!.topic} with id ${topicId}`)
+  async #expire(topicId: string): Promise<void> {
+    const topic = await this.store.find(topicId)
+    // The topic may have been undeleted, and even deleted again, since it was listed.
+    if (topic === null || topic.expiresMs > this.#broker.clock.wallMs()) return
+    const leaderEpochs = topic.partitions.map(({ leaderEpoch }) => leaderEpoch)
+    if (await this.store.markPurged(topic, { version: 1, leaderEpochs })) await this.#finishPurge(topic)
   }
-
-  async #removalOf(topicId: string): Promise<Operation[]> {
-    const root = keptTopicPath(topicId)
-    return [...(await this.#childrenOf(root)), root].map(path => ({ op: 'delete', path }))
-  }
-
-  async #childrenOf(path: string): Promise<string[]> {
-    const found = await this.#broker.zookeeper.getChildren(path).catch(ignoreMissing)
-    return (found?.children ?? []).sort().map(child => `${path}/${child}`)
-  }
-
-  async #read<T extends KeptTopic | KeptOffsets>(list: readonly string[]): Promise<T[]> {
-    const znodes = await Promise.all(list.map(path => this.#broker.zookeeper.read(path)))
-    return znodes.flatMap((znode, at) => (znode === null ? [] : [readKept<T>(list[at]!, znode.data)]))
-  }
-}
-
-function creationOf(
-  { name, topicId, config, partitions }: KeptTopic,
-  isrs: readonly (readonly number[])[],
-): Operation[] {
-  const create = (path: string, data: string | null = null) => ({ op: 'create', path, data }) as const
-  const assignments = partitions.map(({ replicas }) => ({ replicas, adding: [], removing: [] }))
-  const leaderless = { leader: -1, leaderRecoveryState: 0, eligibleLeaders: [], controllerEpoch: 0 }
-  return [
-    create(paths.config('topics', name), writeConfig(config)),
-    create(paths.topic(name), writeTopic({ topicId, partitions: new Map(assignments.entries()) })),
-    create(paths.partitions(name)),
-    ...partitions.flatMap(({ leaderEpoch }, index) => [
-      create(paths.partition(name, index)),
-      create(
-        paths.partitionState(name, index),
-        writePartitionState({ ...leaderless, leaderEpoch, isr: isrs[index]! }),
-      ),
-    ]),
-    {
-      ...create(paths.configChangePrefix, writeConfigChange(`topics/${name}`)),
-      mode: 'persistent-sequential',
-    },
-  ]
-}
-
-function ignoreMissing(error: unknown): undefined {
-  if (!isCode(error, zooKeeperErrorCode.NONODE)) throw error
 }

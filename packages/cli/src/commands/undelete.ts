@@ -73,6 +73,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       const [kept] = found as [KeptTopic]
       const obstacle = await obstacleToUndelete(cluster, kept)
       if (obstacle !== null) throw new ToolError(`Cannot undelete topic ${kept.name}: ${obstacle}`)
+      if ((await cluster.refresh([kept.name])).length > 0)
+        out.notice('Would replace the topic of the same name, which never had a record.\n')
       out.result(
         { ...rowOf(kept, out).data, isDryRun: true },
         `Would bring back topic ${kept.name}; partitions: ${kept.partitions.length}, consumer groups: ${kept.groups.length}.\n`,
@@ -80,6 +82,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       return out.notice(dryRunNotice)
     }
     const topic = await undelete(cluster, found[0]!)
+    for (const notice of topic.notices) out.notice(`${notice}\n`)
     out.result(
       rowOf(topic, out).data,
       `Topic ${topic.name} is back; partitions: ${topic.partitions.length}, consumer groups: ${topic.groups.length}.\n`,

@@ -235,6 +235,8 @@ test('a topic is deleted, undeleted and purged', async () => {
   await admin.deleteTopics(['copy'])
   await admin.createTopics([{ name: 'copy', partitions: 1 }])
   assert.deepEqual(await stateOf('copy'), [[], [], '1048588'])
+  await using producer = new Producer(source.cluster)
+  await producer.send([{ topic: 'copy', value: 'An undelete would replace an empty topic.' }])
   assert.match((await undelete('copy')).stderr, /another topic has its name/)
   await admin.deleteTopics(['copy'])
   assert.match((await undelete('copy')).stderr, /2 deleted topics are named copy/)

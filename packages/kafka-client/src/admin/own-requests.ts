@@ -27,14 +27,22 @@ export function brokersWith(cluster: Cluster, { key }: { key: number }, purpose:
   })
 }
 
-/** A coordinator writes the offsets of a request as one batch, and each offset may have 4 KB of metadata. */
-const offsetsPerRequest = 200
+/** A coordinator writes the offsets of a request as one batch, which may have 1 MB by default. */
+const maxCommitBytes = 800_000
+/** Allowance for the fixed fields of the record that stores an offset. */
+const recordOverheadBytes = 64
 
 /** Commits a group's offsets for one topic, even if the group has members or the topic does not exist yet. */
 export async function commitRestored(
   cluster: Cluster,
   all: Infer<typeof restoreOffsets.request>,
 ): Promise<void> {
+  const metadataBytes = all.offsets.reduce(
+    (max, { metadata }) => Math.max(max, Buffer.byteLength(metadata)),
+    0,
+  )
+  const recordBytes = recordOverheadBytes + Buffer.byteLength(all.groupId + all.topic) + metadataBytes
+  const offsetsPerRequest = Math.ceil(maxCommitBytes / recordBytes)
   for (let at = 0; at < all.offsets.length; at += offsetsPerRequest) {
     const request = { ...all, offsets: all.offsets.slice(at, at + offsetsPerRequest) }
     await cluster.retry(async () => {

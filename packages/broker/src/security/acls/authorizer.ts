@@ -1,5 +1,6 @@
 import type { Clock, Log } from '@vivarium/platform'
 import { ChangeNotices } from '../../metadata/change-notices.ts'
+import { checkZnodeSize, maxZnodeBytes } from '../../metadata/limits.ts'
 import {
   isCode,
   type ZooKeeperSession,
@@ -112,6 +113,9 @@ export class Authorizer {
     for (;;) {
       const found = await zookeeper.read(path)
       const entries = next(found === null ? [] : readAcls(path, found.data))
+      // A znode that is already over the limit shows that the operator has raised jute.maxbuffer.
+      if ((found?.data?.length ?? 0) <= maxZnodeBytes)
+        checkZnodeSize('The list of ACLs of this resource', path + writeAcls(entries))
       try {
         if (found === null && entries.length === 0) return
         if (found === null) await zookeeper.create(path, writeAcls(entries))

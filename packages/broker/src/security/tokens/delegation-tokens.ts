@@ -9,6 +9,7 @@ import {
 import { type Clock, ConfigError, type Log, type Random, type Timer } from '@vivarium/platform'
 import type { BackgroundTasks } from '../../background-tasks.ts'
 import { ChangeNotices } from '../../metadata/change-notices.ts'
+import { checkZnodeSize } from '../../metadata/limits.ts'
 import type { ZooKeeperSession } from '../../metadata/zookeeper-session.ts'
 import type { BrokerSettings } from '../../settings.ts'
 import { scramIterations } from '../scram-users.ts'
@@ -112,6 +113,7 @@ export class DelegationTokens {
     const maxMs = issuedMs + (maxLifetimeMs <= 0 ? longestMs : Math.min(maxLifetimeMs, longestMs))
     const expiryMs = Math.min(maxMs, issuedMs + settings.values['delegation.token.expiry.time.ms'])
     const token = { id: random.bytes(16).toString('base64url'), ...principals, issuedMs, maxMs, expiryMs }
+    checkZnodeSize('The token', writeToken(token))
     await this.#store(token)
     return token
   }

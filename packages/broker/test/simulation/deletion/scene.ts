@@ -92,7 +92,11 @@ export async function scene(
     logOn: (id: number) => server(id).broker!.replicas.partition('t', 0)!.log,
     create: (replicas: number[], configs: Record<string, string> = {}) =>
       run(admin.createTopics([{ name: 't', partitions: 1, replicas: [replicas], configs }])),
-    undelete: async () => run(undelete(cluster, (await kept())[0]!)),
+    /** Undeletes the kept topic with the given id; by default the oldest kept topic. */
+    async undelete(topicId?: string) {
+      const topic = (await kept()).find(topic => topicId === undefined || topic.topicId === topicId)
+      return run(undelete(cluster, topic!))
+    },
     undrain: (id: number) => changeGoal('undrain', id),
 
     /** Writes each record as a batch of its own. */

@@ -1,0 +1,96 @@
+/**
+ * Decides which log a replica uses, and sets aside the logs that must not be used.
+ *
+ * A broker that is down during a reassignment or a topic deletion never gets the request to delete its log. That
+ * log is out of date: it may have records that have since been deleted. But the broker cannot simply erase a log
+ * that the controller does not mention, because ZooKeeper may have lost data, and the log may be the only copy.
+ * So the log is closed and set aside, and the replica's next role decides what happens:
+ *
+ *     next role of the replica                        usual cause                           log
+ *     being added, and not in the ISR                 a reassignment back to this broker    starts empty
+ *     any other role with the same topic id           an undelete, or repaired metadata     is opened again
+ *     a role with another topic id                    the name was reused                   starts empty
+ *
+ * Invariants:
+ * - Nothing here erases a log that was set aside. `undelete/stray-logs.ts` does so when that is safe.
+ * - Once a replica has started empty, none of its earlier logs is opened again.
+ * - A replica that the controller may elect keeps its log.
+ */
+import type { LogManager, PartitionLog } from '@vivarium/log-storage'
+import type { Log } from '@vivarium/platform'
+import type { ReplicaRole } from './control-requests.ts'
+
+export class ReplicaLogs {
+  readonly #brokerId: number
+  readonly #logs: LogManager
+  readonly #log: Log
+
+  constructor(brokerId: number, logs: LogManager, log: Log) {
+    this.#brokerId = brokerId
+    this.#logs = logs
+    this.#log = log
+  }
+
+  /** Sets aside the logs of all partitions except the named ones. */
+  async setAsideUnassigned(assigned: ReadonlySet<string>): Promise<void> {
+    const unassigned = [...this.#logs.logs()].filter(({ name }) => !assigned.has(name))
+    if (unassigned.length === 0) return
+    const names = unassigned
+      .slice(0, 20)
+      .map(({ name }) => name)
+      .join(', ')
+    this.#log.warn(
+      `[Broker id=${this.#brokerId}] has logs of partitions that it does not serve: ${names}${unassigned.length > 20 ? ', …' : ''}`,
+    )
+    for (const log of unassigned.filter(canBeKept)) {
+      await this.#logs
+        .keep(log, 'unassigned')
+        .catch(error => this.#log.error(`Could not set ${log.name} aside`, error))
+    }
+  }
+
+  /** Sets aside a log that is in the way of a new replica. `origin` tells the operator where the log comes from. */
+  async setAside(log: PartitionLog, origin: string): Promise<void> {
+    const prefix = `[Broker id=${this.#brokerId}]`
+    if (canBeKept(log)) {
+      await this.#logs.keep(log, 'unassigned')
+      this.#log.warn(`${prefix} Set aside ${log.folder}, which has the records of ${origin}`)
+    } else {
+      const folder = await this.#logs.setAside(log.topic, log.partition)
+      this.#log.warn(`${prefix} ${folder} has the records of ${origin}. Delete it if you do not need them`)
+    }
+  }
+
+  /**
+   * Sets aside the open log of a replica that the controller has only just added. Such a log exists if the
+   * controller has sent no full list of roles since it removed the replica.
+   */
+  async setAsideIfAddedAgain(role: ReplicaRole, minIsr: number): Promise<void> {
+    const log = this.#logs.get(role.topic, role.index)
+    // While the ISR is below its minimum size, replicas outside the ISR may be eligible leaders (KIP-966).
+    const mayBeElected = role.state.isr.length < minIsr
+    if (log !== null && role.isNew && this.#isBeingAdded(role) && !mayBeElected)
+      await this.setAside(log, 'an earlier replica on this broker')
+  }
+
+  /** Opens the log that was set aside for this replica. Resolves to null if the replica must start empty. */
+  async reopen(role: ReplicaRole): Promise<PartitionLog | null> {
+    const candidates = this.#logs.directories
+      .filter(({ failure }) => failure === null)
+      .flatMap(directory => directory.kept.of(role.topic, role.index).map(log => ({ directory, log })))
+      .filter(({ log }) => log.topicId === role.topicId && !log.isSuperseded)
+      .sort((a, b) => a.log.keptMs - b.log.keptMs)
+    const newest = this.#isBeingAdded(role) ? undefined : candidates.pop()
+    for (const { directory, log } of candidates) await directory.kept.mark(log, 'isSuperseded')
+    return newest === undefined ? null : newest.directory.revive(newest.log)
+  }
+
+  #isBeingAdded({ state }: ReplicaRole): boolean {
+    return state.adding.includes(this.#brokerId) && !state.isr.includes(this.#brokerId)
+  }
+}
+
+/** A kept log is identified by its topic id, and needs a little space for its state file. */
+function canBeKept(log: PartitionLog): boolean {
+  return log.topicId !== null && log.reserve?.isExhausted !== true
+}

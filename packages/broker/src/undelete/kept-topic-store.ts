@@ -1,0 +1,216 @@
+/**
+ * The znodes of kept topics.
+ *
+ *     /admin/kept_topics/<id>             the topic as it was at its deletion; the controller creates it
+ *     /admin/kept_topics/<id>/group-<n>   committed offsets of one group; a large group has several znodes
+ *     /admin/purged_topics/<id>           proof that the topic's logs may be erased
+ *
+ * A topic can have any number of groups, and ZooKeeper limits a transaction to 1 MB. So the offsets are written
+ * and deleted in batches, and one bounded transaction decides the fate of the topic: a purge sets `expiresMs` to 0
+ * and creates the proof, and an undelete replaces the kept znode with the znodes of a live topic. Both check the
+ * version of the kept znode, so at most one of them succeeds.
+ */
+import { type Log, Semaphore } from '@vivarium/platform'
+import { getOrInsert } from '@vivarium/platform/internal/base'
+import type { Operation } from '@vivarium/zookeeper-client'
+import {
+  type KeptOffsets,
+  type KeptTopic,
+  keptTopicPath,
+  keptTopicsPath,
+  keptTransactionsPath,
+  type PurgedTopic,
+  purgedTopicPath,
+  purgedTopicsPath,
+  readKeptOffsets,
+  readKeptTopic,
+  readPurgedTopic,
+} from '../metadata/kept-topic-znode.ts'
+import { childPaths, deletionsOf, inBatches, inWindows, readChildren } from '../metadata/many-znodes.ts'
+import { paths, readTopic } from '../metadata/zookeeper-layout.ts'
+import { zooKeeperErrorCode as code, isCode, type ZooKeeperSession } from '../metadata/zookeeper-session.ts'
+
+/** A broker that was down finds the proofs of at least this many of the latest purges. */
+const rememberedPurges = 10_000
+
+/** Saving offsets continues in a new ZooKeeper session if the session expires, up to this many sessions. */
+const maxSessionsPerSave = 10
+
+/** A kept topic, with the version of its znode. */
+export type StoredTopic = KeptTopic & { readonly znodeVersion: number }
+
+export function isPurged(topic: KeptTopic): boolean {
+  return topic.expiresMs === 0
+}
+
+export class KeptTopicStore {
+  readonly #host: { zookeeper: ZooKeeperSession; log: Log }
+  readonly #zookeeper: ZooKeeperSession
+  /** The offsets that wait for their turn to be written, by topic id. */
+  readonly #unsaved = new Map<string, { creations: Operation[]; saved: Promise<void> }>()
+  readonly #saving = new Semaphore(1)
+
+  constructor(zookeeper: ZooKeeperSession, log: Log) {
+    this.#host = { zookeeper, log }
+    this.#zookeeper = zookeeper
+  }
+
+  /** Returns null if the topic is not kept. After this call, reads see every change from before the call. */
+  async find(topicId: string): Promise<StoredTopic | null> {
+    const path = keptTopicPath(topicId)
+    await this.#zookeeper.sync(keptTopicsPath)
+    const znode = await this.#zookeeper.read(path)
+    if (znode === null) return null
+    const topic = readKeptTopic(path, znode.data)
+    return isPurged(topic) ? null : { ...topic, znodeVersion: znode.stat.version }
+  }
+
+  /** Whether the topic is kept. This does not read the znode's data, which can be large. */
+  async has(topicId: string): Promise<boolean> {
+    await this.#zookeeper.sync(keptTopicsPath)
+    const [kept, purged] = await Promise.all(
+      [keptTopicPath(topicId), purgedTopicPath(topicId)].map(path => this.#zookeeper.exists(path)),
+    )
+    return kept !== null && purged === null
+  }
+
+  /** Lists the kept topics, and the purged topics whose znodes have not been removed yet. */
+  async list(): Promise<KeptTopic[]> {
+    await this.#zookeeper.sync(keptTopicsPath)
+    return readChildren(this.#host, keptTopicsPath, readKeptTopic)
+  }
+
+  /** The id of the topic that has this name in ZooKeeper. */
+  async idOf(name: string): Promise<string | null> {
+    const znode = await this.#zookeeper.read(paths.topic(name))
+    return znode && readTopic(name, znode.data).topicId
+  }
+
+  /** Whether the topic exists in ZooKeeper with this id, and is not being deleted. */
+  async isInUse(name: string, topicId: string): Promise<boolean> {
+    const isDeleting = (await this.#zookeeper.exists(paths.deleteTopic(name))) !== null
+    return !isDeleting && (await this.idOf(name)) === topicId
+  }
+
+  /** Returns one entry for each group, including the groups that this broker is still saving. */
+  async offsetsOf(topicId: string): Promise<KeptOffsets[]> {
+    const pieces = await this.#saving.run(() =>
+      readChildren(this.#host, keptTopicPath(topicId), readKeptOffsets),
+    )
+    return Array.from(
+      Map.groupBy(pieces, piece => piece.groupId),
+      ([groupId, ofGroup]) => ({
+        version: 1,
+        groupId,
+        offsets: ofGroup.flatMap(piece => piece.offsets),
+      }),
+    )
+  }
+
+  /** Saves a group's offsets, in shared transactions with other groups. Does nothing if the topic is not kept. */
+  keepOffsets(topicId: string, group: KeptOffsets): Promise<void> {
+    const { creations, saved } = getOrInsert(this.#unsaved, topicId, () => ({
+      creations: [],
+      // The coordinator hands over all its groups in one turn of the event loop.
+      saved: Promise.resolve().then(() => this.#saving.run(() => this.#saveOffsets(topicId))),
+    }))
+    const path = `${keptTopicPath(topicId)}/group-`
+    for (const offsets of inBatches(group.offsets, offset => Buffer.byteLength(JSON.stringify(offset))))
+      creations.push({
+        op: 'create',
+        path,
+        data: JSON.stringify({ ...group, offsets }),
+        mode: 'persistent-sequential',
+      })
+    return saved
+  }
+
+  async #saveOffsets(topicId: string): Promise<void> {
+    const { creations } = this.#unsaved.get(topicId)!
+    this.#unsaved.delete(topicId)
+    const batches = inBatches(creations, creation => this.#zookeeper.bytesOf(creation))
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await this.#commitAll(batches)
+        return
+      } catch (error) {
+        // The coordinator has already forgotten these offsets. Saving some of them twice does no harm.
+        if (!isCode(error, code.SESSIONEXPIRED) || attempt === maxSessionsPerSave) throw error
+      }
+    }
+  }
+
+  /**
+   * Replaces a kept topic with the znodes of a live topic. Resolves to false after a conflict. The offsets must
+   * already be back in their coordinators, because only the last batch of them is deleted atomically.
+   */
+  async replace({ topicId, znodeVersion }: StoredTopic, creations: readonly Operation[]): Promise<boolean> {
+    const path = keptTopicPath(topicId)
+    const batches = deletionsOf(this.#zookeeper, await childPaths(this.#zookeeper, path))
+    const last = batches.pop() ?? []
+    return this.#commitAll([
+      ...batches,
+      [...last, { op: 'delete', path, version: znodeVersion }, ...creations],
+    ])
+  }
+
+  /** Ends the keeping of a topic for good. Resolves to false if it has been purged or undeleted in the meantime. */
+  async markPurged({ znodeVersion, ...topic }: StoredTopic, proof: PurgedTopic): Promise<boolean> {
+    const data = JSON.stringify({ ...topic, expiresMs: 0 })
+    await this.#zookeeper.ensure(purgedTopicsPath)
+    return this.#commit([
+      { op: 'setData', path: keptTopicPath(topic.topicId), data, version: znodeVersion },
+      { op: 'create', path: purgedTopicPath(topic.topicId), data: JSON.stringify(proof) },
+    ])
+  }
+
+  async proofOfPurge(topicId: string): Promise<PurgedTopic | null> {
+    const path = purgedTopicPath(topicId)
+    const znode = await this.#zookeeper.read(path)
+    return znode && readPurgedTopic(path, znode.data)
+  }
+
+  /** Deletes the znodes of a purged topic. After a conflict, another broker or the next sweep deletes the rest. */
+  async removePurged(topicId: string): Promise<void> {
+    for (const parent of [`${keptTransactionsPath}/${topicId}`, keptTopicPath(topicId)]) {
+      if ((await this.#zookeeper.exists(parent)) === null) continue
+      const children = await childPaths(this.#zookeeper, parent)
+      if (!(await this.#commitAll(deletionsOf(this.#zookeeper, [...children, parent])))) return
+    }
+  }
+
+  /** Deletes the oldest proofs when there are twice as many as must be remembered. */
+  async forgetOldPurges(): Promise<void> {
+    const parent = await this.#zookeeper.exists(purgedTopicsPath)
+    if (parent === null || parent.numChildren < 2 * rememberedPurges) return
+    const proofs = await inWindows(await childPaths(this.#zookeeper, purgedTopicsPath), async path => ({
+      path,
+      czxid: (await this.#zookeeper.exists(path))?.czxid ?? 0n,
+    }))
+    const oldest = proofs.sort((a, b) => Number(a.czxid - b.czxid)).slice(0, -rememberedPurges)
+    await this.#commitAll(
+      deletionsOf(
+        this.#zookeeper,
+        oldest.map(({ path }) => path),
+      ),
+    )
+  }
+
+  /** Commits transactions in order. Stops at the first conflict, and then resolves to false. */
+  async #commitAll(transactions: readonly Operation[][]): Promise<boolean> {
+    for (const operations of transactions) if (!(await this.#commit(operations))) return false
+    return true
+  }
+
+  /** Resolves to false after a conflict with another broker, or with an earlier attempt whose response was lost. */
+  async #commit(operations: readonly Operation[]): Promise<boolean> {
+    try {
+      await this.#zookeeper.multi(operations)
+      return true
+    } catch (error) {
+      const conflicts = [code.NONODE, code.NODEEXISTS, code.NOTEMPTY, code.BADVERSION]
+      if (conflicts.some(conflict => isCode(error, conflict))) return false
+      throw error
+    }
+  }
+}

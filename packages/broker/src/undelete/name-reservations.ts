@@ -1,0 +1,53 @@
+import { errorCode } from '@vivarium/kafka-protocol'
+import type { Timer } from '@vivarium/platform'
+import type { UndeleteHost } from './host.ts'
+
+const maxDurationMs = 60_000
+const maxReservations = 1_000
+
+/**
+ * The topic names that an undelete has reserved on this broker.
+ *
+ * Running clients recreate a deleted topic within milliseconds. To replace that new topic, an undelete reserves the
+ * name on all brokers. Each broker confirms that its replicas of the new topic are empty, keeps them empty, and
+ * creates no further topic of that name. Reservations are only in memory and expire, so an interrupted undelete
+ * leaves nothing behind.
+ */
+export class NameReservations {
+  readonly #broker: UndeleteHost
+  readonly #reservations = new Map<string, { replacedTopicId: string; expiry: Timer }>()
+
+  constructor(broker: UndeleteHost) {
+    this.#broker = broker
+  }
+
+  has(name: string): boolean {
+    return this.#reservations.has(name)
+  }
+
+  /** Starts or renews a reservation, or ends it if `durationMs` is 0. Returns an error code. */
+  reserve(name: string, replacedTopicId: string, durationMs: number): number {
+    const { replicas, clock } = this.#broker
+    this.#release(name)
+    if (durationMs <= 0) return errorCode.NONE
+    if (this.#reservations.size >= maxReservations) return errorCode.THROTTLING_QUOTA_EXCEEDED
+    for (const { log } of replicas.partitions())
+      if (log.topicId === replacedTopicId && log.logEndOffset > 0) return errorCode.TOPIC_ALREADY_EXISTS
+    replicas.appends.closedTopicIds.add(replacedTopicId)
+    const expiry = clock.after(Math.min(durationMs, maxDurationMs), () => this.#release(name))
+    this.#reservations.set(name, { replacedTopicId, expiry })
+    return errorCode.NONE
+  }
+
+  stop(): void {
+    for (const { expiry } of this.#reservations.values()) expiry.cancel()
+  }
+
+  #release(name: string): void {
+    const reservation = this.#reservations.get(name)
+    if (reservation === undefined) return
+    reservation.expiry.cancel()
+    this.#broker.replicas.appends.closedTopicIds.delete(reservation.replacedTopicId)
+    this.#reservations.delete(name)
+  }
+}

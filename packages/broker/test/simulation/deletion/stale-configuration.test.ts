@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { clientOn } from '../../../../test-support/src/simulation/during.ts'
+import { hostOf } from '../../../../test-support/src/simulation/ensemble.ts'
+import { writeConfig } from '../../../src/metadata/zookeeper-layout.ts'
+import { scene } from './scene.ts'
+
+test('a new topic does not get the configuration that a lagging ZooKeeper server has for a deleted namesake', async () => {
+  const { world, run, server } = await scene(1, { 'zookeeper.connect': `${hostOf(1)}:2181` }, 3)
+  const { configs, zookeeper: lagging } = server(1).broker!
+  const current = clientOn('10.0.9.3', world, `${hostOf(3)}:2181`)
+  const path = '/config/topics/t'
+  await run(current.create(path, writeConfig({ 'retention.ms': '1000' })))
+  await world.pass(100)
+  for (const id of [2, 3]) world.network.block(hostOf(id), hostOf(1))
+  await run(current.delete(path))
+  await run(current.create(path, writeConfig({ 'retention.ms': '-1' })))
+  assert.match(String((await run(lagging.getData(path))).data), /1000/)
+  const loaded = configs.loadTopic('t')
+  await world.pass(100)
+  world.network.heal()
+  await run(loaded)
+  assert.equal(configs.topicTexts('t').get('retention.ms'), '-1')
+})

@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { purge } from '@vivarium/kafka-client/internal'
+import { quicklyCompacted, type Scene, scene, sweepMs } from './scene.ts'
+
+/** Broker 3 is down and drained. Its disk still has the record `secret`. */
+async function afterDrain(settings = {}, configs = {}) {
+  const site = await scene(3, settings)
+  await site.create([1, 3], configs)
+  await site.write({ erased: 'secret', kept: '1' })
+  await site.kill(3)
+  await site.drain(3)
+  return site
+}
+
+const topicZnodes = ['', '/partitions', '/partitions/0', '/partitions/0/state'].map(
+  path => `/brokers/topics/t${path}`,
+)
+
+/** Returns a function that creates these znodes again, as they are now. */
+async function backUp({ run, zookeeper }: Scene, paths: readonly string[]) {
+  const znodes = await run(Promise.all(paths.map(path => zookeeper.getData(path))))
+  return () => zookeeper.multi(paths.map((path, at) => ({ op: 'create', path, data: znodes[at]!.data })))
+}
+
+/** Removes the topic from ZooKeeper while all brokers are down, restores a backup, and lets the brokers sweep. */
+async function loseZnodes(site: Scene, restore?: () => Promise<unknown>) {
+  const ids = site.brokers.map(({ id }) => id)
+  await site.world.pass(1_000)
+  for (const broker of site.brokers) broker.kill()
+  for (const path of topicZnodes.toReversed())
+    if (await site.run(site.zookeeper.exists(path))) await site.run(site.zookeeper.delete(path))
+  if (restore !== undefined) await site.run(restore())
+  await site.boot(...ids)
+  await site.world.pass(sweepMs)
+}
+
+test('a replica that returns to a drained broker starts empty, and its old log is erased later', async () => {
+  const site = await afterDrain({}, quicklyCompacted)
+  await site.boot(3)
+  await site.undrain(3)
+  await site.write({ erased: null })
+  await site.world.pass(5_000)
+  await site.reassign([3])
+  assert.deepEqual(await site.read(), ['kept=1'])
+  assert.match(site.filesWith(3, 'secret').join(), /^[^,]*-stray[^,]*$/)
+  await site.world.pass(sweepMs)
+  assert.deepEqual(site.filesWith(3, 'secret'), [])
+})
+
+test('an old log stays while its partition lacks a full ISR', async () => {
+  const site = await afterDrain()
+  await site.kill(2)
+  await site.boot(3)
+  await site.world.pass(sweepMs)
+  assert.equal(site.filesWith(3, 'secret').length, 1)
+  await site.boot(2)
+  await site.world.pass(sweepMs)
+  assert.deepEqual(site.filesWith(3, 'secret'), [])
+})
+
+test('a purge erases the old log of a drained broker before it returns', async () => {
+  const site = await afterDrain()
+  await site.boot(3)
+  await site.delete()
+  assert.deepEqual(await site.run(purge(site.cluster, (await site.kept())[0]!)), [])
+  assert.deepEqual(site.filesWith(3, 'secret'), [])
+})
+
+test('a purge names a drained broker that is down, which erases its old log when it returns', async () => {
+  const site = await afterDrain()
+  await site.delete()
+  assert.deepEqual(await site.run(purge(site.cluster, (await site.kept())[0]!)), [3])
+  await site.boot(3)
+  await site.world.pass(sweepMs)
+  assert.deepEqual(site.filesWith(3, 'secret'), [])
+})
+
+test('brokers that were down erase a deleted topic that is not kept, whether they are drained or not', async () => {
+  const site = await afterDrain({ 'vivarium.deleted.topic.retention.ms': 0 })
+  await site.kill(2)
+  await site.delete()
+  await site.boot(2)
+  assert.deepEqual(site.filesWith(2, 'secret'), [])
+  await site.boot(3)
+  await site.world.pass(sweepMs)
+  assert.deepEqual(site.filesWith(3, 'secret'), [])
+})
+
+test('a topic that ZooKeeper has lost keeps its log, and is served again when its znodes are restored', async () => {
+  const site = await scene(1, { 'vivarium.deleted.topic.retention.ms': 1_000 })
+  await site.create([1])
+  await site.write({ only: 'copy' })
+  const restore = await backUp(site, topicZnodes)
+  await loseZnodes(site)
+  assert.match(site.server(1).log, /-stray is not erased, because ZooKeeper knows no topic/)
+  await loseZnodes(site, restore)
+  assert.deepEqual(await site.read(), ['only=copy'])
+})
+
+test('the only copy stays if a restored ZooKeeper shows a full ISR on a broker that lacks the records', async () => {
+  const site = await scene(2)
+  await site.create([1])
+  const restore = await backUp(site, topicZnodes)
+  await site.write({ key: 'precious' })
+  await site.reassign([2])
+  await loseZnodes(site, restore)
+  assert.deepEqual(site.state()!.isr, [1])
+  assert.equal(site.filesWith(2, 'precious').length, 1)
+  assert.match(site.server(2).log, /is not erased, because the leader of its partition, broker 1, may lack/)
+})
+
+test('the only copy stays if a restored ZooKeeper has forgotten an undelete, and lets the topic expire', async () => {
+  const site = await scene(1, { 'vivarium.deleted.topic.retention.ms': 10_000 })
+  await site.create([1])
+  await site.delete()
+  const restore = await backUp(site, [`/admin/kept_topics/${(await site.kept())[0]!.topicId}`])
+  await site.undelete()
+  await site.write({ key: 'precious' })
+  await loseZnodes(site, restore)
+  assert.deepEqual(await site.kept(), [])
+  assert.equal(site.filesWith(1, 'precious').length, 1)
+})

@@ -1,0 +1,139 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { TransactionalProducer } from '@vivarium/kafka-client'
+import { errorCode, metadata } from '@vivarium/kafka-protocol'
+import { reserveTopicName } from '@vivarium/kafka-protocol/internal'
+import { firstPartition, type Scene, scene } from './scene.ts'
+
+test('a deletion stops waiting for a lost broker once it is drained, and the topic returns without it', async () => {
+  const site = await scene(3)
+  await site.create([1, 3])
+  await site.write({ a: '1' })
+  await site.kill(3)
+  await site.delete()
+  await assert.rejects(site.undelete(), /waits for a broker \(down: 3\).*drain/)
+  await site.drain(3)
+  assert.match((await site.undelete()).notices.join(), /drained brokers 3, so the drain has been resumed/)
+  await site.untilInSync([1, 2])
+  await site.world.pass(1_000)
+  assert.deepEqual(site.state()!.replicas.toSorted(), [1, 2])
+  assert.deepEqual(await site.read(), ['a=1'])
+})
+
+test('a topic whose only replica was on a drained broker frees its name, and can be undeleted when that broker returns', async () => {
+  const site = await scene(2)
+  await site.create([2])
+  await site.write({ a: '1' })
+  await site.kill(2)
+  await site.delete()
+  await site.drain(2)
+  await site.world.pass(2_000)
+  await site.create([1])
+  await site.boot(2)
+  await site.undelete()
+  assert.deepEqual(await site.read(), ['a=1'])
+})
+
+/** Deletes the topic while it moves from the brokers 1 and 2 to the brokers 3 and 4. Only broker 3 has caught up. */
+async function afterDeletionDuringReassignment() {
+  const site = await scene(4, { 'replica.fetch.max.bytes': 100 })
+  await site.create([1, 2], { 'follower.replication.throttled.replicas': '0:4' })
+  await site.run(
+    site.server(4).broker!.configs.write('brokers', '4', { 'follower.replication.throttled.rate': '1' }),
+  )
+  await site.write({ a: '1', b: '2', c: '3' })
+  await site.run(site.admin.alterPartitionReassignments([{ ...firstPartition, replicas: [3, 4] }]))
+  await site.untilInSync([1, 2, 3])
+  await site.delete()
+  return site
+}
+
+test('a topic that is deleted during a reassignment returns with its original replicas', async () => {
+  const site = await afterDeletionDuringReassignment()
+  await site.undelete()
+  assert.deepEqual(site.state()!.replicas, [1, 2])
+  assert.deepEqual(site.state()!.isr.toSorted(), [1, 2])
+})
+
+test('a replica that was being added replaces an original replica if no other broker has the records', async () => {
+  const site = await afterDeletionDuringReassignment()
+  for (const id of [1, 2]) await site.kill(id)
+  await site.undelete()
+  assert.deepEqual(site.state()!.replicas, [3, 1])
+  assert.deepEqual(await site.read(), ['a=1', 'b=2', 'c=3'])
+})
+
+test('an undelete replaces an empty topic that a client keeps recreating', async () => {
+  const site = await scene(2, { 'auto.create.topics.enable': 'true' })
+  const offsets = [{ ...firstPartition, offset: 1, metadata: '' }]
+  await site.create([1, 2])
+  await site.write({ a: '1' })
+  await site.run(site.admin.alterConsumerGroupOffsets('g', offsets))
+  const client = site.connect()
+  client.clock.every(20, () =>
+    client.any(metadata, { topics: [{ name: 't' }], allowAutoTopicCreation: true }),
+  )
+  await site.run(site.zookeeper.create('/admin/delete_topics/t'))
+  await site.world.pass(2_000)
+  await site.run(site.admin.alterConsumerGroupOffsets('g', [{ ...firstPartition, offset: 0 }]))
+  assert.match((await site.undelete()).notices.join(), /Replaced the topic .* never had a record/)
+  assert.deepEqual(await site.read(), ['a=1'])
+  assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), offsets)
+  assert.deepEqual(await site.kept(), [])
+})
+
+test('an undelete does not replace a topic that has had a record, even if that record is deleted', async () => {
+  const site = await scene(1)
+  await site.create([1])
+  await site.delete()
+  await site.create([1])
+  await site.write({ a: '1' })
+  await site.run(site.admin.deleteRecords([{ ...firstPartition, offset: 1 }]))
+  await assert.rejects(site.undelete(), /another topic has its name, and has had records/)
+})
+
+test('a reservation keeps a topic empty until it expires, and is refused once the topic has a record', async () => {
+  const site = await scene(1)
+  await site.create([1])
+  const request = { name: 't', replacedTopicId: site.logOn(1).topicId!, durationMs: 5_000 }
+  const reserve = async () => (await site.run(site.cluster.any(reserveTopicName, request))).errorCode
+  const startMs = site.world.nowMs
+  assert.equal(await reserve(), errorCode.NONE)
+  await site.write({ a: '1' })
+  assert.ok(site.world.nowMs >= startMs + 5_000)
+  assert.equal(await reserve(), errorCode.TOPIC_ALREADY_EXISTS)
+})
+
+async function restartAll(site: Scene) {
+  for (const broker of site.brokers) broker.kill()
+  await site.boot(1, 2)
+}
+
+for (const [circumstance, meanwhile] of Object.entries({
+  'while its topic is deleted': async () => {},
+  'after a deletion and a restart of all brokers': restartAll,
+  'while another topic has the name': (site: Scene) => site.create([1, 2]),
+})) {
+  test(`a transaction that ends ${circumstance} has the same outcome after the undelete`, async () => {
+    const site = await scene(2)
+    await site.create([1, 2])
+    const producer = new TransactionalProducer(site.connect(), { transactionalId: 'writer' })
+    for (const outcome of ['commit', 'abort'] as const) {
+      await site.run(producer.send([{ ...firstPartition, key: outcome, value: '1' }]))
+      await site.delete()
+      await meanwhile(site)
+      await site.run(producer[outcome]())
+      await site.world.pass(1_000)
+      const { topicId } = (await site.kept()).at(-1)!
+      if (site.state()) await site.delete()
+      await site.undelete(topicId)
+      await site.write({ [`after-${outcome}`]: '1' })
+    }
+    // The saved outcomes must not end a later transaction of the same producer.
+    await site.run(producer.send([{ ...firstPartition, key: 'later', value: '1' }]))
+    await restartAll(site)
+    await site.run(producer.commit())
+    await site.world.pass(1_000)
+    assert.deepEqual(await site.read(), ['commit=1', 'after-commit=1', 'after-abort=1', 'later=1'])
+  })
+}
