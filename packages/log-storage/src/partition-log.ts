@@ -8,10 +8,10 @@ import type { LogCopy } from './log-copy.ts'
 import { locationOf } from './log-files.ts'
 import { type KnownState, recoverLog, storeEpochs, storeTopicId } from './log-recovery.ts'
 import { type LogSummary, resumeLog } from './log-summary.ts'
-import { removeSnapshotsAfter } from './producer-snapshots.ts'
+import { removeSnapshotsAfter, writeUnsyncedSnapshot } from './producer-snapshots.ts'
 import { type RemotePart, remotePartBefore } from './remote/remote-segment.ts'
 import { explainExpiry } from './retention.ts'
-import { type FolderContents, offsetName } from './segment-files.ts'
+import type { FolderContents } from './segment-files.ts'
 import { trustedUpTo } from './segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
@@ -484,14 +484,7 @@ export class PartitionLog extends RepairableLog {
   async #writeLastSnapshot(): Promise<void> {
     if (this.files.active.info.sizeBytes === 0)
       return this.storeSnapshot(this.logEndOffset, this.producers.encode())
-    const path = join(this.folder, `${offsetName(this.logEndOffset)}.snapshot`)
-    const file = await this.context.disk.open(path, 'append-or-create')
-    try {
-      await file.truncate(0)
-      await file.write([this.producers.encode()], 0)
-    } finally {
-      await file.close()
-    }
+    await writeUnsyncedSnapshot(this.files.location, this.logEndOffset, this.producers)
   }
 
   /** Closes the files without completing them. */

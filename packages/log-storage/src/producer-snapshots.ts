@@ -104,3 +104,19 @@ async function loadSnapshot(
   }
   return 0
 }
+
+/** Writes a snapshot without a sync. Use it only if recovery could rebuild the state from batches instead. */
+export async function writeUnsyncedSnapshot(
+  { disk, folder }: SegmentLocation,
+  offset: number,
+  producers: ProducerState,
+): Promise<void> {
+  const path = join(folder, `${offsetName(offset)}.snapshot`)
+  const file = await disk.open(path, 'append-or-create')
+  try {
+    await file.truncate(0)
+    await file.write([producers.encode()], 0)
+  } finally {
+    await file.close()
+  }
+}

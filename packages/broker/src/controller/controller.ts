@@ -19,6 +19,7 @@ import type { ControlRequest, Deciding, Effect } from './effects.ts'
 import { elect, rebalanceLeaders } from './elections.ts'
 import { EventQueue } from './event-queue.ts'
 import { isrsChanged, logDirsFailed, preferredElectionRequested, takeOver } from './failover.ts'
+import { gaugesOf } from './gauges.ts'
 import { bringAllOnline } from './partition-states.ts'
 import { type AllocationAnswer, allocateProducerIds } from './producer-id-blocks.ts'
 import { alterReassignment, type ReassignmentAnswer, reassignmentRequested } from './reassignment.ts'
@@ -114,29 +115,7 @@ export class Controller {
     topicsToDelete: number
     uncleanElections: number
   } {
-    const context = this.#term?.context
-    if (context === undefined) {
-      return {
-        isActive: 0,
-        offlinePartitions: 0,
-        topics: 0,
-        partitions: 0,
-        topicsToDelete: 0,
-        uncleanElections: 0,
-      }
-    }
-    const partitions = [...context.partitions()]
-    const offline = partitions.filter(
-      ({ status, topic }) => status !== 'online' && !context.isDeleting(topic),
-    )
-    return {
-      isActive: 1,
-      offlinePartitions: offline.length,
-      topics: context.topics.size,
-      partitions: partitions.length,
-      topicsToDelete: context.deleting.size,
-      uncleanElections: context.uncleanElections,
-    }
+    return gaugesOf(this.#term?.context)
   }
 
   /** Joins the election. Resolves when it has been won or lost. */

@@ -442,13 +442,7 @@ export class GroupCoordinator {
   }
 
   #forgetDeleted({ state }: Coordinated<GroupsOfPartition>): void {
-    for (const id of state.deleted.size === 0 ? [] : [...state.offsets.groupIds()])
-      background(
-        dropDeletedOffsets(state, id, this.#broker.keptTopics, gone => this.deleteOffsets(id, gone)),
-        error => this.#log.error(`Could not delete the offsets of group ${id} for deleted topics`, error),
-      )
-    state.deleted.clear()
-    state.deletedIds.clear()
+    dropDeletedOffsets(state, this.#broker.keptTopics, this.#log, (id, gone) => this.deleteOffsets(id, gone))
   }
 
   /** Deletes a group without members, together with its offsets, and returns the error code. */

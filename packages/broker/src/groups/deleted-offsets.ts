@@ -1,12 +1,29 @@
+import { background, type Log } from '@vivarium/platform'
 import { splitPartition, type TopicPartition } from '../coordination/topic-partitions.ts'
 import type { KeptTopics } from '../undelete/kept-topics.ts'
 import type { GroupsOfPartition } from './groups-of-partition.ts'
+
+/** Drops the offsets that the groups of one offsets partition have committed for deleted topics. */
+export function dropDeletedOffsets(
+  state: GroupsOfPartition,
+  keptTopics: KeptTopics,
+  log: Log,
+  writeTombstones: (groupId: string, partitions: TopicPartition[]) => Promise<unknown>,
+): void {
+  for (const id of state.deleted.size === 0 ? [] : [...state.offsets.groupIds()])
+    background(
+      dropOffsetsOfGroup(state, id, keptTopics, gone => writeTombstones(id, gone)),
+      error => log.error(`Could not delete the offsets of group ${id} for deleted topics`, error),
+    )
+  state.deleted.clear()
+  state.deletedIds.clear()
+}
 
 /**
  * Forgets a group's offsets in deleted partitions at once, because a topic may be re-created at any time. Those of kept topics are
  * saved before `writeTombstones` is called.
  */
-export async function dropDeletedOffsets(
+async function dropOffsetsOfGroup(
   { offsets, deleted, deletedIds }: GroupsOfPartition,
   groupId: string,
   keptTopics: KeptTopics,

@@ -49,6 +49,18 @@ export class ReplicaLogs {
     }
   }
 
+  /** Sets aside the log of a deleted topic that is kept. If that fails, the caller deletes the log. */
+  async keepForUndelete(log: PartitionLog): Promise<void> {
+    if (log.reserve?.isFull) return this.#log.warn(`${log.name} is not kept: its disk is full`)
+    await this.#logs.keep(log, 'deleted').then(
+      () =>
+        this.#log.info(
+          `[Broker id=${this.#brokerId}] Keeping the files of ${log.name} for vivarium undelete`,
+        ),
+      error => this.#log.warn(`${log.name} is not kept: ${error.message}`),
+    )
+  }
+
   /** Sets aside a log that is in the way of a new replica. `origin` tells the operator where the log comes from. */
   async setAside(log: PartitionLog, origin: string): Promise<void> {
     const prefix = `[Broker id=${this.#brokerId}]`

@@ -22,6 +22,7 @@ import { logManagerSettings, minInSyncReplicas, topicLogConfig } from '../settin
 import type { BrokerSettings } from '../settings.ts'
 import { Appends } from './appends.ts'
 import { type ControlledReplicas, ControlRequests, type ReplicaRole } from './control-requests.ts'
+import { directoryFailureMessage } from './directory-failure.ts'
 import { Isolation } from './isolation.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LedPartitions } from './led-partitions.ts'
@@ -77,14 +78,6 @@ export interface LeaderChange {
 
 const tieredStorageIsOff =
   'the leader has older records in remote storage. Fix: configure this broker with the same tiered storage as the leader'
-
-const directoryFixes: ReadonlyMap<string | undefined, string> = new Map([
-  ['ENOSPC', 'Free some space'],
-  ['EDQUOT', 'Free some space'],
-  ['EMFILE', 'Raise the limit on open files'],
-  ['ENFILE', 'Raise the limit on open files'],
-  ['EIO', 'Replace the disk'],
-])
 
 /** All replicas on this broker, and their roles, which the controller assigns. */
 export class ReplicaManager implements ControlledReplicas {
@@ -211,11 +204,7 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   #reportFailure(path: string, error: Error): void {
-    const { code } = error as NodeJS.ErrnoException
-    const fix = directoryFixes.get(code) ?? 'Check that it is mounted and writable,'
-    this.#broker.log
-      .named('kafka.log.LogManager')
-      .error(`Stopping serving logs in dir ${path}. ${fix} and restart the broker`, error)
+    this.#broker.log.named('kafka.log.LogManager').error(directoryFailureMessage(path, error), error)
   }
 
   /** The other directories stay in use. */
@@ -455,22 +444,11 @@ export class ReplicaManager implements ControlledReplicas {
     if (partition !== null) await this.#forget(partition)
     const { id, random, keptTopics } = this.#broker
     const log = this.#logs.get(topic, index)
-    if (log?.topicId && (await keptTopics.isKept(log.topicId))) await this.#keepForUndelete(log)
+    if (log?.topicId && (await keptTopics.isKept(log.topicId))) await this.#replicaLogs.keepForUndelete(log)
     await keptTopics.strayLogs.replicaDeleted(topic, index)
     await this.#logs.delete(topic, index, random.bytes(16).toString('hex'))
     this.#log.info(`[Broker id=${id}] Deleted the log of ${topic}-${index}`)
     return errorCode.NONE
-  }
-
-  async #keepForUndelete(log: PartitionLog): Promise<void> {
-    if (log.reserve?.isFull) return this.#log.warn(`${log.name} is not kept: its disk is full`)
-    await this.#logs.keep(log, 'deleted').then(
-      () =>
-        this.#log.info(
-          `[Broker id=${this.#broker.id}] Keeping the files of ${log.name} for vivarium undelete`,
-        ),
-      error => this.#log.warn(`${log.name} is not kept: ${error.message}`),
-    )
   }
 
   /**

@@ -1,14 +1,9 @@
-import {
-  buildBatch,
-  encodeStored,
-  endTxnMarker,
-  errorCode,
-  type WriteTxnMarkersRequest,
-} from '@vivarium/kafka-protocol'
+import { errorCode, type WriteTxnMarkersRequest } from '@vivarium/kafka-protocol'
 import type { Clock } from '@vivarium/platform'
 import { type GroupCoordinator, offsetsTopic } from '../groups/coordinator.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { BrokerSettings } from '../settings.ts'
+import { type Marker, markerBatch } from './marker-batch.ts'
 
 /** The parts of its broker that a partition leader needs to write a marker. */
 export interface MarkerWriter {
@@ -16,22 +11,6 @@ export interface MarkerWriter {
   readonly groups: GroupCoordinator
   readonly clock: Clock
   readonly settings: BrokerSettings
-}
-
-type Marker = Omit<WriteTxnMarkersRequest['markers'][number], 'topics' | 'transactionVersion'>
-
-/** Builds the control batch that commits or aborts a transaction. */
-export function markerBatch(marker: Marker, timestampMs: number): Buffer {
-  const { producerId, producerEpoch, transactionResult, coordinatorEpoch } = marker
-  const key = Buffer.from([0, 0, 0, transactionResult ? 1 : 0])
-  const value = encodeStored(endTxnMarker, 0, { coordinatorEpoch })
-  return buildBatch({
-    records: [{ key, value, timestampMs }],
-    producerId,
-    producerEpoch,
-    isTransactional: true,
-    isControl: true,
-  })
 }
 
 /** Appends a commit or abort marker, synchronously. Resolves to the error code once all in-sync replicas have it. */

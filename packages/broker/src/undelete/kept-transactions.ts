@@ -29,8 +29,8 @@ import {
 import { childPaths, readChildren } from '../metadata/many-znodes.ts'
 import { isCode, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
 import type { Partition } from '../replication/partition.ts'
+import { markerBatch } from '../transactions/marker-batch.ts'
 import type { Transaction } from '../transactions/transaction.ts'
-import { markerBatch } from '../transactions/write-marker.ts'
 import { retentionMsOf, type UndeleteHost } from './host.ts'
 import type { KeptTopicStore } from './kept-topic-store.ts'
 
