@@ -1,23 +1,40 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { devNull, tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { S3Store } from '../src/index.ts'
 import { contentOf } from '../src/remote/object-store.ts'
 
 // `tools/interop/remote-stores.test.ts` runs the whole contract against a real service. These cases need none.
 
+// The SDK must find its whole configuration here, and never ask the machine's files or a metadata service.
+for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name]
+Object.assign(process.env, {
+  AWS_ACCESS_KEY_ID: 'key',
+  AWS_SECRET_ACCESS_KEY: 'secret',
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_CONFIG_FILE: devNull,
+  AWS_SHARED_CREDENTIALS_FILE: devNull,
+})
+
+async function serve(t: TestContext, listener: RequestListener): Promise<number> {
+  const server = createServer(listener).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  t.after(() => server.close().closeAllConnections())
+  return (server.address() as AddressInfo).port
+}
+
 async function storeServedBy(
   t: TestContext,
   listener: RequestListener,
   timeoutMs = 60_000,
 ): Promise<S3Store> {
-  const server = createServer(listener).listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  t.after(() => server.close().closeAllConnections())
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const endpoint = `http://127.0.0.1:${await serve(t, listener)}`
   const accessKey = { id: 'key', secret: 'secret' }
   return S3Store.open({
     bucket: 'records',
@@ -62,4 +79,42 @@ test('a download that stops in the middle times out', async t => {
     200,
   )
   await assert.rejects(store.get('object', 0, 10), /timed out after 200 ms without progress/)
+})
+
+test('a download whose connection breaks in the body is retried, but not indefinitely', async t => {
+  let failures = 2
+  const store = await storeServedBy(t, (_, response) => {
+    response.writeHead(206, { 'content-length': 10 })
+    if (failures-- > 0) response.write('01234', () => response.socket!.end())
+    else response.end('0123456789')
+  })
+  assert.equal(String(await store.get('object', 0, 10)), '0123456789')
+  failures = Number.POSITIVE_INFINITY
+  await assert.rejects(store.get('object', 0, 10), /the download of object broke off/)
+})
+
+test('a truncated listing is refused if its continuation token is missing, empty or repeated', async t => {
+  for (const token of [null, '', 'same']) {
+    const next = token === null ? '' : `<NextContinuationToken>${token}</NextContinuationToken>`
+    const page = `<ListBucketResult><IsTruncated>true</IsTruncated>${next}<Contents><Key>a</Key></Contents></ListBucketResult>`
+    const store = await storeServedBy(t, (_, response) => response.end(page))
+    await assert.rejects(store.list(''), /is truncated, but has no new continuation token/)
+  }
+})
+
+test('AWS_ENDPOINT_URL_S3 selects path-style access, and the region comes from the profile', async t => {
+  const port = await serve(t, ({ url, headers }, response) => response.end(`${url} ${headers.authorization}`))
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'aws-'))
+  t.after(() => {
+    delete process.env.AWS_ENDPOINT_URL_S3
+    process.env.AWS_CONFIG_FILE = devNull
+  })
+  // The endpoint needs a host name, because the SDK always uses path style with an IP address.
+  process.env.AWS_ENDPOINT_URL_S3 = `http://localhost:${port}`
+  const request = async () =>
+    String(await (await S3Store.openConfigured('records', null)).get('object', 0, 1_000))
+  assert.match(await request(), /^\/records\/object.*\/us-east-1\/s3\//)
+  process.env.AWS_CONFIG_FILE = join(folder.path, 'config')
+  await writeFile(process.env.AWS_CONFIG_FILE, '[default]\nregion = eu-north-1\n')
+  assert.match(await request(), /^\/records\/object.*\/eu-north-1\/s3\//)
 })

@@ -2,6 +2,11 @@ import { Readable } from 'node:stream'
 
 /** The part of the AWS SDK's client that a request uses. */
 export interface S3Client {
+  readonly config: {
+    region(): Promise<string>
+    /** Resolves to the endpoint from the environment or the profile. Early versions of the SDK lack this function. */
+    serviceConfiguredEndpoint?(): Promise<string | undefined>
+  }
   send(command: object, options: { abortSignal: AbortSignal }): Promise<unknown>
 }
 

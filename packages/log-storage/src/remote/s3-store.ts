@@ -36,12 +36,16 @@ interface Sdk {
 /** One page of a bucket listing. */
 interface Page {
   readonly Contents?: readonly { Key: string }[]
+  readonly IsTruncated?: boolean
   readonly NextContinuationToken?: string
 }
 
 const sdkName = '@aws-sdk/client-s3'
 const connectionTimeoutMs = 5_000
 const defaultTimeoutMs = 30_000
+const maxDownloads = 3
+/** Compatible services usually ignore the region, but a signature must name a region. */
+const fallbackRegion = 'us-east-1'
 const silent = () => {}
 const missing = new Set(['NoSuchKey', 'NotFound', 'InvalidRange'])
 
@@ -87,6 +91,35 @@ export class S3Store implements ObjectStore {
     return new S3Store(sdk, settings)
   }
 
+  /**
+   * Opens a bucket with the credentials, region and endpoint of the standard AWS configuration: the environment,
+   * and then the profile. Any endpoint other than AWS's own selects path-style access.
+   * @internal
+   */
+  static async openConfigured(bucket: string, givenEndpoint: string | null): Promise<S3Store> {
+    const settings = {
+      bucket,
+      region: null,
+      endpoint: null,
+      usesPathStyle: false,
+      storageClass: null,
+      accessKey: null,
+    }
+    const standard = await S3Store.open(settings)
+    const { config } = standard.#client
+    const endpoint =
+      givenEndpoint ??
+      (await config.serviceConfiguredEndpoint?.()) ??
+      process.env.AWS_ENDPOINT_URL_S3 ??
+      process.env.AWS_ENDPOINT_URL
+    if (!endpoint) return standard
+    const region = await config.region().catch((error: Error) => {
+      if (!/region is missing/i.test(error.message)) throw error
+      return process.env.AWS_DEFAULT_REGION || fallbackRegion
+    })
+    return S3Store.open({ ...settings, region, endpoint, usesPathStyle: true })
+  }
+
   /** Rejects with an error that names the bucket, and includes the service's response. */
   async #request<Result>(run: (request: S3Request) => Promise<Result>): Promise<Result> {
     const request = new S3Request(this.#client, this.#settings.timeoutMs ?? defaultTimeoutMs)
@@ -121,13 +154,24 @@ export class S3Store implements ObjectStore {
   }
 
   async get(name: string, position: number, length: number): Promise<Buffer> {
+    for (let downloads = 1; ; downloads++) {
+      try {
+        return await this.#download(name, position, length)
+      } catch (error) {
+        // The SDK retries a request only until the headers of its response have arrived.
+        if (!((error as Error).cause instanceof BrokenBodyError) || downloads === maxDownloads) throw error
+      }
+    }
+  }
+
+  async #download(name: string, position: number, length: number): Promise<Buffer> {
     const Range = `bytes=${position}-${position + length - 1}`
     const command = new this.#sdk.GetObjectCommand({ Bucket: this.#settings.bucket, Key: name, Range })
     const read = async (request: S3Request) => {
       const { Body } = await request.send<{ Body: AsyncIterable<Buffer> }>(command)
       const pieces: Buffer[] = []
       let sizeBytes = 0
-      for await (const piece of Body) {
+      for await (const piece of piecesOf(Body, name)) {
         request.noteProgress()
         sizeBytes += piece.length
         if (sizeBytes > length) throw new Error(`${name} is longer than the ${length} bytes asked for`)
@@ -154,6 +198,7 @@ export class S3Store implements ObjectStore {
 
   async list(prefix: string): Promise<string[]> {
     const found: string[] = []
+    const usedTokens = new Set<string>()
     let ContinuationToken: string | undefined
     do {
       const input = { Bucket: this.#settings.bucket, Prefix: prefix, ContinuationToken }
@@ -161,9 +206,26 @@ export class S3Store implements ObjectStore {
         request.send<Page>(new this.#sdk.ListObjectsV2Command(input)),
       )
       for (const { Key } of page.Contents ?? []) found.push(Key)
-      ContinuationToken = page.NextContinuationToken
+      ContinuationToken = page.IsTruncated === false ? undefined : page.NextContinuationToken || undefined
+      // Callers delete the objects that no listed object refers to, so a partial listing must never pass as complete.
+      if (ContinuationToken === undefined ? page.IsTruncated : usedTokens.has(ContinuationToken))
+        throw new Error(
+          `${this.address}: the listing of "${prefix}" is truncated, but has no new continuation token. Fix: use a service that supports ListObjectsV2`,
+        )
+      if (ContinuationToken !== undefined) usedTokens.add(ContinuationToken)
     } while (ContinuationToken !== undefined)
     return found
+  }
+}
+
+/** The connection broke while the body of a response was arriving. */
+class BrokenBodyError extends Error {}
+
+async function* piecesOf(body: AsyncIterable<Buffer>, name: string): AsyncGenerator<Buffer> {
+  try {
+    yield* body
+  } catch (cause) {
+    throw new BrokenBodyError(`the download of ${name} broke off: ${(cause as Error).message}`, { cause })
   }
 }
 
