@@ -10,13 +10,23 @@ const outcome = {
 const offsets = array({ partition: int32(), offset: int64(), metadata: string() })
 
 /**
- * Pauses or resumes a coordinator's commits. A pause succeeds once all earlier commits have their markers, and times out after half a
- * second. A resumption succeeds only if that pause has lasted until then.
+ * Pauses or resumes a coordinator's commits. A pause succeeds once all earlier commits have their markers, and
+ * ends by itself after `timeoutMs`. A resumption succeeds only if the pause has lasted until then.
  */
 export const pauseCommits = api(
   { key: 20_020, name: 'PauseCommits', versions: [0, 0], flexibleFrom: 0 },
-  { pauseId: int32(), isPaused: bool() },
+  { pauseId: int32(), isPaused: bool(), timeoutMs: int32({ tag: 0, taggedSince: 0, default: 500 }) },
   { ...outcome, statePartitions: array({ index: int32(), leaderEpoch: int32() }) },
+)
+
+/**
+ * Verifies the segments of a replica that hold a range of offsets. A backup uses this request to tell a gap that
+ * compaction has left from a gap that damage has caused. The response gives the range that those segments cover.
+ */
+export const verifySegments = api(
+  { key: 20_029, name: 'VerifySegments', versions: [0, 0], flexibleFrom: 0 },
+  { topicId: uuid(), partition: int32(), startOffset: int64(), endOffset: int64() },
+  { ...outcome, isDamaged: bool(), startOffset: int64(), endOffset: int64() },
 )
 
 /** Appends batches with their own offsets to a topic that is closed to producers. Idempotent. */

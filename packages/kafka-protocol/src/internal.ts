@@ -7,6 +7,7 @@ export {
   reserveTopicName,
   restoreOffsets,
   restoreRecords,
+  verifySegments,
 } from './backup-extensions.ts'
 export {
   checkReplicas,

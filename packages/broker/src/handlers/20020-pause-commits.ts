@@ -7,11 +7,11 @@ export { permission } from './own-tool-requests.ts'
 
 /** The response says which part of `__transaction_state` it covers, so that a backup can prove that it has paused every coordinator. */
 export default forOwnTools(
-  handler(pauseCommits, [0, 0], async ({ pauseId, isPaused }, _context, { transactions }) => {
+  handler(pauseCommits, [0, 0], async ({ pauseId, isPaused, timeoutMs }, _context, { transactions }) => {
     const { commits } = transactions
     // A partition that is loaded during the pause may still have markers to write.
     const { statePartitions } = transactions.trace(new Set())
-    const isInTime = isPaused ? await commits.pause(pauseId) : commits.resume(pauseId)
+    const isInTime = isPaused ? await commits.pause(pauseId, timeoutMs) : commits.resume(pauseId)
     return { errorCode: isInTime ? errorCode.NONE : errorCode.REQUEST_TIMED_OUT, statePartitions }
   }),
 )

@@ -1,6 +1,7 @@
 import { type Clock, sleep } from '@vivarium/platform'
 
-const maxPauseMs = 500
+/** The longest pause that a backup can request. It is well below the default timeouts of transactions. */
+const maxPauseMs = 5_000
 const pollMs = 2
 
 /** Holds back new commits while a backup takes its cut, so that no transaction has only some of its commit markers. */
@@ -20,7 +21,7 @@ export class CommitPause {
   }
 
   /** Resolves to true once the commits in flight are complete, and to false if the pause times out first. */
-  async pause(id: number): Promise<boolean> {
+  async pause(id: number, timeoutMs: number): Promise<boolean> {
     if (this.#current !== null) return false
     const { promise: ended, resolve } = Promise.withResolvers<void>()
     const end = () => {
@@ -28,7 +29,7 @@ export class CommitPause {
       this.#current = null
       resolve()
     }
-    const timer = this.#clock.after(maxPauseMs, end)
+    const timer = this.#clock.after(Math.max(0, Math.min(timeoutMs, maxPauseMs)), end)
     this.#current = { id, ended, end }
     while (this.ended === ended && this.#isCommitting()) await sleep(this.#clock, pollMs)
     return this.ended === ended
