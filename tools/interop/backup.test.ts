@@ -69,7 +69,7 @@ test(`${megabytes} MB survive the loss of all disks, and Java continues at its o
     assert.deepEqual(await consume(site.options.bootstrapServers), [...'abc'])
     await fill(site.cluster, megabytes / 5)
     const logCount = async () =>
-      (await bucket.list('prod/segments/big')).filter(name => name.endsWith('manifest')).length
+      (await bucket.list('prod/generations/0/big')).filter(name => name.endsWith('.log')).length
     const killed = spawn(
       process.execPath,
       [...cli, 'backup', ...site.addresses, ...place, '--throttle', '8000000'],

@@ -4,8 +4,10 @@ import type { Cluster } from '@vivarium/kafka-client'
 import type { Throttle } from '@vivarium/log-storage'
 import { acquireLock } from '@vivarium/zookeeper-client/recipes'
 import { BackupError } from './backup-error.ts'
-import { ifMissing, type Reporter } from './common.ts'
+import type { Reporter } from './reporter.ts'
+import type { RepositoryAccess } from './repository/leases.ts'
 import type { Repository } from './repository/repository.ts'
+import { ifMissing } from './znodes/paths.ts'
 import type { SnapshotClient } from './znodes/znode-snapshot.ts'
 
 /** Everything that a backup or a restore talks to, real or simulated. */
@@ -22,7 +24,11 @@ export interface Connections {
 /** Longer than the session of a run that was killed. */
 const lockTimeoutMs = 30_000
 
-/** Rejects unless the brokers use this ensemble. */
+export function repositoryAccess({ repository, reporter, cluster }: Connections): RepositoryAccess {
+  return { repository, reporter, clock: cluster.clock, random: cluster.random }
+}
+
+/** Returns the cluster id. Rejects unless the brokers use this ensemble. */
 export async function clusterIdOf({ cluster, zk, chroot }: Connections): Promise<string> {
   await cluster.refresh([])
   const znode = await zk.retry(() => zk.getData(chroot + paths.clusterId)).catch(ifMissing)
@@ -33,17 +39,34 @@ export async function clusterIdOf({ cluster, zk, chroot }: Connections): Promise
   )
 }
 
-/** Creates a znode below `/admin`, with the ACL that the brokers gave that. */
+/** Creates a znode below `/admin`, with the ACL that the brokers gave `/admin`. */
 export function createAdminZnode({ zk, chroot }: Connections, path: string, data = ''): Promise<void> {
   return zk.retry(async () => zk.createRecursive(path, data, (await zk.getAcl(`${chroot}/admin`)).acl))
 }
 
+interface ClusterLock extends AsyncDisposable {
+  /** Rejects if the lock has been lost with the ZooKeeper session. */
+  check(): Promise<void>
+}
+
 /** Allows one backup or restore of a cluster at a time. */
-export async function lockCluster(connections: Connections) {
-  const path = `${connections.chroot}/admin/backup_lock`
+export async function lockCluster(connections: Connections): Promise<ClusterLock> {
+  const { zk, chroot } = connections
+  const path = `${chroot}/admin/backup_lock`
   await createAdminZnode(connections, path)
-  return acquireLock(connections.zk, path, { timeoutMs: lockTimeoutMs }).catch((error: Error) => {
+  const lock = await acquireLock(zk, path, { timeoutMs: lockTimeoutMs }).catch((error: Error) => {
     if (error.name !== 'TimeoutError') throw error
     throw new BackupError(`Another backup or restore of this cluster is running: it holds the lock ${path}`)
   })
+  const { sessionId } = zk
+  return {
+    async check() {
+      await zk.retry(() => zk.sync())
+      if (zk.sessionId !== sessionId)
+        throw new BackupError(
+          'The ZooKeeper session has expired, and with it the lock. Fix: run the command again',
+        )
+    },
+    [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
+  }
 }

@@ -1,13 +1,31 @@
 // The backup engine, for the command line and for simulations. These names may change in any release.
 
 export { BackupError } from './backup-error.ts'
-export { inParallel, isWithin, type Reporter } from './common.ts'
-export type { Connections } from './connections.ts'
-export { type Backup, holdsPositions, partitionsOf, type SavedZnode, sizeOf } from './repository/format.ts'
+export { type Connections, repositoryAccess } from './connections.ts'
+export { inParallel } from './parallel.ts'
+export type { Reporter } from './reporter.ts'
+export {
+  type Backup,
+  holdsPositions,
+  partitionsOf,
+  type SavedZnode,
+  sizeOf,
+  timeOfBackup,
+} from './repository/format.ts'
+export { markerName } from './repository/object-names.ts'
+export { expiringNext, type PruningRule } from './repository/prune.ts'
 export { Repository } from './repository/repository.ts'
 export { restoreBackup } from './restore/restore-backup.ts'
-export { planRestore, type RestoreOptions } from './restore/restore-plan.ts'
+export {
+  planRestore,
+  type RestoreOptions,
+  type RestorePlan,
+  withRestorePlan,
+} from './restore/restore-plan.ts'
 export { type BackupOptions, takeBackup } from './take/take-backup.ts'
+export { compareWithCluster, type TopicComparison } from './verify/compare.ts'
+export { verifyBackup } from './verify/verify-backup.ts'
 export { isSaved, kindOf } from './znodes/kafka-znodes.ts'
+export { isWithin } from './znodes/paths.ts'
 export { createZnodes, dataOf } from './znodes/znode-creation.ts'
 export { isEphemeral, type LiveZnode, SnapshotClient, savedOf } from './znodes/znode-snapshot.ts'

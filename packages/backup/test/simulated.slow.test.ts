@@ -7,18 +7,7 @@ import { type Stage, stage } from '../../test-support/src/simulation/backup-stag
 import { tieredSettings } from '../../test-support/src/simulation/cluster.ts'
 import { at, create, createTiered, restartAll, write } from '../../test-support/src/simulation/stage-topic.ts'
 import { takeBackup } from '../src/take/take-backup.ts'
-
-const compacted = {
-  'cleanup.policy': 'compact',
-  'min.cleanable.dirty.ratio': '0',
-  'max.compaction.lag.ms': '500',
-}
-
-async function restored(from: Stage, more: Parameters<typeof stage>[0] = {}): Promise<Stage> {
-  const target = await stage({ seed: 2, brokers: 2, from, ...more })
-  await target.restore()
-  return target
-}
+import { compacted, restored } from './support.ts'
 
 const boundsOf = (on: Stage) =>
   on.run(Promise.all((['earliest', 'latest'] as const).map(end => on.admin.listOffsets([at(0)], end))))

@@ -15,6 +15,7 @@ export class StoredCluster implements AsyncDisposable {
   zookeeper!: ZooKeeper
   kafka!: Cluster
   bootstrapServers!: string
+  zookeeperConnect!: string
 
   private constructor(folder: string) {
     this.#folder = folder
@@ -35,6 +36,7 @@ export class StoredCluster implements AsyncDisposable {
 
   async #start(): Promise<void> {
     const [clientPort, ...ports] = await freePorts(1 + brokers.length)
+    this.zookeeperConnect = `127.0.0.1:${clientPort}/kafka`
     const dataDir = join(this.#folder, 'zookeeper')
     await mkdir(dataDir, { recursive: true })
     await this.#run('zookeeper-server', 'zoo.cfg', [
@@ -50,7 +52,7 @@ export class StoredCluster implements AsyncDisposable {
         `broker.id=${id}`,
         `listeners=PLAINTEXT://127.0.0.1:${ports[index]}`,
         `log.dirs=${join(this.#folder, `broker-${id}`)}`,
-        `zookeeper.connect=127.0.0.1:${clientPort}/kafka`,
+        `zookeeper.connect=${this.zookeeperConnect}`,
         'zookeeper.connection.timeout.ms=60000',
         // Retention would delete the records, which are as old as the release that wrote them.
         'log.retention.ms=-1',

@@ -1,9 +1,12 @@
-// Version 1 of the backup format. docs/guides/backup.md describes it, and every later release must read it.
+// The JSON objects of a repository. The README describes the format. These schemas read versions 1 and 2:
+// every field that version 2 has added is optional or has a default.
 import { z } from 'zod'
 
 const count = z.int().min(0)
 /** A topic id, or the digest of an object. */
 const id = z.string().regex(/^[\w-]{22}$/)
+/** The folder of an object (see object-names.ts). Objects of version 1 have no generation. */
+const generation = z.string().regex(/^\w{1,32}$/)
 const configs = z.record(z.string(), z.string())
 
 export const markerSchema = z.object({ format: z.literal('vivarium-backup'), clusterId: z.string() })
@@ -17,11 +20,34 @@ const segment = z.object({
   /** Leader epoch of the last batch. */
   leaderEpoch: z.int(),
   maxTimestampMs: z.number(),
-  /** Time of the cut for which it was copied. */
-  createdMs: count,
+  /** Whether compaction had removed records from this range when it was copied. */
+  hasGaps: z.boolean().optional(),
+  generation: generation.optional(),
 })
 
-const partition = z.object({ startOffset: count, endOffset: count, segments: z.array(segment) })
+/** A page lists older segments of a partition, so that later manifests need not repeat them. */
+export const pageSchema = z.object({ segments: z.array(segment) })
+
+const page = z.object({
+  id,
+  generation,
+  segmentCount: count,
+  /** Total size of the page's segments. */
+  sizeBytes: count,
+  /** End offset of the page's first segment. The page is rewritten when the log start offset reaches it. */
+  firstEndOffset: count,
+})
+
+const partition = z.object({
+  startOffset: count,
+  endOffset: count,
+  pages: z.array(page).default([]),
+  /** The newest segments, which follow the segments in the pages. */
+  segments: z.array(segment),
+})
+
+/** The time for which brokers kept a topic's tombstones at a cut (see take/tombstones.ts). */
+const tombstones = z.object({ retentionMs: z.number(), configVersion: z.string() })
 
 const topic = z.object({
   name: z.string().regex(/^[\w.-]{1,249}$/),
@@ -30,17 +56,29 @@ const topic = z.object({
   configs,
   /** The values of `retentionKeys`, whether they were the topic's own or the brokers' defaults. */
   retention: configs,
+  tombstones: tombstones.optional(),
   partitions: z.array(partition),
 })
 
 export const backupSchema = z.object({
+  version: z.int(),
   id: z.string(),
   clusterId: z.string(),
   timeMs: count,
   /** The path in `zookeeper.connect`; empty if there is none. */
   chroot: z.string(),
-  znodes: z.object({ id, zxid: z.string(), count, excluded: z.array(z.string()) }),
+  znodes: z.object({
+    id,
+    generation: generation.optional(),
+    zxid: z.string(),
+    count,
+    excluded: z.array(z.string()),
+  }),
   topics: z.array(topic),
+  /** The topics that existed at the cut, but that the backup leaves out. */
+  skipped: z.array(z.object({ name: z.string(), reason: z.string() })).default([]),
+  /** Time at which a backup last checked that all the objects it reuses still exist. */
+  objectsCheckedMs: count.default(0),
 })
 
 const znode = z.object({
@@ -58,12 +96,20 @@ export const znodesSchema = z.object({ znodes: z.array(znode) })
 export type Backup = z.infer<typeof backupSchema>
 export type SavedTopic = z.infer<typeof topic>
 export type SavedSegment = z.infer<typeof segment>
+export type SavedPage = z.infer<typeof page>
+export type SegmentList = Pick<z.infer<typeof partition>, 'pages' | 'segments'>
+export type SavedPartition = ReturnType<typeof partitionsOf>[number]
+export type TombstoneRetention = z.infer<typeof tombstones>
 export type SavedZnode = z.infer<typeof znode>
+
+export const formatVersion = 2
+/** A segment is held in memory until it is stored, so its size also bounds the work that an interruption loses. */
+export const segmentBytes = 8 * 1024 * 1024
 
 export const retentionKeys = ['cleanup.policy', 'retention.ms', 'retention.bytes', 'delete.retention.ms']
 export const offsetsTopic = '__consumer_offsets'
 export const shareStateTopic = '__share_group_state'
-/** These are saved like any other topic. A restore replays them, and hands the result to the coordinators. */
+/** The coordinators' topics are saved like any other topic. A restore replays them, and hands the result to the coordinators. */
 export const holdsPositions = (topic: string): boolean => topic === offsetsTopic || topic === shareStateTopic
 
 export function partitionsOf(topics: readonly SavedTopic[]) {
@@ -72,6 +118,17 @@ export function partitionsOf(topics: readonly SavedTopic[]) {
   )
 }
 
-export function sizeOf(partitions: readonly { segments: readonly SavedSegment[] }[]): number {
-  return partitions.flatMap(({ segments }) => segments).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+export function sizeOf(partitions: readonly SegmentList[]): number {
+  let sizeBytes = 0
+  for (const { pages, segments } of partitions) {
+    for (const page of pages) sizeBytes += page.sizeBytes
+    for (const segment of segments) sizeBytes += segment.sizeBytes
+  }
+  return sizeBytes
 }
+
+/** The id of a backup is the time of its cut in UTC, such as `20260131T080000000Z`. */
+export const backupIdAt = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\W/g, '')
+
+export const timeOfBackup = (id: string): number =>
+  Date.parse(id.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)/, '$1-$2-$3:$4:$5.'))

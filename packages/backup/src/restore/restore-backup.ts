@@ -1,70 +1,140 @@
-import { Admin } from '@vivarium/kafka-client'
-import { BatchCursor, buildBatch } from '@vivarium/kafka-protocol'
-import { headerAt, restoreRecords, sealBatch, writeInt64 } from '@vivarium/kafka-protocol/internal'
+/**
+ * Executes a restore plan. Every step can be repeated, so after an interruption the same command continues.
+ *
+ *     1. Record the intent for every topic (restore-markers.ts).
+ *     2. Add users, quotas and configurations.
+ *     3. Create the topics, closed to producers, and claim them.
+ *     4. Add the ACLs of topics, so that no restored record is ever readable without them.
+ *     5. Append the records, and then commit the groups' positions.
+ *     6. Add all other ACLs. They come late, because they may deny this user the steps above.
+ *     7. Open the topics.
+ *     8. Create the znodes of applications.
+ *     9. Remove the markers.
+ *
+ * Invariants:
+ * - A topic is claimed only while it is closed and empty, so all its records come from one backup.
+ * - A claimed topic that is open is complete. A repetition does not touch it, or its groups' positions.
+ */
+import { paths, readConfig } from '@vivarium/broker/metadata'
+import { Admin, ServerError } from '@vivarium/kafka-client'
+import { errorCode } from '@vivarium/kafka-protocol'
 import { BackupError } from '../backup-error.ts'
-import { atLeader, checked, ifMissing, inParallel } from '../common.ts'
-import { type Connections, createAdminZnode, lockCluster } from '../connections.ts'
+import { type Connections, lockCluster, repositoryAccess } from '../connections.ts'
+import { inParallel, smallTransfers } from '../parallel.ts'
+import { forEachPartition } from '../repository/downloads.ts'
 import { type Backup, partitionsOf, sizeOf } from '../repository/format.ts'
-import { kindOf, restoreApplications, restoreEntities } from '../znodes/kafka-znodes.ts'
+import { withLeasedBackup } from '../repository/leases.ts'
+import { digestOf } from '../repository/object-names.ts'
+import {
+  gateConfig,
+  intentOf,
+  type RestoreMarkers,
+  readRestoreMarkers,
+  removeRestoreMarker,
+  removeRestoreMarkers,
+  writeRestoreMarker,
+} from '../restore-markers.ts'
+import { configUpdate, patternOf } from '../znodes/entities.ts'
+import { restoreApplications } from './applications.ts'
+import { EntityWriter } from './entity-writer.ts'
 import { restorePositions } from './positions.ts'
-import { actionFor, originOf, type RestorePlan, restorePath, type TopicPlan } from './restore-plan.ts'
+import { restorePartition } from './records.ts'
+import { actionFor, isClosed, type RestorePlan, type TopicPlan } from './restore-plan.ts'
 
-/** While this is 0, brokers refuse the records of producers, and accept those of a restore. */
-const gate = 'max.message.bytes'
-/** No cluster ever hands out producer ids from here on. */
-const retiredProducerIds = 2 ** 52
-
-type Target = { topic: string; topicId: string }
-
-/** Executes a plan. Every step can be repeated, so after an interruption the same command continues. */
-export async function restoreBackup(
-  connections: Connections,
-  { backup, isWhole, topics }: RestorePlan,
-): Promise<void> {
-  const { cluster, zk, chroot, repository, reporter } = connections
-  const admin = new Admin(cluster)
-  await using _lock = await lockCluster(connections)
-  const znodes = Object.groupBy(isWhole ? await repository.znodesOf(backup) : [], ({ path }) =>
-    kindOf(path, backup.chroot),
-  )
-  const entities = (kind: 'config' | 'acl') =>
-    (znodes[kind] ?? []).map(znode => ({ ...znode, path: znode.path.slice(backup.chroot.length) }))
-  await restoreEntities(connections, entities('config'))
-
-  const targets = new Map<TopicPlan, Target & { isClosed: boolean }>()
-  await inParallel(topics, async plan => targets.set(plan, await prepareTopic(connections, backup, plan)))
-  const closed = [...targets].filter(([, { isClosed }]) => isClosed)
-  const tasks = closed.flatMap(([{ source }, target]) =>
-    partitionsOf([source]).map(saved => ({ saved, target })),
-  )
-  const onBytes = reporter.progress('Restored', sizeOf(tasks.map(({ saved }) => saved)))
-  await inParallel(tasks, ({ saved, target }, worker) =>
-    restorePartition(connections, saved, target, { worker, onBytes }),
-  )
-  for (const [{ positions }, target] of closed) await restorePositions(cluster, target, positions)
-  await inParallel(closed, ([{ target }]) =>
-    admin.alterConfigs({ type: 'topic', name: target.name }, { [gate]: target.configs[gate] ?? null }),
-  )
-
-  // ACLs come after the topics, because they may lock this user out.
-  await restoreEntities(connections, entities('acl'))
-  await restoreApplications(connections, znodes.application ?? [])
-  for (const { topicId } of targets.values())
-    await zk.retry(() => zk.delete(restorePath(chroot, topicId))).catch(ifMissing)
+interface ClaimedTopic {
+  plan: TopicPlan
+  topic: string
+  topicId: string
+  isClosed: boolean
 }
 
-/** Creates a topic that is closed to producers. One that an interrupted restore has opened again is complete. */
-async function prepareTopic(connections: Connections, backup: Backup, { source, target, action }: TopicPlan) {
-  const { cluster, chroot, reporter } = connections
+export function restoreBackup(connections: Connections, plan: RestorePlan): Promise<void> {
+  const identity = [connections.cluster.clusterId, ...plan.topics.map(({ target }) => target.name)]
+  const resumableAs = digestOf([Buffer.from(identity.join(' '))])
+  return withLeasedBackup(repositoryAccess(connections), plan.backup.id, () => execute(connections, plan), {
+    resumableAs,
+  })
+}
+
+async function execute(
+  connections: Connections,
+  { backup, topics, configs, acls, applications }: RestorePlan,
+): Promise<void> {
+  const { cluster, reporter } = connections
+  const entities = new EntityWriter(connections)
+  const { ofTopics = [], others = [] } = Object.groupBy(acls, ({ path }) =>
+    patternOf(path).type === 'Topic' ? 'ofTopics' : 'others',
+  )
+  await using lock = await lockCluster(connections)
+  const markers = await readRestoreMarkers(connections)
+  const recordIntent = (plan: TopicPlan) =>
+    writeRestoreMarker(connections, intentOf(plan.target.name), originOf(backup, plan))
+  await inParallel(topics, recordIntent, smallTransfers)
+  // A backup reads the markers once, so no backup may have begun before the intents were written.
+  await lock.check()
+  await entities.restoreConfigs(configs)
+
+  const claimed: ClaimedTopic[] = []
+  await inParallel(topics, async plan => {
+    claimed.push(await claimTopic(connections, backup, plan, markers))
+    await removeRestoreMarker(connections, intentOf(plan.target.name))
+  })
+  const closed = claimed.filter(topic => topic.isClosed)
+  await entities.restoreAcls(ofTopics)
+
+  const partitions = closed.flatMap(target =>
+    partitionsOf([target.plan.source]).map(saved => ({ ...saved, target })),
+  )
+  const onBytes = reporter.progress('Restored', sizeOf(partitions))
+  await forEachPartition(partitions, (saved, worker) =>
+    restorePartition(connections, saved, saved.target, { worker, onBytes }),
+  )
+  // Without the lock, a repetition may have opened the topics, and consumers may have committed newer offsets.
+  await lock.check()
+  for (const target of closed) await restorePositions(cluster, target, target.plan.positions)
+
+  await entities.restoreAcls(others)
+  await inParallel(closed, topic => openTopic(connections, entities, topic))
+  await restoreApplications(connections, backup, applications)
+  await removeRestoreMarkers(
+    connections,
+    claimed.map(({ topicId }) => topicId),
+  )
+}
+
+const originOf = (backup: Backup, { source }: TopicPlan) => ({ backupId: backup.id, topicId: source.topicId })
+
+/** Creates or closes a topic, and claims it. The cluster may have changed since the plan, so this decides again. */
+async function claimTopic(
+  connections: Connections,
+  backup: Backup,
+  plan: TopicPlan,
+  markers: RestoreMarkers,
+): Promise<ClaimedTopic> {
+  const { cluster, reporter } = connections
+  const { source, target } = plan
   const admin = new Admin(cluster)
   const resource = { type: 'topic', name: target.name } as const
-  const configs: Record<string, string> = { ...target.configs, [gate]: '0' }
-  if (action === 'create') await admin.createTopics([{ ...target, configs }])
+  const configs: Record<string, string> = { ...target.configs, [gateConfig]: '0' }
+  if (plan.action === 'create') await admin.createTopics([{ ...target, configs }])
   const found = (await cluster.retry(() => admin.describeTopics([target.name])))[0]!
-  const prepared = { topic: target.name, topicId: found.topicId }
-  const entries = await admin.describeConfigs(resource)
-  if (action === 'resume')
-    return { ...prepared, isClosed: entries.some(({ name, value }) => name === gate && value === '0') }
+  const claimed = { plan, topic: target.name, topicId: found.topicId }
+  const decide = () => actionFor(connections, { backup, source, found, markers })
+  const giveUp = async (problem: string): Promise<never> => {
+    await removeRestoreMarker(connections, intentOf(target.name))
+    throw new BackupError(problem)
+  }
+
+  const action = await decide()
+  if (typeof action !== 'string') return giveUp(action.conflict)
+  if (action === 'resume') {
+    if (!(await isClosed(connections, target.name))) return { ...claimed, isClosed: false }
+    // The repetition may have other overrides, such as a retention that keeps the records.
+    await admin.alterConfigs(resource, configs)
+    return { ...claimed, isClosed: true }
+  }
+
+  const entries = await cluster.retry(() => admin.describeConfigs(resource))
   for (const { name, value } of entries) {
     if (name in configs || (source.retention[name] ?? value) === value) continue
     configs[name] = source.retention[name]!
@@ -73,58 +143,40 @@ async function prepareTopic(connections: Connections, backup: Backup, { source, 
     )
   }
   await admin.alterConfigs(resource, configs)
-  if ((await actionFor(connections, backup, source, found)) === null) {
+  if ((await decide()) !== 'fill') {
     const before = entries
       .filter(({ name }) => name in configs)
-      .map(one => [one.name, one.isOwn ? one.value : null])
+      .map(({ name, isOwn, value }) => [name, isOwn ? value : null])
     await admin.alterConfigs(resource, Object.fromEntries(before))
-    throw new BackupError(
+    return giveUp(
       `A client has just written to topic ${target.name}. Fix: stop it, delete the topic, and restore again`,
     )
   }
-  await createAdminZnode(connections, restorePath(chroot, found.topicId), originOf(backup, source))
-  return { ...prepared, isClosed: true }
+  await writeRestoreMarker(connections, found.topicId, originOf(backup, plan))
+  return { ...claimed, isClosed: true }
 }
 
-async function restorePartition(
-  { cluster, repository, throttle }: Connections,
-  saved: ReturnType<typeof partitionsOf>[number],
-  { topic, topicId }: Target,
-  { worker, onBytes }: { worker: number; onBytes(count: number): void },
+async function openTopic(
+  { cluster }: Connections,
+  entities: EntityWriter,
+  { plan, topic, topicId }: ClaimedTopic,
 ): Promise<void> {
-  const { partition, startOffset: logStartOffset, endOffset } = saved
-  if (endOffset === 0) return
-  let restoredOffset = 0
-  const send = (batches: Buffer, isLast = false) =>
-    atLeader(cluster, { topic, partition }, async leader => {
-      const request = { topicId, partition, logStartOffset, restoredOffset, batches, isLast }
-      const answer = await cluster.broker(leader, restoreRecords, request, { lane: `fetch ${worker}` })
-      restoredOffset = checked(answer, `Restoring ${topic}-${partition}`).logEndOffset
+  const maxMessageBytes = plan.target.configs[gateConfig] ?? null
+  const [current] = await cluster.topics([topic])
+  if (current?.topicId !== topicId)
+    throw new BackupError(`Topic ${topic} has been deleted during its restore`)
+  try {
+    await new Admin(cluster).alterConfigs({ type: 'topic', name: topic }, { [gateConfig]: maxMessageBytes })
+  } catch (error) {
+    if (!(error instanceof ServerError && error.code === errorCode.TOPIC_AUTHORIZATION_FAILED)) throw error
+    // The ACLs that this restore has just written deny the request. It undoes its own setting in ZooKeeper instead.
+    const path = paths.config('topics', topic)
+    await entities.update(path, present => {
+      const { [gateConfig]: _closed, ...config } = readConfig(path, present)
+      return configUpdate(
+        path,
+        maxMessageBytes === null ? config : { ...config, [gateConfig]: maxMessageBytes },
+      )
     })
-  await send(Buffer.alloc(0))
-  for (const segment of saved.segments) {
-    if (segment.endOffset > restoredOffset) {
-      await throttle.take(segment.sizeBytes)
-      await send(retireProducers(await repository.batchesOf(saved, segment)))
-    }
-    onBytes(segment.sizeBytes)
   }
-  await send(restoredOffset < endOffset ? emptyBatchAt(endOffset - 1) : Buffer.alloc(0), true)
-}
-
-/** Changes the producer ids in place. A live producer with the same id would have its first batches dropped as duplicates. */
-function retireProducers(batches: Buffer): Buffer {
-  for (const batch = new BatchCursor(batches); batch.next(); ) {
-    if (batch.isLegacy || batch.producerId < 0 || batch.producerId >= retiredProducerIds) continue
-    writeInt64(batches, retiredProducerIds + batch.producerId, batch.start + headerAt.producerId)
-    sealBatch(batches.subarray(batch.start, batch.position))
-  }
-  return batches
-}
-
-/** Keeps the log end offset of a partition whose last records compaction has removed. */
-function emptyBatchAt(baseOffset: number): Buffer {
-  const batch = buildBatch({ records: [], baseOffset })
-  batch.writeInt32BE(0, headerAt.lastOffsetDelta)
-  return sealBatch(batch)
 }

@@ -1,96 +1,223 @@
+/**
+ * Takes a cut: an end offset for every partition, such that the records before these offsets are consistent.
+ *
+ * - Each transaction has all its commit markers before the cut, or none. For this, the coordinators hold back new
+ *   commits while the end offsets are read. The pause has a timeout, so that a backup that dies does no harm.
+ * - No committed offset lies beyond the records, and no record lacks its schema. For this, the end offsets are
+ *   read in stages: first the groups' topics, then all other topics, and last the schemas.
+ * - No answer comes from a deposed leader or coordinator. For this, the leader epochs are compared with
+ *   ZooKeeper afterwards.
+ *
+ * If the pause times out, or a leader or a topic changes, the cut is taken again.
+ */
 import { paths, readPartitionState } from '@vivarium/broker/metadata'
 import { Admin, type Cluster, KafkaError, type TopicInfo } from '@vivarium/kafka-client'
+import { brokersWith, checked } from '@vivarium/kafka-client/internal'
+import { errorCode, listOffsets } from '@vivarium/kafka-protocol'
 import { pauseCommits } from '@vivarium/kafka-protocol/internal'
-import { brokersWith, checked, ifMissing, inParallel } from '../common.ts'
 import type { Connections } from '../connections.ts'
-import { holdsPositions, retentionKeys, type SavedTopic } from '../repository/format.ts'
+import { inParallel } from '../parallel.ts'
+import {
+  type Backup,
+  holdsPositions,
+  retentionKeys,
+  type SavedTopic,
+  type TombstoneRetention,
+} from '../repository/format.ts'
+import { gateConfig, intentOf, type RestoreMarkers } from '../restore-markers.ts'
+import { ifMissing } from '../znodes/paths.ts'
+import { readTombstoneRetention } from './tombstones.ts'
 
 const transactionTopic = '__transaction_state'
-/** A restored cluster creates its own. */
-const unsaved = new Set([transactionTopic, '__remote_log_metadata'])
+/** A restored cluster creates these topics itself. */
+export const unsavedTopics = new Set([transactionTopic, '__remote_log_metadata'])
+const specialTimestamps = { latest: -1, earliest: -2 }
+/** The part of a pause that is reserved for the commits in flight. */
+const basePauseMs = 500
+const concurrentReads = 256
 
 export interface CutTopic extends Omit<SavedTopic, 'partitions'> {
+  tombstones: TombstoneRetention
   partitions: { startOffset: number; endOffset: number; leaderEpoch: number }[]
 }
+
+export interface Cut {
+  timeMs: number
+  topics: CutTopic[]
+  skipped: Backup['skipped']
+  /** The backups from which an unfinished restore is filling topics of this cluster. */
+  backupsInUse: Set<string>
+}
+
+export interface Selection {
+  isExcluded(topic: string): boolean
+  readonly restores: RestoreMarkers
+}
+
+export const isCompacted = ({ retention }: Pick<SavedTopic, 'retention'>): boolean =>
+  retention['cleanup.policy']?.includes('compact') ?? false
+
+export const isTiered = ({ configs }: Pick<SavedTopic, 'configs'>): boolean =>
+  /^true$/i.test(configs['remote.storage.enable']?.trim() ?? '')
 
 const unsettled = (problem: string) =>
   new KafkaError(`Cannot take a consistent cut: ${problem}`, { isRetriable: true })
 
-/**
- * Finds an end offset for every partition, such that each transaction has all of its commit markers before them, or none. Retries if
- * a leader or a topic changes in the meantime.
- */
-export function takeCut(connections: Connections): Promise<{ timeMs: number; topics: CutTopic[] }> {
+export function takeCut(connections: Connections, selection: Selection): Promise<Cut> {
   const { cluster } = connections
-  const admin = new Admin(cluster)
-  const offsetsOf = async (topics: readonly TopicInfo[], at: 'earliest' | 'latest') => {
-    const wanted = topics.flatMap(({ name, partitions }) =>
-      partitions.map((_, partition) => ({ topic: name, partition })),
-    )
-    return (await admin.listOffsets(wanted, at)).map(
-      one => [`${one.topic}-${one.partition}`, one.offset] as const,
-    )
-  }
+  const { clock } = cluster
   return cluster.retry(async () => {
-    const all = await admin.describeTopics()
-    const saved = all.filter(({ name }) => !unsaved.has(name))
-    const configs = await admin.describeTopicConfigs(saved.map(({ name }) => name))
-    const starts = new Map(await offsetsOf(saved, 'earliest'))
-    const timeMs = Math.floor(cluster.clock.wallMs())
+    const timeMs = Math.floor(clock.wallMs())
+    const all = await new Admin(cluster).describeTopics()
+    const { saved, skipped, backupsInUse } = await selectTopics(cluster, all, selection)
+    const tombstones = await readTombstoneRetention(connections, saved)
+
+    const askedMs = clock.monotonicMs()
+    const starts = await readOffsets(cluster, saved, 'earliest')
+    const roundTripMs = clock.monotonicMs() - askedMs
+
     const ends = new Map<string, number>()
-    // Committed offsets refer to earlier records, and records to earlier schemas.
-    const stages = Object.groupBy(saved, ({ name }) =>
-      holdsPositions(name) ? 0 : name === '_schemas' ? 2 : 1,
+    const stages = Object.values(Object.groupBy(saved, ({ name }) => stageOf(name)))
+    const readEnds = async () => {
+      for (const stage of stages)
+        for (const [key, offset] of await readOffsets(cluster, stage!, 'latest')) ends.set(key, offset)
+    }
+    const coordinated = all.find(({ name }) => name === transactionTopic)
+    // The pause spans one round trip for each stage, and one for pausing and resuming. The factor is a margin.
+    const pauseMs = Math.ceil(basePauseMs + 2 * (stages.length + 1) * roundTripMs)
+    if (coordinated === undefined) await readEnds()
+    else await withoutCommits(cluster, coordinated, pauseMs, readEnds)
+
+    const described = new Set(all.map(({ name }) => name))
+    const isAccountedFor = (name: string) =>
+      described.has(name) || (name !== transactionTopic && selection.isExcluded(name))
+    await checkUnchanged(
+      connections,
+      coordinated === undefined ? saved : [...saved, coordinated],
+      isAccountedFor,
     )
-    await withoutCommits(cluster, all, async () => {
-      for (const stage of Object.values(stages))
-        for (const [key, offset] of await offsetsOf(stage, 'latest')) ends.set(key, offset)
-    })
-    await checkUnchanged(connections, all)
-    const topics = saved.map(({ name, topicId, partitions }) => {
-      const entries = configs.get(name)
-      if (entries === undefined) throw unsettled(`topic ${name} has no configuration yet`)
-      const valuesOf = (some: typeof entries) =>
-        Object.fromEntries(some.map(one => [one.name, one.value ?? '']))
-      return {
-        name,
-        topicId,
-        replicationFactor: Math.min(...partitions.map(({ replicas }) => replicas.length)),
-        configs: valuesOf(entries.filter(({ isOwn }) => isOwn)),
-        retention: valuesOf(entries.filter(one => retentionKeys.includes(one.name))),
-        partitions: partitions.map(({ leaderEpoch }, index) => ({
-          startOffset: starts.get(`${name}-${index}`)!,
-          endOffset: ends.get(`${name}-${index}`)!,
-          leaderEpoch,
-        })),
-      }
-    })
-    return { timeMs, topics }
+    const topics = saved.map(({ name, topicId, configs, retention, partitions }) => ({
+      name,
+      topicId,
+      replicationFactor: partitions.reduce(
+        (fewest, { replicas }) => Math.min(fewest, replicas.length),
+        Number.POSITIVE_INFINITY,
+      ),
+      configs,
+      retention,
+      tombstones: tombstones.get(name)!,
+      partitions: partitions.map(({ leaderEpoch }, index) => ({
+        startOffset: starts.get(`${name}-${index}`)!,
+        endOffset: ends.get(`${name}-${index}`)!,
+        leaderEpoch,
+      })),
+    }))
+    return { timeMs, topics, skipped, backupsInUse }
   })
 }
 
-async function withoutCommits(
+function stageOf(topic: string): number {
+  if (holdsPositions(topic)) return 0
+  return topic === '_schemas' ? 2 : 1
+}
+
+/** Chooses the topics to save, and reads their configurations. */
+async function selectTopics(
+  cluster: Cluster,
+  all: readonly TopicInfo[],
+  { isExcluded, restores }: Selection,
+) {
+  const candidates = all.filter(({ name }) => !unsavedTopics.has(name))
+  const described = await new Admin(cluster).describeTopicConfigs(
+    candidates.map(({ name }) => name).filter(name => !isExcluded(name)),
+  )
+  const saved: (TopicInfo & Pick<SavedTopic, 'configs' | 'retention'>)[] = []
+  const skipped: Cut['skipped'] = []
+  const backupsInUse = new Set<string>()
+  for (const topic of candidates) {
+    const { name, topicId } = topic
+    const origin = restores.get(topicId) ?? restores.get(intentOf(name))
+    if (origin !== undefined) backupsInUse.add(origin.backupId)
+    if (isExcluded(name)) {
+      skipped.push({ name, reason: '--exclude-topic names it' })
+      continue
+    }
+    const entries = described.get(name)
+    if (entries === undefined) throw unsettled(`topic ${name} has no configuration yet`)
+    const valuesOf = (some: typeof entries) =>
+      Object.fromEntries(some.map(entry => [entry.name, entry.value ?? '']))
+    const configs = valuesOf(entries.filter(({ isOwn }) => isOwn))
+    const retention = valuesOf(entries.filter(entry => retentionKeys.includes(entry.name)))
+    const isHalfRestored = origin !== undefined && configs[gateConfig] === '0'
+    if (isHalfRestored)
+      skipped.push({ name, reason: `its restore from backup ${origin.backupId} was not finished` })
+    else saved.push({ ...topic, configs, retention })
+  }
+  return { saved, skipped, backupsInUse }
+}
+
+/** Asks all leaders in one round trip. It does not retry, because commits may be paused. */
+async function readOffsets(
   cluster: Cluster,
   topics: readonly TopicInfo[],
+  at: keyof typeof specialTimestamps,
+): Promise<Map<string, number>> {
+  const timestamp = specialTimestamps[at]
+  const wanted = topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ leader, leaderEpoch }, partitionIndex) => {
+      if (leader < 0)
+        throw unsettled(
+          `${name}-${partitionIndex} has no leader. Fix: start one of its replicas, or back up with --exclude-topic ${name}`,
+        )
+      return { name, leader, query: { partitionIndex, currentLeaderEpoch: leaderEpoch, timestamp } }
+    }),
+  )
+  const offsets = new Map<string, number>()
+  const ask = async ([leader, led]: [number, typeof wanted]) => {
+    const topics = Array.from(
+      Map.groupBy(led, ({ name }) => name),
+      ([name, partitions]) => ({ name, partitions: partitions.map(({ query }) => query) }),
+    )
+    const answer = await cluster.broker(leader, listOffsets, { replicaId: -1, topics })
+    for (const { name, partitions } of answer.topics)
+      for (const partition of partitions) {
+        const key = `${name}-${partition.partitionIndex}`
+        offsets.set(key, checked(partition, `Reading the offsets of ${key}`).offset)
+      }
+  }
+  await Promise.all(
+    Array.from(
+      Map.groupBy(wanted, ({ leader }) => leader),
+      ask,
+    ),
+  )
+  return offsets
+}
+
+/** Runs a task while no transaction is committing. Rejects unless every coordinator was paused for the whole task. */
+async function withoutCommits(
+  cluster: Cluster,
+  { partitions }: TopicInfo,
+  timeoutMs: number,
   task: () => Promise<void>,
 ): Promise<void> {
-  const expected = topics.find(({ name }) => name === transactionTopic)?.partitions
-  if (expected === undefined) return task()
   const brokers = await brokersWith(cluster, pauseCommits, 'pause transactions for a backup')
   const pauseId = cluster.random.below(2 ** 31)
   const setPaused = (isPaused: boolean) =>
     Promise.all(
-      brokers.map(async id =>
-        checked(
-          await cluster.broker(id, pauseCommits, { pauseId, isPaused }),
-          `Pausing commits on broker ${id}`,
-        ),
-      ),
+      brokers.map(async id => {
+        const answer = await cluster.broker(id, pauseCommits, { pauseId, isPaused, timeoutMs })
+        if (answer.errorCode === errorCode.REQUEST_TIMED_OUT)
+          throw unsettled(
+            `the pause of commits on broker ${id} has timed out. Fix: check that no transaction waits for a partition without a leader, or run the backup closer to the brokers`,
+          )
+        return checked(answer, `Pausing commits on broker ${id}`)
+      }),
     )
   try {
     const paused = (await setPaused(true)).flatMap(({ statePartitions }) => statePartitions)
-    for (const [index, { leaderEpoch }] of expected.entries())
-      if (!paused.some(one => one.index === index && one.leaderEpoch === leaderEpoch))
+    for (const [index, { leaderEpoch }] of partitions.entries())
+      if (!paused.some(partition => partition.index === index && partition.leaderEpoch === leaderEpoch))
         throw unsettled(`${transactionTopic}-${index} has no coordinator`)
     await task()
   } finally {
@@ -99,24 +226,35 @@ async function withoutCommits(
 }
 
 /** Compares the metadata with ZooKeeper's, because a deposed leader or coordinator may have answered. */
-async function checkUnchanged({ zk, chroot }: Connections, topics: readonly TopicInfo[]): Promise<void> {
+async function checkUnchanged(
+  { zk, chroot }: Connections,
+  topics: readonly TopicInfo[],
+  isAccountedFor: (topic: string) => boolean,
+): Promise<void> {
   const childrenOf = async (path: string) =>
     (await zk.getChildren(chroot + path).catch(ifMissing))?.children ?? []
   const checkTopic = async ({ name, partitions }: TopicInfo) => {
-    if (partitions.length === 0 || (await childrenOf(paths.partitions(name))).length !== partitions.length)
+    if (
+      partitions.length === 0 ||
+      (await zk.exists(chroot + paths.partitions(name)))?.numChildren !== partitions.length
+    )
       throw unsettled(`the partitions of topic ${name} are changing`)
-    await inParallel(partitions.entries(), async ([index, { leaderEpoch }]) => {
-      const znode = await zk.getData(chroot + paths.partitionState(name, index)).catch(ifMissing)
-      if (znode === null || readPartitionState(name, index, znode.data).leaderEpoch !== leaderEpoch)
-        throw unsettled(`the leader of ${name}-${index} is changing`)
-    })
+  }
+  const leaders = topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ leaderEpoch }, index) => ({ name, index, leaderEpoch })),
+  )
+  const checkLeader = async ({ name, index, leaderEpoch }: (typeof leaders)[number]) => {
+    const znode = await zk.getData(chroot + paths.partitionState(name, index)).catch(ifMissing)
+    if (znode === null || readPartitionState(name, index, znode.data).leaderEpoch !== leaderEpoch)
+      throw unsettled(`the leader of ${name}-${index} is changing`)
   }
   await zk.retry(async () => {
     await zk.sync()
-    const known = new Set([...topics.map(({ name }) => name), ...(await childrenOf(paths.deleteTopics))])
-    const hidden = (await childrenOf(paths.topics)).find(name => !known.has(name))
+    const deleting = new Set(await childrenOf(paths.deleteTopics))
+    const hidden = (await childrenOf(paths.topics)).find(name => !isAccountedFor(name) && !deleting.has(name))
     if (hidden !== undefined)
       throw unsettled(`topic ${hidden} is not ready, or this user may not describe it`)
-    await inParallel(topics, checkTopic, 32)
+    await inParallel(topics, checkTopic, concurrentReads)
+    await inParallel(leaders, checkLeader, concurrentReads)
   })
 }

@@ -1,217 +1,268 @@
-import { KafkaError } from '@vivarium/kafka-client'
-import { BatchCursor, errorCode, fetch, offsetForLeaderEpoch } from '@vivarium/kafka-protocol'
-import { type EpochStart, type RemotePartition, storeSegment } from '@vivarium/log-storage'
-import { contentOf, epochIndex } from '@vivarium/log-storage/internal'
-import { BackupError } from '../backup-error.ts'
-import { atLeader, checked, DeletedTopicError } from '../common.ts'
+/**
+ * The copy of one partition: consecutive segments, which each backup extends up to its cut.
+ *
+ * Brokers keep compacting while the copy is made. A gap in the newly read records is dangerous in two ways.
+ *
+ * 1. The missing record may have been replaced by a record after the cut. The copy would then lack a key that
+ *    existed at the cut. A round that meets a gap is therefore incomplete, and the backup takes a later cut.
+ *
+ * 2. The missing record may have been a tombstone, or a transaction marker, for a record that was copied earlier:
+ *
+ *        log, earlier    a=1  b=1
+ *        log, later           b=1  (a=null has expired)  c=1
+ *        copy            a=1  b=1                        c=1      a restore would bring back the key a
+ *
+ *    Unless tombstones.ts proves that nothing can have expired, the copy is reconciled with the log. Compaction
+ *    removes a record no later than its tombstone. So if the segments are read again from the newest to the
+ *    oldest, all from one replica, every record that is still there has its tombstone in a segment that was
+ *    read before. Only the segments that have changed are stored again.
+ *
+ * Invariant: after a complete round, a consumer of the copy reaches the same state as a consumer of the log up
+ * to the cut.
+ */
+import type { RemotePartition } from '@vivarium/log-storage'
+import { assert, type Semaphore } from '@vivarium/platform'
+import type { OffsetRange } from '../batches.ts'
 import type { Connections } from '../connections.ts'
-import { type SavedSegment, sizeOf } from '../repository/format.ts'
-import { digestOf, objectsOf } from '../repository/repository.ts'
-import type { CutTopic } from './cut.ts'
+import { DeletedTopicError } from '../leaders.ts'
+import {
+  type SavedPartition,
+  type SavedSegment,
+  type SavedTopic,
+  segmentBytes,
+  sizeOf,
+} from '../repository/format.ts'
+import type { Generation } from '../repository/generation.ts'
+import { type CutTopic, isCompacted, isTiered } from './cut.ts'
+import { fetchBytes, LogReader, OffsetGoneError } from './log-reader.ts'
+import { SegmentChain } from './segment-chain.ts'
+import { SegmentDraft } from './segment-draft.ts'
+import { mayHaveExpired, type RetentionAtCut } from './tombstones.ts'
 
-/** A segment is held in memory until it is stored, and is the most that a kill loses. */
-const segmentBytes = 8 * 1024 * 1024
-const fetchBytes = 1024 * 1024
-const empty = Buffer.alloc(0)
+/** A range can be larger on a replica that has compacted less than the replica from which the range was copied. */
+const maxGrowthBytes = 2 * segmentBytes
 
-interface Round {
+export interface Round {
   readonly topic: CutTopic
   readonly timeMs: number
-  /** Size of the partition on a broker's disk. */
-  readonly localBytes: number
+  /** Size of the partition on a broker's disk; null if no broker has reported it. */
+  readonly localBytes: number | null
   readonly worker: number
+  /** Limits the number of partitions that hold more than one response in memory. */
+  readonly largeCopies: Semaphore
   onBytes(count: number): void
 }
 
-/** The copy of one partition: consecutive segments, which each backup extends. */
-export class PartitionCopy {
-  segments: SavedSegment[] = []
-  /** End of the last cut that was copied. Compaction may have removed the records between the last segment and this. */
-  copiedTo = 0
-  readonly #connections: Connections
-  readonly #source: RemotePartition
-  readonly #name: string
-  /** The names of all objects in the repository's `segments`. */
-  readonly #stored: Set<string>
+/** A round, with the bounds and the leader epoch of this partition at the round's cut. */
+interface Pass extends Round, OffsetRange {
+  readonly leaderEpoch: number
+  readonly reader: LogReader
+}
 
-  constructor(connections: Connections, source: RemotePartition, stored: Set<string>) {
+/** The copy cannot be continued, and must begin again. The message gives the reason. */
+class UnusableCopyError extends Error {}
+
+export class PartitionCopy {
+  readonly chain: SegmentChain
+  readonly #connections: Connections
+  readonly #generation: Generation
+  readonly #source: RemotePartition
+  /** The bounds of the last cut that was copied. Compaction may have emptied the end of this range. */
+  #copied: OffsetRange = { startOffset: 0, endOffset: 0 }
+  /** The retention of tombstones at that cut. Every record after `#copied` is younger than that cut. */
+  #retention: RetentionAtCut | null = null
+  /** Set after a gap, until it is certain that the gap hides no tombstone. `since` precedes the gap's records. */
+  #openGap: { since: RetentionAtCut | null } | null = null
+
+  constructor(connections: Connections, generation: Generation, source: RemotePartition) {
     this.#connections = connections
+    this.#generation = generation
     this.#source = source
-    this.#name = `${source.topic}-${source.partition}`
-    this.#stored = stored
+    this.chain = new SegmentChain(connections.repository, generation, source)
+  }
+
+  /** Starts from the copy in the previous backup, whose cut was at `timeMs`. */
+  continueFrom(saved: SavedPartition, topic: SavedTopic, timeMs: number): void {
+    this.chain.replace(saved)
+    this.#copied = saved
+    if (topic.tombstones !== undefined) this.#retention = { ...topic.tombstones, timeMs }
+    // The release that wrote version 1 could miss tombstones, and later backups must not inherit the result.
+    else if (isCompacted(topic)) this.#openGap = { since: null }
+  }
+
+  restart(reason: string): void {
+    const { topic, partition } = this.#source
+    this.#connections.reporter.warn(`${topic}-${partition} is copied in full again, because ${reason}`)
+    this.chain.replace({ pages: [], segments: [] })
+    this.#copied = { startOffset: 0, endOffset: 0 }
+    this.#retention = null
+    this.#openGap = null
+  }
+
+  /** Copies the records up to a cut. Returns false if the copy can be consistent only with a later cut. */
+  async extend(round: Round): Promise<boolean> {
+    const { topic, timeMs, worker } = round
+    const bounds = topic.partitions[this.#source.partition]!
+    const source = { ...this.#source, logStartOffset: bounds.startOffset, isTiered: isTiered(topic) }
+    const pass = { ...round, ...bounds, reader: new LogReader(this.#connections, source, worker) }
+    const retention = { ...topic.tombstones, timeMs }
+    try {
+      await this.#dropOutdated(pass)
+      await this.#adoptLeftovers(pass)
+      // Only a cut that was taken after a gap was read can show that the gap hides no tombstone.
+      if (this.#openGap !== null && !mayHaveExpired(this.#openGap.since, retention)) this.#openGap = null
+      const mustReconcile = this.#openGap !== null
+      const hadNoGap = await this.#copyNewRecords(pass)
+      this.#copied = bounds
+      this.#retention = retention
+      const wasUpToDate = !mustReconcile || (await this.#reconcile(pass))
+      const isComplete = hadNoGap && wasUpToDate
+      assert(!isComplete || this.#openGap === null, 'a complete copy has no unexplained gap')
+      return isComplete
+    } catch (error) {
+      if (error instanceof UnusableCopyError) this.restart(error.message)
+      else if (!(error instanceof DeletedTopicError || error instanceof OffsetGoneError)) throw error
+      return false
+    }
+  }
+
+  async #dropOutdated(pass: Pass): Promise<void> {
+    const { topic, startOffset, localBytes } = pass
+    if (!(await this.chain.dropBefore(startOffset))) return this.restart('the last backup lacks a part of it')
+    const { last } = this.chain
+    if (last === undefined) return
+    if (this.#copied.startOffset > startOffset) this.restart('the last backup lacks a part of it')
+    else if (!(await isInLog(last, pass))) this.restart('its log was truncated')
+    else if (
+      isCompacted(topic) &&
+      localBytes !== null &&
+      sizeOf([this.chain]) > 2 * localBytes + segmentBytes
+    )
+      this.restart('compaction has removed most of its records')
+  }
+
+  /** Continues the chain with the segments that an interrupted run has stored. */
+  async #adoptLeftovers(pass: Pass): Promise<void> {
+    for (const segment of this.#generation.takeLeftovers(this.#source)) {
+      const { last } = this.chain
+      const isNext =
+        last === undefined
+          ? segment.startOffset <= pass.startOffset && pass.startOffset < segment.endOffset
+          : segment.startOffset === last.endOffset
+      if (!isNext || !(await isInLog(segment, pass))) continue
+      if (segment.hasGaps)
+        this.#noteGap(segment.startOffset < this.#copied.endOffset ? null : this.#retention)
+      this.#append(segment, pass)
+    }
+  }
+
+  #append(segment: SavedSegment, { startOffset }: Pass): void {
+    // The round may end early, and the next round must still know where the chain begins.
+    this.#copied = { startOffset, endOffset: this.#copied.endOffset }
+    this.chain.append(segment)
+  }
+
+  #noteGap(since: RetentionAtCut | null): void {
+    if (this.#openGap === null || since === null) this.#openGap = { since }
+  }
+
+  /** Returns whether all new records were still in the log. */
+  async #copyNewRecords(pass: Pass): Promise<boolean> {
+    const { endOffset } = pass
+    const knownEndOffset = this.#copied.endOffset
+    let draft = new SegmentDraft(this.chain.last?.endOffset ?? pass.startOffset)
+    let position = draft.position
+    let hadNoGap = true
+    const copyChunk = async () => {
+      const { bytes, batches } = await this.#readInto(draft, endOffset, fetchBytes, pass)
+      position = draft.position
+      // Another replica may still have old records in a range that an earlier round has found empty.
+      const hasOldRecords = batches.length > 0 && batches[0]!.startOffset < knownEndOffset
+      if (hasOldRecords || draft.lastGapEndOffset > knownEndOffset) {
+        hadNoGap = false
+        this.#noteGap(hasOldRecords ? null : this.#retention)
+      }
+      pass.onBytes(bytes.length)
+      await this.#connections.throttle.take(bytes.length)
+      if (draft.sizeBytes === 0 || (position < endOffset && draft.sizeBytes < segmentBytes)) return
+      this.#append(await this.#store(draft), pass)
+      draft = new SegmentDraft(position)
+    }
+    const copyRest = async () => {
+      while (position < endOffset) await copyChunk()
+    }
+    while (position < endOffset && draft.sizeBytes < fetchBytes / 2 && draft.pieces.length < 4)
+      await copyChunk()
+    if (position < endOffset) await pass.largeCopies.run(copyRest)
+    return hadNoGap
+  }
+
+  /** Removes the records from the copy that the log no longer has. Returns whether there were none. */
+  async #reconcile(pass: Pass): Promise<boolean> {
+    const segments = await this.chain.readAll()
+    if (segments === null) throw new UnusableCopyError('the last backup lacks a part of it')
+    const { replicaChanges } = pass.reader
+    const reconciled: SavedSegment[] = []
+    let wasUpToDate = true
+    for (const [index, segment] of [...segments.entries()].reverse()) {
+      // The ranges cover the whole log, including the offsets between the segments.
+      const range = {
+        startOffset: segments[index - 1]?.endOffset ?? pass.startOffset,
+        endOffset: index === segments.length - 1 ? pass.endOffset : segment.endOffset,
+      }
+      const refresh = () => this.#refresh(segment, range, pass)
+      const current = await (segment.sizeBytes > fetchBytes ? pass.largeCopies.run(refresh) : refresh())
+      if (current !== segment) wasUpToDate = false
+      if (current !== null) reconciled.push(current)
+    }
+    if (!wasUpToDate) this.chain.replace({ pages: [], segments: reconciled.reverse() })
+    const isFromOneReplica = pass.reader.replicaChanges === replicaChanges
+    this.#openGap = isFromOneReplica ? null : { since: null }
+    return wasUpToDate && isFromOneReplica
   }
 
   /**
-   * Copies the records up to a cut. Returns false if some of them were gone: compaction or DeleteRecords may have removed them because
-   * of something that happened after the cut, so only a later cut is consistent.
+   * Returns a segment with the content that a range of the log had at one moment; null if the range was empty.
+   * Compaction may strike between two responses, so the range is read until two results in a row are equal.
    */
-  async extend(round: Round): Promise<boolean> {
-    try {
-      await this.#dropOutdated(round)
-      return await this.#copy(round)
-    } catch (error) {
-      if (error instanceof DeletedTopicError) return false
-      throw error
-    }
-  }
-
-  #restart(reason: string): false {
-    this.#connections.reporter.warn(`${this.#name} is copied in full again, because ${reason}`)
-    this.segments = []
-    this.copiedTo = 0
-    return false
-  }
-
-  #isStored(segment: SavedSegment): boolean {
-    return objectsOf({ ...this.#source, ...segment }).every(name => this.#stored.has(name))
-  }
-
-  async #dropOutdated({ topic, localBytes }: Round): Promise<void> {
-    const { startOffset, endOffset, leaderEpoch } = topic.partitions[this.#source.partition]!
-    this.segments = this.segments.filter(segment => segment.endOffset > startOffset)
-    const last = this.segments.at(-1)
-    if (last === undefined) return
-    if (this.segments[0]!.startOffset > startOffset || !this.segments.every(one => this.#isStored(one)))
-      this.#restart('the last backup lacks a part of it')
-    else if (last.endOffset > endOffset || (last.leaderEpoch !== leaderEpoch && !(await this.#isInLog(last))))
-      this.#restart('its log was truncated')
-    else if (isCompacted(topic) && sizeOf([this]) > 2 * localBytes + segmentBytes)
-      this.#restart('compaction has removed most of its records')
-  }
-
-  async #isInLog({ leaderEpoch, endOffset }: SavedSegment): Promise<boolean> {
-    // Records from before Kafka 0.11 have no leader epoch.
-    if (leaderEpoch < 0) return true
-    const { cluster } = this.#connections
-    const { topic, partition } = this.#source
-    const topics = [{ topic, partitions: [{ partition, currentLeaderEpoch: -1, leaderEpoch }] }]
-    return atLeader(cluster, this.#source, async leader => {
-      const answer = await cluster.broker(leader, offsetForLeaderEpoch, { replicaId: -1, topics })
-      const end = checked(answer.topics[0]!.partitions[0]!, `Checking ${this.#name}`)
-      return end.leaderEpoch === leaderEpoch && end.endOffset >= endOffset
-    })
-  }
-
-  async #copy(round: Round): Promise<boolean> {
-    const { topic } = round
-    const { startOffset, endOffset, leaderEpoch } = topic.partitions[this.#source.partition]!
-    const last = this.segments.at(-1)
-    // A tombstone or transaction marker for a record in the earlier segments stays in the log at least until then.
-    const safeUntilMs =
-      (last?.createdMs ?? Number.POSITIVE_INFINITY) + Number(topic.retention['delete.retention.ms'])
-    let position = last?.endOffset ?? startOffset
-    let pending: Buffer[] = []
-    let isWhole = true
-    while (position < endOffset) {
-      const bytes = await this.#fetch(position, round)
-      if (bytes === null) return false
-      const batch = new BatchCursor(bytes)
-      let sizeBytes = 0
-      let hasGap = false
-      for (; batch.next() && batch.baseOffset < endOffset; sizeBytes = batch.position) {
-        if (batch.partitionLeaderEpoch > leaderEpoch) return this.#restart('its log was truncated')
-        hasGap ||=
-          batch.baseOffset > Math.max(position, this.copiedTo) || batch.recordCount <= batch.lastOffsetDelta
-        position = batch.lastOffset + 1
+  async #refresh(segment: SavedSegment, range: OffsetRange, pass: Pass): Promise<SavedSegment | null> {
+    const maxBytes = Math.min(fetchBytes, 2 * segment.sizeBytes)
+    let readBytes = 0
+    for (let earlierId = segment.id; ; ) {
+      const draft = new SegmentDraft(range.startOffset)
+      while (draft.position < range.endOffset) {
+        await this.#readInto(draft, range.endOffset, maxBytes, pass)
+        if (draft.sizeBytes > segment.sizeBytes + maxGrowthBytes)
+          throw new UnusableCopyError('its new leader has compacted it less than the earlier leader')
       }
-      if (sizeBytes > 0) pending.push(bytes.subarray(0, sizeBytes))
-      else [position, hasGap] = [endOffset, endOffset > this.copiedTo]
-      if (hasGap && this.#connections.cluster.clock.wallMs() >= safeUntilMs)
-        return this.#restart('its last copy is older than delete.retention.ms')
-      isWhole &&= !hasGap
-      round.onBytes(sizeBytes)
-      await this.#connections.throttle.take(sizeBytes)
-      if (position < endOffset && contentOf(...pending).sizeBytes < segmentBytes) continue
-      if (pending.length > 0)
-        await this.#store(pending, this.segments.at(-1)?.endOffset ?? startOffset, round.timeMs)
-      pending = []
+      readBytes += draft.sizeBytes
+      const { id } = draft.describe()
+      if (id !== earlierId && draft.sizeBytes > 0) {
+        earlierId = id
+        continue
+      }
+      await this.#connections.throttle.take(readBytes)
+      if (id === segment.id) return segment
+      pass.onBytes(draft.sizeBytes)
+      return draft.sizeBytes === 0 ? null : this.#store(draft)
     }
-    this.copiedTo = endOffset
-    return isWhole
   }
 
-  /** Returns null if the offset is no longer in the log, and no bytes if compaction has removed all that follows. */
-  #fetch(fetchOffset: number, round: Round): Promise<Buffer | null> {
-    const { cluster } = this.#connections
-    const { topic, topicId, partition } = this.#source
-    const topics = [
-      { topic, topicId, partitions: [{ partition, fetchOffset, partitionMaxBytes: fetchBytes }] },
-    ]
-    const request = {
-      replicaId: -1,
-      maxWaitMs: 500,
-      minBytes: 1,
-      maxBytes: fetchBytes,
-      sessionEpoch: -1,
-      topics,
-    }
-    return atLeader(cluster, this.#source, async leader => {
-      if (cluster.known(topic)?.topicId !== topicId) return null
-      const answer = await cluster.broker(leader, fetch, request, {
-        lane: `fetch ${round.worker}`,
-        versions: [4, 13],
-      })
-      const part = checked(answer, `Reading ${this.#name}`).responses[0]?.partitions[0]
-      if (part?.errorCode === errorCode.OFFSET_OUT_OF_RANGE) return null
-      const bytes = (part && checked(part, `Reading ${this.#name}`).records) ?? empty
-      if (new BatchCursor(bytes).next()) return bytes
-      const isServed =
-        answer.throttleTimeMs === 0 &&
-        (part?.highWatermark ?? 0) >= round.topic.partitions[partition]!.endOffset
-      if (isServed && isCompacted(round.topic)) return empty
-      throw new KafkaError(`${this.#name} returns no records at offset ${fetchOffset}`, { isRetriable: true })
-    })
+  async #readInto(draft: SegmentDraft, endOffset: number, maxBytes: number, { reader, leaderEpoch }: Pass) {
+    const chunk = await reader.read({ startOffset: draft.position, endOffset }, maxBytes)
+    if (chunk.batches.some(batch => batch.leaderEpoch > leaderEpoch || batch.endOffset > endOffset))
+      throw new UnusableCopyError('its log was truncated')
+    if (chunk.batches.length === 0) draft.skipTo(endOffset)
+    else draft.add(chunk.bytes, chunk.batches)
+    return chunk
   }
 
-  async #store(pieces: readonly Buffer[], startOffset: number, createdMs: number): Promise<void> {
-    const batches = contentOf(...pieces)
-    const { epochs, ...summary } = summarize(pieces, this.#name)
-    const segment = {
-      id: digestOf(...pieces),
-      startOffset,
-      sizeBytes: batches.sizeBytes,
-      createdMs,
-      ...summary,
-    }
-    const remote = { ...this.#source, ...segment, endOffset: segment.endOffset - 1, epochs, brokerId: -1 }
-    // Brokers build the other indexes when they append the batches.
-    const indexes = {
-      offset: empty,
-      timestamp: empty,
-      producerSnapshot: empty,
-      leaderEpoch: epochIndex(epochs),
-      transaction: null,
-    }
-    if (!this.#isStored(segment))
-      await storeSegment(this.#connections.repository.segments, remote, { batches, indexes }, segmentBytes)
-    for (const name of objectsOf(remote)) this.#stored.add(name)
-    this.segments.push(segment)
+  #store(draft: SegmentDraft): Promise<SavedSegment> {
+    return this.#generation.storeSegment(this.#source, draft.describe(), draft.pieces)
   }
 }
 
-const isCompacted = ({ retention }: CutTopic) => retention['cleanup.policy']!.includes('compact')
-
-/** Validates batches, and describes them for a manifest. */
-function summarize(pieces: readonly Buffer[], where: string) {
-  const summary = { epochs: [] as EpochStart[], endOffset: 0, leaderEpoch: -1, maxTimestampMs: -1 }
-  for (const batch of pieces.map(piece => new BatchCursor(piece)))
-    while (batch.next()) {
-      try {
-        batch.validate()
-      } catch (error) {
-        throw new BackupError(
-          `${where} is corrupt at offset ${batch.baseOffset}: ${(error as Error).message}`,
-        )
-      }
-      const epoch = Math.max(0, batch.partitionLeaderEpoch)
-      if (summary.epochs.at(-1)?.epoch !== epoch)
-        summary.epochs.push({ epoch, startOffset: batch.baseOffset })
-      summary.endOffset = batch.lastOffset + 1
-      summary.leaderEpoch = batch.partitionLeaderEpoch
-      summary.maxTimestampMs = Math.min(
-        Math.max(summary.maxTimestampMs, batch.maxTimestampMs),
-        Number.MAX_SAFE_INTEGER,
-      )
-    }
-  return summary
+async function isInLog(segment: SavedSegment, { endOffset, leaderEpoch, reader }: Pass): Promise<boolean> {
+  if (segment.endOffset > endOffset) return false
+  return segment.leaderEpoch === leaderEpoch || reader.isInLog(segment)
 }

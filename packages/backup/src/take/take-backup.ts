@@ -1,140 +1,152 @@
+/**
+ * Takes one backup, and prunes earlier backups. The README explains the design.
+ *
+ * The backup takes a cut and copies up to it. If compaction or retention has overtaken the copy, it repeats both
+ * steps. Each round copies only the records that were written during the round before, so the rounds get shorter,
+ * and brokers need not hold anything back for a backup. The manifest is written last, and makes the backup complete.
+ */
 import { lastBackupPath } from '@vivarium/broker/internal'
-import { Admin, type Cluster } from '@vivarium/kafka-client'
-import { folderOf, type RemotePartition, readSegment } from '@vivarium/log-storage'
-import { segmentOfManifest } from '@vivarium/log-storage/internal'
-import { getOrInsert } from '@vivarium/platform/internal/base'
 import { BackupError } from '../backup-error.ts'
-import { inParallel } from '../common.ts'
-import { type Connections, clusterIdOf, createAdminZnode, lockCluster } from '../connections.ts'
-import { type Backup, partitionsOf, sizeOf } from '../repository/format.ts'
-import { objectsOf } from '../repository/repository.ts'
+import {
+  type Connections,
+  clusterIdOf,
+  createAdminZnode,
+  lockCluster,
+  repositoryAccess,
+} from '../connections.ts'
+import { type Backup, backupIdAt, formatVersion, partitionsOf } from '../repository/format.ts'
+import { Generation } from '../repository/generation.ts'
+import { expiredAmong, type PruningRule, prune, removeObjects, sweep } from '../repository/prune.ts'
+import { readRestoreMarkers } from '../restore-markers.ts'
 import { isSaved } from '../znodes/kafka-znodes.ts'
-import { takeCut } from './cut.ts'
-import { PartitionCopy } from './partition-copy.ts'
+import { ClusterCopy } from './cluster-copy.ts'
 
 const maxRounds = 20
+/** Slightly less than a day, so that every daily backup checks its objects. */
+const objectCheckIntervalMs = 23 * 3_600_000
+/** Up to this many segments, or a few for each partition, a listing adds little to the cost of a backup. */
+const cheapListing = { segments: 200, segmentsPerPartition: 4 }
 
 export interface BackupOptions {
   excludedZnodes?: readonly string[]
+  /** Names of topics to leave out. A name that ends with `*` is a prefix. */
+  excludedTopics?: readonly string[]
+  /** Whether to check that all reused objects exist, even if the daily check is not due. */
+  checksObjects?: boolean
   /** The pruning rule. The newest backup always stays. */
-  isExpired?: (backup: Backup, newerCount: number) => boolean
+  isExpired?: PruningRule
 }
 
-/**
- * Takes a cut and copies up to it. If compaction or retention has overtaken the copy, it repeats both. Each round copies only what
- * was written during the one before, so brokers need not hold anything back for a backup.
- */
 export async function takeBackup(
   connections: Connections,
-  { excludedZnodes = [], isExpired = () => false }: BackupOptions = {},
-) {
-  const { zk, chroot, repository } = connections
+  options: BackupOptions = {},
+): Promise<{ backup: Backup; copiedBytes: number; pruned: string[] }> {
+  const { cluster, zk, chroot, repository, reporter } = connections
   const clusterId = await clusterIdOf(connections)
-  await using _lock = await lockCluster(connections)
-  const { sessionId } = zk
-  const checkLock = async () => {
-    await zk.retry(() => zk.sync())
-    if (zk.sessionId !== sessionId)
-      throw new BackupError('The ZooKeeper session has expired, and with it the lock. Fix: back up again')
-  }
+  await using lock = await lockCluster(connections)
+  const pruning = { ...repositoryAccess(connections), checkLock: lock.check }
   await repository.claim(clusterId)
-  const previous = (await repository.ids()).length === 0 ? null : await repository.find(null)
-  const copyOf = await resumeCopies(connections, previous)
-  let znodes = await saveZnodes(connections, excludedZnodes)
-  let round = await copyRound(connections, copyOf)
-  let { copiedBytes } = round
-  // The first round may have taken hours.
-  if (round.overtaken !== null) znodes = await saveZnodes(connections, excludedZnodes)
-  for (let count = 1; round.overtaken !== null; count++) {
-    if (count === maxRounds)
-      throw new BackupError(
-        `${round.overtaken} loses records faster than they are copied. Fix: raise --throttle, or its retention or min.compaction.lag.ms`,
-      )
-    round = await copyRound(connections, copyOf)
-    copiedBytes += round.copiedBytes
+  const earlierIds = await repository.ids()
+  const previous = earlierIds.length === 0 ? null : await repository.read(earlierIds.at(-1)!)
+  checkClock(previous, cluster.clock.wallMs())
+
+  const generation = await Generation.open(repository, previous)
+  const copy = new ClusterCopy(connections, generation, previous)
+  const checksObjects =
+    options.checksObjects || previous === null || isObjectCheckDue(previous, cluster.clock.wallMs())
+  const objects = checksObjects ? await repository.listObjects() : null
+  if (objects !== null) await copy.checkObjects(objects)
+
+  const { cut, znodes } = await copyUntilConsistent(connections, generation, copy, options)
+  const { timeMs, skipped } = cut
+  checkClock(previous, timeMs)
+  const backup: Backup = {
+    version: formatVersion,
+    id: backupIdAt(timeMs),
+    clusterId,
+    timeMs,
+    chroot,
+    znodes,
+    topics: await copy.finish(cut),
+    skipped,
+    objectsCheckedMs: checksObjects ? timeMs : previous!.objectsCheckedMs,
   }
-  const { timeMs, topics } = round
-  if (previous !== null && timeMs <= previous.timeMs)
-    throw new BackupError(`Backup ${previous.id} is from the future. Fix: correct this machine's clock`)
-  const id = new Date(timeMs).toISOString().replace(/\W/g, '')
-  const backup: Backup = { id, clusterId, timeMs, chroot, znodes, topics }
-  await checkLock()
+  // Once the manifest exists, no later backup looks into this generation again.
+  await removeObjects(pruning, generation.unusedBy(backup))
+  await lock.check()
+  // Pruning relies on each backup continuing its predecessor. The manifest of a killed run may have arrived late.
+  if ((await repository.ids()).at(-1) !== previous?.id)
+    throw new BackupError(
+      `Another backup has appeared in ${repository.address} meanwhile. Fix: back up again`,
+    )
   await repository.commit(backup)
+  for (const { name, reason } of skipped) reporter.warn(`Topic ${name} is left out, because ${reason}`)
   await createAdminZnode(connections, chroot + lastBackupPath)
   await zk.retry(() => zk.setData(chroot + lastBackupPath, String(timeMs)))
-  return { backup, copiedBytes, pruned: await repository.prune(isExpired, checkLock) }
+
+  const expired = new Set(options.isExpired === undefined ? [] : expiredAmong(earlierIds, options.isExpired))
+  for (const id of cut.backupsInUse)
+    if (expired.delete(id))
+      reporter.warn(
+        `Backup ${id} is not pruned, because an unfinished restore needs it. Fix: repeat that restore, or delete its topics`,
+      )
+  const pruned = await prune(pruning, [...earlierIds, backup.id], [...expired])
+  if (objects !== null) await sweep(pruning, objects)
+  return { backup, copiedBytes: copy.copiedBytes, pruned }
 }
 
-async function saveZnodes({ zk, chroot, repository }: Connections, excluded: readonly string[]) {
-  const { zxid, znodes } = await zk.snapshot('/', path => isSaved(path, chroot, excluded))
-  const id = await repository.storeZnodes(znodes)
-  return { id, zxid: `0x${zxid.toString(16)}`, count: znodes.length, excluded: [...excluded] }
-}
-
-/** Starts each partition's copy from the previous backup, and from the segments of runs that were interrupted since. */
-async function resumeCopies(connections: Connections, previous: Backup | null) {
-  const store = connections.repository.segments
-  const stored = new Set((await store.list('')).sort())
-  const copies = new Map<string, PartitionCopy>()
-  const copyOf = ({ topic, topicId, partition }: RemotePartition) => {
-    const source = { topic, topicId, partition }
-    return getOrInsert(copies, folderOf(source), () => new PartitionCopy(connections, source, stored))
+async function copyUntilConsistent(
+  connections: Connections,
+  generation: Generation,
+  copy: ClusterCopy,
+  { excludedZnodes = [], excludedTopics = [] }: BackupOptions,
+) {
+  const { zk, chroot, reporter } = connections
+  const saveZnodes = async () => {
+    const { zxid, znodes } = await zk.snapshot('/', path => isSaved(path, chroot, excludedZnodes))
+    const stored = await generation.storeZnodes(znodes)
+    return { ...stored, zxid: `0x${zxid.toString(16)}`, count: znodes.length, excluded: [...excludedZnodes] }
   }
-  for (const saved of partitionsOf(previous?.topics ?? []))
-    Object.assign(copyOf(saved), { segments: saved.segments, copiedTo: saved.endOffset })
-  for (const name of [...stored].flatMap(object => segmentOfManifest(object) ?? [])) {
-    const copy = copyOf(name)
-    const endOffset = copy.segments.at(-1)?.endOffset ?? 0
-    if (name.startOffset < endOffset || !objectsOf(name).every(object => stored.has(object))) continue
-    const found = await readSegment(store, name)
-    if (found.createdMs <= (previous?.timeMs ?? 0)) continue
-    if (name.startOffset > endOffset) copy.segments = []
-    copy.segments.push({ ...found, endOffset: found.endOffset + 1, leaderEpoch: found.epochs.at(-1)!.epoch })
+  const selection = {
+    isExcluded: (topic: string) => excludedTopics.some(pattern => matches(topic, pattern)),
+    // The lock keeps restores from changing their markers during the backup.
+    restores: await readRestoreMarkers(connections),
   }
-  return copyOf
+  let znodes = await saveZnodes()
+  for (let round = 1; ; round++) {
+    const { cut, overtaken } = await copy.copyRound(selection)
+    if (overtaken === null) {
+      for (const pattern of excludedTopics)
+        if (!cut.skipped.some(({ name }) => matches(name, pattern)))
+          reporter.warn(`--exclude-topic ${pattern} matches no topic that this user can see`)
+      return { cut, znodes }
+    }
+    if (round === maxRounds)
+      throw new BackupError(
+        `${overtaken} loses records faster than they are copied. Fix: raise --throttle, raise the topic's retention or min.compaction.lag.ms, or use --exclude-topic`,
+      )
+    // The first round may have taken hours, and the znodes should be about as old as the cut.
+    if (round === 1) znodes = await saveZnodes()
+  }
 }
 
-async function copyRound(connections: Connections, copyOf: (source: RemotePartition) => PartitionCopy) {
-  const sizes = await localSizes(connections.cluster)
-  const { timeMs, topics } = await takeCut(connections)
-  const tasks = topics.flatMap(topic =>
-    topic.partitions.map((_, partition) => {
-      const name = `${topic.name}-${partition}`
-      const copy = copyOf({ topic: topic.name, topicId: topic.topicId, partition })
-      return { name, topic, copy, localBytes: sizes.get(name) ?? 0 }
-    }),
+function matches(topic: string, pattern: string): boolean {
+  return pattern.endsWith('*') ? topic.startsWith(pattern.slice(0, -1)) : topic === pattern
+}
+
+function checkClock(previous: Backup | null, nowMs: number): void {
+  if (previous !== null && nowMs <= previous.timeMs)
+    throw new BackupError(`Backup ${previous.id} is from the future. Fix: correct this machine's clock`)
+}
+
+/** Listing all objects is the only step whose cost grows with the repository, so a large repository is listed once a day. */
+function isObjectCheckDue(previous: Backup, nowMs: number): boolean {
+  if (nowMs - previous.objectsCheckedMs >= objectCheckIntervalMs) return true
+  const partitions = partitionsOf(previous.topics)
+  let segmentCount = 0
+  for (const { pages, segments } of partitions)
+    segmentCount += pages.reduce((sum, page) => sum + page.segmentCount, segments.length)
+  return (
+    segmentCount <= Math.max(cheapListing.segments, cheapListing.segmentsPerPartition * partitions.length)
   )
-  const estimate = tasks.reduce(
-    (sum, { copy, localBytes }) => sum + Math.max(0, localBytes - sizeOf([copy])),
-    0,
-  )
-  const report = connections.reporter.progress('Copied', estimate)
-  const result = { timeMs, copiedBytes: 0, overtaken: null as string | null }
-  const onBytes = (count: number) => {
-    result.copiedBytes += count
-    report(count)
-  }
-  await inParallel(tasks, async ({ name, topic, copy, localBytes }, worker) => {
-    if (!(await copy.extend({ topic, timeMs, localBytes, worker, onBytes }))) result.overtaken = name
-  })
-  const saved = topics.map(topic => ({
-    ...topic,
-    partitions: topic.partitions.map(({ startOffset, endOffset }, partition) => {
-      const { segments } = copyOf({ topic: topic.name, topicId: topic.topicId, partition })
-      return { startOffset, endOffset, segments }
-    }),
-  }))
-  return { ...result, topics: saved }
-}
-
-/** The size of each partition's largest replica. */
-function localSizes(cluster: Cluster): Promise<Map<string, number>> {
-  const admin = new Admin(cluster)
-  return cluster.retry(async () => {
-    const { brokers } = await admin.describeCluster()
-    const directories = await Promise.all(brokers.map(({ id }) => admin.describeLogDirs(id)))
-    const replicas = directories.flat().flatMap(({ replicas }) => replicas)
-    replicas.sort((a, b) => a.sizeBytes - b.sizeBytes)
-    return new Map(replicas.map(({ topic, partition, sizeBytes }) => [`${topic}-${partition}`, sizeBytes]))
-  })
 }

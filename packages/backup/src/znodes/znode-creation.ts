@@ -1,40 +1,75 @@
 import { createHash, randomUUID } from 'node:crypto'
 import type { Operation, ZooKeeper } from '@vivarium/zookeeper-client'
-import { permission } from '@vivarium/zookeeper-protocol'
-import { inParallel, type Reporter } from '../common.ts'
+import { parentOf, permission } from '@vivarium/zookeeper-protocol'
+import { inParallel } from '../parallel.ts'
+import type { Reporter } from '../reporter.ts'
 import type { SavedZnode } from '../repository/format.ts'
+import { ifDenied } from './paths.ts'
 import { sequenceOf } from './znode-snapshot.ts'
 
 const concurrency = 64
+const temporaryUser = 'vivarium-restore'
+/** Limit for one multi request, well below the 1 MB that servers accept. */
+const maxRequestBytes = 256 * 1024
 const maxSequenceSteps = 1_000_000
 
 export const dataOf = ({ data }: Pick<SavedZnode, 'data'>): Buffer | null =>
   data === null ? null : Buffer.from(data, 'base64')
 
-/** Creates znodes, parents first. `existing` ones only have their sequence numbers advanced. */
+/**
+ * Creates znodes, parents first, and advances the sequence counters of these and of the `existing` znodes.
+ *
+ * The saved ACL of a parent may not let this client create its children. Until the children exist, the ACL
+ * therefore also names a temporary identity. A repetition that passes the same `secret` has the same identity,
+ * so it can complete the work of an interrupted call, and remove the identity from the `existing` znodes too.
+ */
 export async function createZnodes(
   zk: ZooKeeper,
   znodes: readonly SavedZnode[],
   existing: readonly SavedZnode[],
   { warn }: Reporter,
+  secret: string = randomUUID(),
 ): Promise<void> {
-  // A parent's ACL may not let this client create its children. Until they exist, it also names a one-time identity.
-  const isOpen = ({ acl }: SavedZnode) =>
-    acl.some(({ id, perms }) => id.scheme === 'world' && perms === permission.ALL)
-  const guarded = new Set(znodes.filter(znode => znode.sequence > 0 && !isOpen(znode)))
-  const password = `vivarium-restore:${randomUUID()}`
-  const id = `vivarium-restore:${createHash('sha1').update(password).digest('base64')}`
-  const own = { perms: permission.ALL, id: { scheme: 'digest', id } }
+  const all = [...znodes, ...existing]
+  const guarded = new Set(all.filter(needsTemporaryIdentity))
+  const password = `${temporaryUser}:${secret}`
+  const id = `${temporaryUser}:${createHash('sha1').update(password).digest('base64')}`
+  const temporaryEntry = { perms: permission.ALL, id: { scheme: 'digest', id } }
   if (guarded.size > 0) await zk.addAuth('digest', password)
+
+  const paths = new Set(all.map(({ path }) => path))
   const create = (znode: SavedZnode) =>
-    zk.retry(() =>
-      zk.createRecursive(znode.path, dataOf(znode), guarded.has(znode) ? [...znode.acl, own] : znode.acl),
-    )
+    zk.retry(async () => {
+      // A parent that is not restored, such as Kafka's `/config`, must not inherit the ACL of one child.
+      const parent = parentOf(znode.path)!
+      if (!paths.has(parent) && (await zk.exists(parent)) === null) await zk.createRecursive(parent)
+      await zk.createRecursive(
+        znode.path,
+        dataOf(znode),
+        guarded.has(znode) ? [...znode.acl, temporaryEntry] : znode.acl,
+      )
+    })
   for (const level of Object.values(Object.groupBy(znodes, ({ path }) => path.split('/').length)))
     await inParallel(level!, create, concurrency)
-  const parents = [...znodes, ...existing].filter(({ sequence }) => sequence > 0)
+  const parents = all.filter(({ sequence }) => sequence > 0)
   await inParallel(parents, znode => zk.retry(() => advanceSequence(zk, znode, warn)))
-  await inParallel(guarded, ({ path, acl }) => zk.setAcl(path, acl), concurrency)
+
+  const removeIdentity = ({ path }: SavedZnode) =>
+    zk.retry(async () => {
+      // An ACL that this client may not read does not have the identity.
+      const found = await zk.getAcl(path).catch(ifDenied)
+      if (found?.acl.some(entry => entry.id.id === id))
+        await zk.setAcl(
+          path,
+          found.acl.filter(entry => entry.id.id !== id),
+          found.stat.aversion,
+        )
+    })
+  await inParallel(guarded, removeIdentity, concurrency)
+}
+
+function needsTemporaryIdentity({ sequence, acl }: SavedZnode): boolean {
+  return sequence > 0 && !acl.some(({ id, perms }) => id.scheme === 'world' && perms === permission.ALL)
 }
 
 /** New sequential znodes must sort after the restored ones. The only way to advance the counter is to create children. */
@@ -50,5 +85,12 @@ async function advanceSequence(
   const step = (['create', 'delete'] as const).map(
     (op): Operation => ({ op, path: `${path}/vivarium-restore` }),
   )
-  for (let left = steps; left > 0; left -= 250) await zk.multi(Array(Math.min(left, 250)).fill(step).flat())
+  const stepsPerRequest = Math.min(250, Math.ceil(maxRequestBytes / (2 * Buffer.byteLength(path) + 128)))
+  for (let left = steps; left > 0; left -= stepsPerRequest) {
+    const result = await zk.multi(Array(Math.min(left, stepsPerRequest)).fill(step).flat()).catch(ifDenied)
+    if (result === null)
+      return warn(
+        `Sequential children of ${path} continue at ${sequence - left}, not at ${sequence}, because this user may not create children there`,
+      )
+  }
 }

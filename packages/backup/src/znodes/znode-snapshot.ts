@@ -12,8 +12,9 @@ import {
 } from '@vivarium/zookeeper-protocol'
 import { ownerKind } from '@vivarium/zookeeper-server/internal'
 import { BackupError } from '../backup-error.ts'
-import { ifMissing, inParallel } from '../common.ts'
+import { inParallel } from '../parallel.ts'
 import type { SavedZnode } from '../repository/format.ts'
+import { ifMissing } from './paths.ts'
 
 const concurrency = 64
 const maxAttempts = 1_000

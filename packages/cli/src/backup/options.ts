@@ -1,7 +1,9 @@
-import { resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Connections, Reporter } from '@vivarium/backup/internal'
-import { Repository, SnapshotClient } from '@vivarium/backup/internal'
+import { markerName, Repository, SnapshotClient } from '@vivarium/backup/internal'
 import { DirectoryStore, persistent, S3Store, Throttle, withPrefix } from '@vivarium/log-storage'
+import { AssertionError } from '@vivarium/platform'
 import { nodeClock, nodeDisk } from '@vivarium/platform/node'
 import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-client'
 import type { CommandIo } from '../io.ts'
@@ -11,6 +13,7 @@ import { chosenProfile } from '../tool/profiles.ts'
 import { Progress, transferText } from '../tool/progress.ts'
 import { ToolError } from '../tool/tool-error.ts'
 import { zooKeeperAccess } from '../zookeeper-access.ts'
+import { parsePlace } from './place.ts'
 
 export const placeOptions = {
   backup: { argument: '<place>', about: 'Where the backups are: a directory, or s3://bucket/prefix.' },
@@ -50,26 +53,25 @@ export function reporterOn(io: CommandIo): Reporter {
   }
 }
 
-export async function openRepository(options: Options<PlaceOption>): Promise<Repository> {
-  const place = options.filled('backup') ?? options.required('backup')
-  if (!place.includes('://')) return new Repository(new DirectoryStore(nodeDisk, resolve(place)))
-  const [, bucket, prefix] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/.exec(place) ?? []
-  if (bucket === undefined)
-    throw new UsageError(`--backup takes a directory or s3://bucket/prefix, not ${place}`)
-  const endpoint = options.url('s3-endpoint') ?? process.env.AWS_ENDPOINT_URL ?? null
-  const region = endpoint === null ? null : (process.env.AWS_REGION ?? 'us-east-1')
-  const settings = {
-    bucket,
-    region,
-    endpoint,
-    usesPathStyle: endpoint !== null,
-    storageClass: null,
-    accessKey: null,
+export async function openRepository(
+  options: Options<PlaceOption>,
+  warn: Reporter['warn'],
+): Promise<Repository> {
+  const place = parsePlace(options.filled('backup') ?? options.required('backup'), warn)
+  if ('directory' in place) {
+    const problem = `--s3-endpoint needs a place such as s3://bucket/prefix, but ${place.directory} is a local directory`
+    if (options.has('s3-endpoint')) {
+      if (!existsSync(join(place.directory, markerName))) throw new UsageError(problem)
+      warn(problem)
+    }
+    return new Repository(new DirectoryStore(nodeDisk, place.directory))
   }
-  const store = await S3Store.open(settings).catch((error: Error) => {
-    throw new ToolError(error.message.replace('rsm.config.storage.s3.bucket.name', '--backup'))
-  })
-  return new Repository(withPrefix(persistent(store, nodeClock), prefix ? `${prefix}/` : ''))
+  const store = await S3Store.openConfigured(place.bucket, options.url('s3-endpoint')).catch(
+    (error: Error) => {
+      throw new ToolError(error.message.replace('rsm.config.storage.s3.bucket.name', '--backup'))
+    },
+  )
+  return new Repository(withPrefix(persistent(store, nodeClock), place.prefix))
 }
 
 /** Connects to the ensemble of `--zookeeper`, or of the named or local cluster. The client ignores the chroot. */
@@ -96,13 +98,18 @@ export async function openConnections(
 ): Promise<Connections & AsyncDisposable> {
   const bytesPerSecond =
     options.integer('throttle', { min: 1, max: Number.MAX_SAFE_INTEGER }) ?? defaultThrottle
-  const repository = await openRepository(options)
+  const reporter = reporterOn(io)
+  const repository = await openRepository(options, reporter.warn)
   const cluster = await connect(options.required('bootstrap-server'), options.value('command-config'), io)
   const { zk, chroot } = await openEnsemble(options).catch(error =>
     cluster.close().then(() => Promise.reject(error)),
   )
   return {
-    ...{ cluster, zk, chroot, repository, reporter: reporterOn(io) },
+    cluster,
+    zk,
+    chroot,
+    repository,
+    reporter,
     throttle: new Throttle(nodeClock, () => bytesPerSecond),
     [Symbol.asyncDispose]: () => zk.close().then(() => cluster.close()),
   }
@@ -110,7 +117,13 @@ export async function openConnections(
 
 /** Turns failures of ZooKeeper, disks and buckets into messages for the user. Bugs keep their stack. */
 export function explain(error: Error): never {
-  if (error instanceof ToolError || error instanceof UsageError || error instanceof TypeError) throw error
+  if (
+    error instanceof ToolError ||
+    error instanceof UsageError ||
+    error instanceof TypeError ||
+    error instanceof AssertionError
+  )
+    throw error
   const isDenied = error instanceof ZooKeeperError && error.code === errorCode.NOAUTH
   const fix = '. Fix: use credentials with all permissions on this znode, or back up with --exclude-znode'
   throw new ToolError(error.message + (isDenied ? fix : ''))

@@ -2,11 +2,19 @@ import { existsSync } from 'node:fs'
 import {
   type Backup,
   BackupError,
+  compareWithCluster,
+  expiringNext,
   holdsPositions,
+  type PruningRule,
   partitionsOf,
+  repositoryAccess,
   sizeOf,
+  type TopicComparison,
   takeBackup,
+  verifyBackup,
 } from '@vivarium/backup/internal'
+import { splitList } from '@vivarium/platform/internal/base'
+import { nodeClock, nodeRandom } from '@vivarium/platform/node'
 import { pathProblem } from '@vivarium/zookeeper-protocol'
 import {
   ensembleOptions,
@@ -41,7 +49,11 @@ const spec = {
     ...ensembleOptions,
     ...placeOptions,
     list: { about: 'List the complete backups. Needs no cluster.' },
-    verify: { about: 'Read a backup, and check every checksum. Needs no cluster.' },
+    verify: { about: 'Read a whole backup, and check that it can be restored. Needs no cluster.' },
+    compare: {
+      about: 'With verify, also compare every saved record with the running cluster.',
+      yieldsAbbreviations: true,
+    },
     'backup-id': { argument: '<id>', about: 'The backup to verify.', default: 'the newest' },
     throttle: { ...takesRate, about: 'Maximum rate of copying.', default: '50MB' },
     'keep-last': { argument: '<count>', about: 'Afterwards, prune all but this many backups.' },
@@ -51,6 +63,16 @@ const spec = {
         'Afterwards, prune backups older than this, such as 30d or 6mo, unless --keep-last keeps them. Here, 6m means 6mo.',
     },
     'exclude-znode': { argument: '<path>', about: 'Leave out this subtree.', isRepeatable: true },
+    'exclude-topic': {
+      argument: '<topic>',
+      about: 'Leave out this topic. A name that ends with * is a prefix.',
+      isRepeatable: true,
+      yieldsAbbreviations: true,
+    },
+    'check-objects': {
+      about: 'Check that all reused objects still exist. A large repository is otherwise checked once a day.',
+      yieldsAbbreviations: true,
+    },
     ...changeOptions,
     execute: { ...changeOptions.execute, yieldsAbbreviations: true },
     'dry-run': { about: 'List the backups that would be pruned, and neither back up nor prune.' },
@@ -66,7 +88,12 @@ const spec = {
 export const run = tool<keyof typeof spec.options>(spec, (options, io, out) => {
   const [action, other] = options.among(['list', 'verify'])
   if (other !== undefined) throw new UsageError('Pass either list or verify')
-  if (options.has('backup-id') && action !== 'verify') throw new UsageError('--backup-id is only for verify')
+  const [forVerify] = options.among(['backup-id', 'compare'])
+  if (forVerify !== undefined && action !== 'verify')
+    throw new UsageError(`--${forVerify} is only for verify`)
+  const [forBackup] = options.among(['exclude-topic', 'check-objects'])
+  if (forBackup !== undefined && action !== undefined)
+    throw new UsageError(`${action} takes no --${forBackup}`)
   if (action !== undefined && options.has('dry-run'))
     throw new UsageError(`${action} changes nothing, so it takes no --dry-run`)
   refuseMistypedAction(options)
@@ -79,7 +106,7 @@ export const run = tool<keyof typeof spec.options>(spec, (options, io, out) => {
  */
 function refuseMistypedAction(options: Given<typeof spec>): void {
   const word = options.positional('backup')
-  if (word === null || /[/\\]/.test(word) || existsSync(word)) return
+  if (word === null || /[/\\:~]/.test(word) || existsSync(word)) return
   throw new UsageError(
     `${word} is neither list nor verify, nor an existing directory. For a new directory, write ./${word}`,
   )
@@ -97,7 +124,7 @@ function oldestKeptMs(age: string, out: Output): number {
   return ms
 }
 
-function summaryOf({ id, clusterId, timeMs, znodes, topics: all }: Backup, out: Output) {
+function summaryOf({ id, clusterId, timeMs, znodes, topics: all, skipped }: Backup, out: Output) {
   const topics = all.map(({ name }) => name).filter(name => !holdsPositions(name))
   const data = {
     id,
@@ -107,15 +134,17 @@ function summaryOf({ id, clusterId, timeMs, znodes, topics: all }: Backup, out: 
     sizeBytes: sizeOf(partitionsOf(all)),
     znodes: znodes.count,
     zxid: znodes.zxid,
+    skippedTopics: skipped,
   }
+  const leftOut = skipped.length === 0 ? '' : `, left out: ${skipped.map(({ name }) => name).join(' ')}`
   return {
     data,
-    text: `topics: ${topics.length} (${out.size(data.sizeBytes)}), znodes: ${znodes.count} (zxid ${znodes.zxid})`,
+    text: `topics: ${topics.length} (${out.size(data.sizeBytes)}), znodes: ${znodes.count} (zxid ${znodes.zxid})${leftOut}`,
   }
 }
 
 async function list(options: Given<typeof spec>, io: CommandIo, out: Output): Promise<number> {
-  const repository = await openRepository(options)
+  const repository = await openRepository(options, reporterOn(io).warn)
   const ids = await repository.ids()
   if (ids.length === 0) out.text(`${repository.address} has no complete backup.\n`)
   let exitCode = 0
@@ -135,39 +164,92 @@ async function list(options: Given<typeof spec>, io: CommandIo, out: Output): Pr
   return exitCode
 }
 
+async function connect(options: Given<typeof spec>, io: CommandIo) {
+  const addressed = await addProfile<keyof typeof spec.options>({ ...spec, defaultCluster: 'local' }, options)
+  return openConnections(addressed, io, defaultThrottle)
+}
+
 async function verify(options: Given<typeof spec>, io: CommandIo, out: Output): Promise<number> {
-  const repository = await openRepository(options)
-  const backup = await repository.find(options.filled('backup-id'))
-  await repository.verify(backup, backup.topics, reporterOn(io))
+  await using connections = options.has('compare') ? await connect(options, io) : null
+  const reporter = reporterOn(io)
+  const access =
+    connections === null
+      ? {
+          repository: await openRepository(options, reporter.warn),
+          reporter,
+          clock: nodeClock,
+          random: nodeRandom,
+        }
+      : repositoryAccess(connections)
+  const backup = await verifyBackup(access, options.filled('backup-id'))
   const { data, text } = summaryOf(backup, out)
-  out.result(data, `Backup ${backup.id} is intact; ${text}.\n`)
-  return 0
+  if (connections === null) {
+    out.result(data, `Backup ${backup.id} is intact; ${text}.\n`)
+    return 0
+  }
+  const comparison = await compareWithCluster(connections, backup)
+  const agrees = comparison.every(({ mismatches }) => mismatches.length === 0)
+  const comparedCount = comparison.filter(({ status }) => status === 'compared').length
+  const verdict = agrees
+    ? `and agrees with the cluster (topics compared: ${comparedCount} of ${comparison.length})`
+    : 'but differs from the cluster'
+  out.result(
+    { ...data, comparison },
+    `Backup ${backup.id} is intact, ${verdict}; ${text}.\n${comparison.map(describeComparison).join('')}`,
+  )
+  return agrees ? 0 : 1
+}
+
+function describeComparison({
+  topic,
+  status,
+  changedConfigs,
+  mismatches,
+  ...counts
+}: TopicComparison): string {
+  if (status !== 'compared') return `  ${topic}: ${status}\n`
+  const configs = changedConfigs.length === 0 ? '' : `, changed configuration: ${changedConfigs.join(' ')}`
+  const summary = `equal records: ${counts.equalRecords}, removed from the cluster: ${counts.removedRecords}, newer offsets: ${counts.newerOffsets}`
+  return `  ${topic}: ${summary}${configs}\n${mismatches.map(mismatch => `    ${mismatch}\n`).join('')}`
 }
 
 async function backUp(options: Given<typeof spec>, io: CommandIo, out: Output): Promise<number> {
   const count = options.integer('keep-last', { min: 1 })
   const age = options.value('keep-within')
   const oldestMs = age === null ? Number.POSITIVE_INFINITY : oldestKeptMs(age, out)
-  const isExpired = ({ timeMs }: Backup, newerCount: number) =>
+  const isExpired: PruningRule = ({ timeMs }, newerCount) =>
     (count ?? age) !== null && newerCount >= (count ?? 0) && timeMs < oldestMs
   const excludedZnodes = options.values('exclude-znode')
   for (const path of excludedZnodes)
     if (pathProblem(path) !== null) throw new UsageError(`--exclude-znode ${path}: ${pathProblem(path)}`)
+  const excludedTopics = options.values('exclude-topic').flatMap(text => splitList(text))
+  for (const pattern of excludedTopics)
+    if (!/^[\w.-]+\*?$/.test(pattern))
+      throw new UsageError(
+        `--exclude-topic takes the name of a topic, or a prefix followed by *, not ${pattern}`,
+      )
   if (isDryRun(options)) {
-    const expiring = await (await openRepository(options)).expiringNext(isExpired)
+    const expiring = await expiringNext(await openRepository(options, reporterOn(io).warn), isExpired)
     for (const id of expiring) out.result({ id, isDryRun: true }, `Would prune backup ${id}.\n`)
     if (expiring.length === 0) out.text('No backup would be pruned.\n')
     out.notice(dryRunNotice)
     return 0
   }
-  const addressed = await addProfile<keyof typeof spec.options>({ ...spec, defaultCluster: 'local' }, options)
-  await using connections = await openConnections(addressed, io, defaultThrottle)
+  await using connections = await connect(options, io)
   process.umask(0o077)
-  const { backup, copiedBytes, pruned } = await takeBackup(connections, { excludedZnodes, isExpired })
+  const checksObjects = options.has('check-objects')
+  const { backup, copiedBytes, pruned } = await takeBackup(connections, {
+    excludedZnodes,
+    excludedTopics,
+    checksObjects,
+    isExpired,
+  })
   const { data, text } = summaryOf(backup, out)
+  const place = connections.repository.address
+  const verdict = backup.skipped.length === 0 ? 'is complete' : 'is complete, except for the topics left out'
   out.result(
-    { ...data, copiedBytes, pruned },
-    `Backup ${backup.id} is complete; ${text}; ${out.size(copiedBytes)} copied.\n`,
+    { ...data, place, copiedBytes, pruned },
+    `Backup ${backup.id} ${verdict}; ${text}; ${out.size(copiedBytes)} copied to ${place}.\n`,
   )
   out.text(`${pruned.map(id => `Pruned backup ${id}.\n`).join('')}${secrecy}\n`)
   return 0

@@ -12,7 +12,7 @@ import { until } from '../../../test-support/src/until.ts'
 import { startCluster } from '../../../testing/src/index.ts'
 import { runCommand } from '../run-command.ts'
 
-const fixture = new URL('../fixtures/backup-1.json.gz', import.meta.url)
+const fixtureOf = (version: number) => new URL(`../fixtures/backup-${version}.json.gz`, import.meta.url)
 const readOnly = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }]
 const brokerSettings = {
   'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
@@ -139,7 +139,11 @@ before(async () => {
   await producer.abort()
   // A new format version adds a fixture. Existing ones never change.
   if (process.env.NEW_FIXTURE)
-    await writeFile(fixture, await pack(join(folder, 'first'), await survey(source)), { flag: 'wx' })
+    await writeFile(
+      fixtureOf(Number(process.env.NEW_FIXTURE)),
+      await pack(join(folder, 'first'), await survey(source)),
+      { flag: 'wx' },
+    )
 })
 
 after(async () => {
@@ -176,13 +180,14 @@ test('a whole cluster is restored under another chroot, and clients continue', a
   assert.match((await target.run('backup', place)).stderr, /has the backups of cluster/)
 })
 
-test('a backup of format version 1 restores whole', async () => {
-  const expected = await unpack(await readFile(fixture), join(folder, 'old'))
-  await using target = await open()
-  await target.admin.createTopics([{ name: 'orders', partitions: 3 }])
-  ok(await target.run('restore', join(folder, 'old', 'place'), '--execute'))
-  assert.deepEqual(await survey(target), expected)
-})
+for (const version of [1, 2])
+  test(`a backup of format version ${version} restores whole`, async () => {
+    const expected = await unpack(await readFile(fixtureOf(version)), join(folder, `old-${version}`))
+    await using target = await open()
+    await target.admin.createTopics([{ name: 'orders', partitions: 3 }])
+    ok(await target.run('restore', join(folder, `old-${version}`, 'place'), '--execute'))
+    assert.deepEqual(await survey(target), expected)
+  })
 
 test('every file is private, and damage to any of them is named before anything is written', async () => {
   const copy = join(folder, 'damaged')
@@ -324,4 +329,82 @@ test('the znodes of backups and restores are as protected as the brokers’ own'
   ok(await site.run('restore', directory, '--topic a --to b --execute'))
   for (const name of ['backup_lock', 'last_backup', 'restores'])
     assert.deepEqual((await zk.getAcl(`/admin/${name}`)).acl, acl, name)
+})
+
+test('a topic with the longest possible name is backed up to a directory, which the output names', async () => {
+  const topic = 'x'.repeat(249)
+  const directory = join(folder, 'long')
+  await source.servers.createTopic(topic)
+  await source.servers.produce(topic, ['record'])
+  const output = ok(await source.run('backup', directory, '--exclude-topic ord*'))
+  assert.ok(output.includes(`copied to ${directory}.`), output)
+  assert.match(output, /is complete, except .* left out: orders/)
+  ok(await source.run('restore', directory, `--topic ${topic} --to short`))
+  assert.deepEqual(await recordsOf(source, 'short'), await recordsOf(source, topic))
+  assert.match(
+    ok(await source.run('backup', directory, '--verify --compare')),
+    /agrees with the cluster.*orders: only in the cluster.*x: equal records: 1,/s,
+  )
+})
+
+test('zk restore from a backup keeps a znode that was created after the backup but before --at', async () => {
+  const { stat } = await source.zk.create('/config/shop/later')
+  const at = new Date(Number(stat.ctime) + 1).toISOString()
+  const words = ['restore', '/config/shop', '--at', at, '--zookeeper', source.servers.zookeeperConnect]
+  const { stderr } = await runCommand('zk', [...words, '--backup', place], '', { isShortName: true })
+  assert.match(stderr, /\/config\/shop\/later is left as it is/)
+  assert.notEqual(await source.zk.exists('/config/shop/later'), null)
+})
+
+test('a place that only looks remote is refused, unless a directory of that name already has backups', async t => {
+  const workingDirectory = process.cwd()
+  process.chdir(folder)
+  t.after(() => process.chdir(workingDirectory))
+  const entries = await readdir(folder)
+  const mistakes = [
+    's3:host.invalid/bucket',
+    's3:/bucket',
+    'me@host.invalid:/srv',
+    'sftp:me@host.invalid:/srv',
+    'nas:kafka',
+    '~/backups',
+    '$HOME/backups',
+  ]
+  for (const mistake of mistakes) {
+    const { exitCode, stderr } = await source.run('backup', mistake)
+    assert.ok(exitCode === 2 && stderr.includes(`write ./${mistake}`), stderr)
+  }
+  assert.deepEqual(await readdir(folder), entries)
+  assert.match((await runCommand('backup', ['list', 'C:\\none'])).stderr, /is not a Vivarium backup/)
+  ok(await source.run('backup', './~/backups'))
+  const verified = await runCommand('backup', ['verify', '~/backups'])
+  assert.match(ok(verified), /is intact/)
+  assert.match(verified.stderr, /~\/backups is the local directory/)
+})
+
+test('a restore leaves other Kafka clusters in the ensemble alone, and lists the znodes that it creates', async () => {
+  await using ensemble = await startCluster({ brokers: 0 })
+  await using site = await open({ zookeeper: `${ensemble.zookeeperConnect}/kafka` })
+  const { zk } = site
+  // The backup shows that /neighbour and the root are clusters. Only the ensemble shows that /later is a cluster.
+  const removed = [
+    '/neighbour/brokers/topics/deleted',
+    '/neighbour/kafka-acl/Topic/revoked',
+    '/kafka-acl/Topic/revoked',
+    '/later/config/topics/deleted',
+  ]
+  const signatureOf = (chroot: string) => [`${chroot}/brokers/ids`, `${chroot}/brokers/topics`]
+  for (const path of [...signatureOf('/neighbour'), ...signatureOf(''), ...removed, '/shop/a'])
+    await zk.createRecursive(path)
+  const directory = join(folder, 'shared')
+  ok(await site.run('backup', directory))
+  for (const path of [...removed, '/shop']) await zk.deleteRecursive(path)
+  for (const path of signatureOf('/later')) await zk.createRecursive(path)
+  assert.match(
+    ok(await site.run('restore', directory, '--dry-run')),
+    /create znode \/shop, and 1 below it\n.* cluster in \/\n.* in \/later\n.* in \/neighbour\n/,
+  )
+  ok(await site.run('restore', directory))
+  for (const path of removed) assert.equal(await zk.exists(path), null, path)
+  assert.notEqual(await zk.exists('/shop/a'), null)
 })

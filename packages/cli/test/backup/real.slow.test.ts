@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict'
-import { mkdtempDisposable } from 'node:fs/promises'
+import { mkdtempDisposable, readdir, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { Admin, Producer } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { unpack } from '../../../test-support/src/packed-folder.ts'
+import { readAll } from '../../../test-support/src/simulation/backup-stage.ts'
+import { StoredCluster } from '../../../test-support/src/stored-cluster.ts'
 import { startCluster, type TestCluster } from '../../../testing/src/index.ts'
 import { runCommand } from '../run-command.ts'
 
@@ -63,4 +67,53 @@ test('a busy queue of znodes is backed up with its counter', async () => {
   await restored.multi([job])
   const numbers = (await restored.getChildren('/queue')).children.sort().map(name => Number(name.slice(4)))
   assert.deepEqual([numbers.length, numbers.at(-1)! - numbers[0]!], [size + 1, size])
+})
+
+test('backups of format version 1 are restored, continued and pruned', async () => {
+  // Commit ceadb523 wrote this cluster and its two backups, each after one record for every topic.
+  const fixture = await readFile(new URL('../fixtures/backup-1-with-cluster.json.gz', import.meta.url))
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'backup-'))
+  const { ids } = (await unpack(fixture, folder.path)) as { ids: string[] }
+  await using servers = await StoredCluster.start(folder.path)
+  const place = join(folder.path, 'place')
+  const run = async (name: string, line: string) => {
+    const addresses = [
+      '--bootstrap-server',
+      servers.bootstrapServers,
+      '--zookeeper',
+      servers.zookeeperConnect,
+    ]
+    const { exitCode, stdout, stderr } = await runCommand(name, [
+      ...addresses,
+      '--backup',
+      place,
+      '--json',
+      ...line.split(' '),
+    ])
+    assert.deepEqual([exitCode, stderr.match(/Warning.*/g)], [0, null], stderr)
+    return JSON.parse(stdout)[0]
+  }
+  const valuesOf = async (topic: string) =>
+    (await readAll(servers.kafka, topic)).map(({ value }) => String(value))
+  await run('restore', `--backup-id ${ids[0]} --topic orders --to oldest`)
+  assert.deepEqual(await valuesOf('oldest'), ['first'])
+
+  await new Producer(servers.kafka).send([{ topic: 'orders', value: 'third' }])
+  await new Admin(servers.kafka).deleteTopics(['gone', 'oldest'])
+  assert.deepEqual((await run('backup', '--keep-last 2')).pruned, [ids[0]])
+  await run('backup', `--verify --backup-id ${ids[1]}`)
+  await run('backup', '--keep-last 1')
+  const logs = (await readdir(join(place, 'segments'), { recursive: true })).filter(name =>
+    name.endsWith('.log'),
+  )
+  const countOf = (topic: string) => logs.filter(name => name.startsWith(topic)).length
+  assert.deepEqual(['orders', 'people', 'gone'].map(countOf), [2, 2, 0])
+  await run('restore', '--topic orders,people --to a,b')
+  assert.deepEqual(
+    [await valuesOf('a'), await valuesOf('b')],
+    [
+      ['first', 'second', 'third'],
+      ['first', 'second'],
+    ],
+  )
 })

@@ -83,6 +83,51 @@ test('a subtree is written back with its ACLs, and ephemeral znodes stay as they
   assert.deepEqual((await zk.getAcl('/app/fixed')).acl, acl)
 })
 
+/** Returns a time of the server that is after all earlier writes, and before all later writes. */
+async function moment(): Promise<string> {
+  const { mtime } = await zk.setData('/', '')
+  let now = mtime
+  for (const _ of [1, 2]) {
+    const earlier = now
+    while (now === earlier) now = (await zk.setData('/', '')).mtime
+  }
+  return new Date(Number(mtime) + 1).toISOString()
+}
+
+test('logs that end before --at are refused, because the restore would delete newer znodes', async () => {
+  await zk.create('/stale')
+  await cp(join(folder, 'live'), join(folder, 'stopped'), {
+    recursive: true,
+    filter: path => !/snapshot\.[^0]/.test(path),
+  })
+  await zk.create('/stale/newer')
+  const restore = (at: string) =>
+    run(`restore /stale --at ${at} --zookeeper ${servers.zookeeperConnect}`, 'stopped')
+  const { exitCode, stderr } = await restore(await moment())
+  assert.equal(exitCode, 1)
+  assert.notEqual(await zk.exists('/stale/newer'), null)
+  const [, end] = /These logs end at .* or pass --at (\S+)/.exec(stderr)!
+  assert.match((await restore(end!)).stdout, /delete \/stale\/newer/)
+})
+
+test('a time inside a recursive deletion restores the whole subtree, but no unrelated deletion', async () => {
+  await using other = await ZooKeeper.connect(servers.zookeeperConnect)
+  for (const path of ['/shop/tree/a/1', '/shop/tree/a/2', '/shop/tree/b'])
+    await zk.createRecursive(path, path)
+  const expected = await servers.znodes('/shop')
+  for (const path of ['/shop/tree/obsolete', '/shop/job']) await zk.create(path)
+  await zk.delete('/shop/tree/obsolete')
+  await other.delete('/shop/job')
+  await other.deleteRecursive('/shop/tree/a')
+  const at = await moment()
+  await other.deleteRecursive('/shop/tree')
+  assert.match((await run('history /shop/tree')).stdout, /ends a recursive deletion of 5 znodes/)
+  const line = `restore /shop --at ${at} --zookeeper ${servers.zookeeperConnect}`
+  assert.equal(JSON.parse((await run(`${line} --exact --dry-run --json`)).stdout).length, 2)
+  assert.match((await run(line)).stderr, /inside a recursive deletion of \/shop\/tree.*The 3 znodes/)
+  assert.deepEqual(await servers.znodes('/shop'), expected)
+})
+
 test('after a missing or damaged log, the history begins at a later snapshot, and says so', async () => {
   await zk.create('/count', '0')
   let count = 0
@@ -90,12 +135,13 @@ test('after a missing or damaged log, the history begins at a later snapshot, an
     (await readdir(join(folder, name, 'version-2')))
       .filter(one => one.startsWith('log.'))
       .sort((a, b) => a.length - b.length || (a < b ? -1 : 1))
-  while ((await logsIn('live')).length < 9) await zk.setData('/count', `${++count}`)
+  const earlierLogs = (await logsIn('live')).length
+  while ((await logsIn('live')).length < earlierLogs + 7) await zk.setData('/count', `${++count}`)
   await servers.server(1).stop()
   assert.equal(JSON.parse((await run('history /count --json')).stdout).length, count + 1)
   for (const name of ['missing', 'damaged']) {
     await cp(join(folder, 'live'), join(folder, name), { recursive: true })
-    const file = join(folder, name, 'version-2', (await logsIn(name))[4]!)
+    const file = join(folder, name, 'version-2', (await logsIn(name))[earlierLogs + 2]!)
     await (name === 'missing' ? rm(file) : writeFile(file, (await readFile(file)).fill(7, 60, 64)))
     const { stdout, stderr } = await run('history /count --json', name)
     assert.match(stderr, /cannot begin at snapshot\.0/)

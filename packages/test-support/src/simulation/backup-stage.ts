@@ -5,9 +5,11 @@ import {
   planRestore,
   Repository,
   type RestoreOptions,
+  repositoryAccess,
   restoreBackup,
   SnapshotClient,
   takeBackup,
+  verifyBackup,
 } from '@vivarium/backup/internal'
 import { Admin, Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
 import { Throttle } from '@vivarium/log-storage'
@@ -67,7 +69,10 @@ export async function stage({
   const warnings: string[] = []
   const limits = { bytesPerSecond: Number.POSITIVE_INFINITY }
   const connections = {
-    ...{ cluster, zk: openZooKeeper(), chroot: '', repository: new Repository(store.from({ clock })) },
+    cluster,
+    zk: openZooKeeper(),
+    chroot: '',
+    repository: new Repository(store.from({ clock })),
     throttle: new Throttle(clock, () => limits.bytesPerSecond),
     reporter: { warn: (message: string) => warnings.push(message), progress: () => () => {} },
   }
@@ -81,9 +86,19 @@ export async function stage({
     return task
   }
   return {
-    ...{ ...site, ...connections, connections, options, store, remote, warnings, limits, run, openZooKeeper },
+    ...site,
+    ...connections,
+    connections,
+    options,
+    store,
+    remote,
+    warnings,
+    limits,
+    run,
+    openZooKeeper,
     admin: new Admin(cluster),
     backUp: (more?: BackupOptions) => run(takeBackup(connections, more)),
+    verify: (backupId: string | null = null) => run(verifyBackup(repositoryAccess(connections), backupId)),
     restore: (more: RestoreOptions = {}) =>
       run(planRestore(connections, more).then(plan => restoreBackup(connections, plan))),
     read: async (topic: string) =>

@@ -1,4 +1,11 @@
-import { type Connections, planRestore, restoreBackup, takeBackup } from '@vivarium/backup/internal'
+import {
+  type Connections,
+  planRestore,
+  repositoryAccess,
+  restoreBackup,
+  takeBackup,
+  verifyBackup,
+} from '@vivarium/backup/internal'
 import { SimulatedStore } from '../../../../test-support/src/simulation/remote-store.ts'
 import { connectionsOf } from './backup-connections.ts'
 import { type BackupModel, beginBackupModel } from './backup-model.ts'
@@ -107,13 +114,8 @@ export class Backups {
   async #verify(): Promise<void> {
     const backup = await this.#pickBackup()
     if (backup === undefined) return
-    await this.#command(
-      'verify',
-      { subject: backup.id, ...this.#randomInterruption() },
-      async ({ repository, reporter }) => {
-        const found = await repository.find(backup.id)
-        await repository.verify(found, found.topics, reporter)
-      },
+    await this.#command('verify', { subject: backup.id, ...this.#randomInterruption() }, connections =>
+      verifyBackup(repositoryAccess(connections), backup.id),
     )
   }
 

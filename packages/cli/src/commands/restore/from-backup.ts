@@ -1,5 +1,6 @@
-import { planRestore, restoreBackup, sizeOf } from '@vivarium/backup/internal'
+import { type RestorePlan, restoreBackup, sizeOf, withRestorePlan } from '@vivarium/backup/internal'
 import { splitList } from '@vivarium/platform/internal/base'
+import { parentOf } from '@vivarium/zookeeper-protocol'
 import { dryRunNotice, ensembleOptions, openConnections, placeOptions } from '../../backup/options.ts'
 import type { CommandIo } from '../../io.ts'
 import { keyValues } from '../../kafka-tools/client-properties.ts'
@@ -38,7 +39,15 @@ export async function restoreFromBackup(options: Options, io: CommandIo, out: Ou
     configs: Object.fromEntries(options.values('topic-config').flatMap(keyValues)),
   }
   await using connections = await openConnections(options, io, Number.POSITIVE_INFINITY)
-  const plan = await planRestore(connections, wishes)
+  await withRestorePlan(connections, wishes, async plan => {
+    printPlan(plan, out)
+    if (!options.has('dry-run')) await restoreBackup(connections, plan)
+  })
+  out.text(options.has('dry-run') ? dryRunNotice : 'The restore is complete.\n')
+  return 0
+}
+
+function printPlan(plan: RestorePlan, out: Output): void {
   const { id, clusterId, znodes } = plan.backup
   out.text(`Backup ${id} of cluster ${clusterId} is intact. Plan:\n`)
   for (const { source, target, action, positions } of plan.topics) {
@@ -57,9 +66,24 @@ export async function restoreFromBackup(options: Options, io: CommandIo, out: Ou
       `  ${action} topic ${target.name}: ${out.size(sizeBytes)}, partitions: ${target.partitions}, groups: ${groups.length}\n`,
     )
   }
-  if (plan.isWhole)
-    out.text(`  add missing users, quotas, ACLs, configurations and znodes, as of zxid ${znodes.zxid}\n`)
-  if (!options.has('dry-run')) await restoreBackup(connections, plan)
-  out.text(options.has('dry-run') ? dryRunNotice : 'The restore is complete.\n')
-  return 0
+  if (!plan.isWhole) return
+  out.text(`  add missing users, quotas, ACLs, configurations and znodes, as of zxid ${znodes.zxid}\n`)
+  // The JSON result is a list of topics, so with --json these lines go to standard error.
+  const print = (line: string) => (out.isJson ? out.notice(line) : out.text(`  ${line}\n`))
+  const { missing, skippedChroots } = plan.applications
+  for (const [root, count] of subtreesOf(missing.map(({ path }) => path)))
+    print(`create znode ${root}${count > 1 ? `, and ${count - 1} below it` : ''}`)
+  for (const chroot of skippedChroots) print(`skip the znodes of another Kafka cluster in ${chroot || '/'}`)
+}
+
+/** Groups paths into subtrees, and returns the size of each subtree by its root. */
+function subtreesOf(paths: readonly string[]): Map<string, number> {
+  const roots = new Map<string, string>()
+  const sizes = new Map<string, number>()
+  for (const path of paths.toSorted()) {
+    const root = roots.get(parentOf(path)!) ?? path
+    roots.set(path, root)
+    sizes.set(root, (sizes.get(root) ?? 0) + 1)
+  }
+  return sizes
 }

@@ -4,6 +4,7 @@ import type { SavedZnode } from '@vivarium/backup/internal'
 import { dataOf } from '@vivarium/backup/internal'
 import { structuredPatch } from 'diff'
 import { aclLines, hexDump } from '../../zk-shell/format.ts'
+import type { Deletion } from './recursive-deletions.ts'
 
 /** Znodes by path. */
 export type Tree = Map<string, SavedZnode>
@@ -19,6 +20,8 @@ export interface Change extends Difference {
   zxid: string
   /** Null in a backup, which has only the outcome of the changes since the one before. */
   session: string | null
+  /** Set if this change ends a recursive deletion. */
+  recursiveDeletion?: Pick<Deletion, 'count' | 'startMs'>
 }
 
 export interface Query {
@@ -35,6 +38,10 @@ export interface History {
   /** The wanted persistent znodes at `untilMs`. */
   tree: Tree
   changes: Change[]
+  /** The last transaction that was read; null if the source is a backup. */
+  lastZxid: bigint | null
+  /** The recursive deletions that were under way at `untilMs`, with the wanted znodes that they had removed by then. */
+  unfinishedDeletions: Deletion[]
   /** False for the paths that the source leaves out. */
   covers(path: string): boolean
 }

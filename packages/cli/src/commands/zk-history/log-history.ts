@@ -14,6 +14,7 @@ import {
 import { ToolError } from '../../tool/tool-error.ts'
 import { loadTree } from '../../zookeeper-files/snapshot.ts'
 import type { Change, History, Query } from './history.ts'
+import { type Deletion, DeletionRuns } from './recursive-deletions.ts'
 
 const hex = (value: bigint) => `0x${BigInt.asUintN(64, value).toString(16)}`
 const folderOf = (path: string) => (basename(path) === 'version-2' ? path : versionFolder(path))
@@ -57,6 +58,9 @@ async function replay(
 ): Promise<History> {
   const { tree, newestZxid, newestMs } = await load(base)
   const changes: Change[] = []
+  const runs = new DeletionRuns()
+  const unfinished = new Set<Deletion>()
+  let isPastTarget = false
   let [lastZxid, fromMs, toMs] = [base?.zxid ?? 0n, newestMs, newestMs]
   // A server that has got a snapshot from its leader has not logged the transactions in it.
   const checkNoneBefore = async (nextZxid: bigint) => {
@@ -66,25 +70,53 @@ async function replay(
   }
   for await (const entry of entriesFrom(folder, lastZxid)) {
     const { zxid, time } = entry.header
-    if (zxid > lastZxid + 1n) {
+    if (!isPastTarget && zxid > lastZxid + 1n) {
       if (BigInt.asUintN(32, zxid) > 1n) throw missingAfter(lastZxid)
       await checkNoneBefore(zxid)
     }
     toMs = Math.max(toMs, Number(time))
     if (zxid <= newestZxid || fromMs === 0) fromMs = toMs
-    else if (toMs > query.untilMs) break
+    else if (toMs > query.untilMs) isPastTarget = true
+    if (isPastTarget) {
+      // The tree stays as it is. Later transactions only show whether earlier deletions were part of a larger one.
+      if (!runs.hasOpenRun(query.untilMs, toMs)) break
+      for (const deletion of noteDeletions(runs, entry, () => undefined).values()) {
+        for (const child of deletion.children) unfinished.delete(child)
+        if (deletion.startMs <= query.untilMs) unfinished.add(deletion)
+      }
+      continue
+    }
     if (zxid === lastZxid) continue
     lastZxid = zxid
-    changes.push(
-      ...apply(tree, entry, path => query.listsChanges && zxid > newestZxid && query.isWanted(path)),
-    )
+    const deletions = noteDeletions(runs, entry, path => {
+      const node = query.isWanted(path) ? tree.nodes.get(path) : undefined
+      return node === undefined || node.kind === 'session' ? undefined : savedOf(path, node)
+    })
+    for (const change of apply(
+      tree,
+      entry,
+      path => query.listsChanges && zxid > newestZxid && query.isWanted(path),
+    )) {
+      const deletion = deletions.get(change.path)
+      if (deletion !== undefined && deletion.count > 1)
+        change.recursiveDeletion = { count: deletion.count, startMs: deletion.startMs }
+      changes.push(change)
+    }
   }
   if (toMs <= query.untilMs) await checkNoneBefore(2n ** 63n)
   const wanted = Iterator.from(tree.nodes).filter(
     ({ path, kind }) => kind !== 'session' && query.isWanted(path),
   )
   const znodes = new Map(wanted.map(node => [node.path, savedOf(node.path, node)]))
-  return { tree: znodes, changes, fromMs, toMs: Math.min(toMs, query.untilMs), covers: () => true }
+  return {
+    tree: znodes,
+    changes,
+    lastZxid,
+    unfinishedDeletions: [...unfinished],
+    fromMs,
+    toMs: Math.min(toMs, query.untilMs),
+    covers: () => true,
+  }
 }
 
 async function* entriesFrom(folder: string, fromZxid: bigint): AsyncGenerator<Entry> {
@@ -107,9 +139,29 @@ async function* entriesFrom(folder: string, fromZxid: bigint): AsyncGenerator<En
   }
 }
 
+const partsOf = (txn: Entry['txn']) => (txn.type === 'multi' ? txn.txns.map(part => part.txn) : [txn])
+
+/** Adds a transaction to its session's run of deletions, or ends that run. Returns its deletions by path. */
+function noteDeletions(
+  runs: DeletionRuns,
+  { header, txn }: Entry,
+  znodeAt: (path: string) => Deletion['znode'],
+): Map<string, Deletion> {
+  const deletions = new Map<string, Deletion>()
+  const parts = partsOf(txn)
+  // Some clients try to delete a parent first, and descend when that fails.
+  if (parts.some(({ type }) => type === 'error')) return deletions
+  for (const part of parts) {
+    if (part.type !== 'delete') runs.end(header.clientId)
+    else
+      deletions.set(part.path, runs.add(header.clientId, Number(header.time), part.path, znodeAt(part.path)))
+  }
+  return deletions
+}
+
 /** Applies a transaction, and returns its changes of the wanted znodes. */
 function apply(tree: DataTree, { header, txn }: Entry, isWanted: Query['isWanted']): Change[] {
-  const parts = txn.type === 'multi' ? txn.txns.map(part => part.txn) : [txn]
+  const parts = partsOf(txn)
   if (parts.some(({ type }) => type === 'error')) return []
   const written = parts.flatMap(part => ('path' in part && part.type !== 'check' ? [part.path] : []))
   const paths = txn.type === 'closeSession' ? tree.ephemeralsOf(header.clientId) : new Set(written)

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Repository } from '@vivarium/backup/internal'
-import { isSaved } from '@vivarium/backup/internal'
+import { isSaved, timeOfBackup } from '@vivarium/backup/internal'
 import { pathProblem } from '@vivarium/zookeeper-protocol'
 import { openRepository, placeOptions } from '../../backup/options.ts'
 import { defaultDataDirectory } from '../../installation.ts'
@@ -30,7 +30,7 @@ export async function readHistory(options: Options, query: Query): Promise<Histo
   const isRemote = options.has('zookeeper') || options.has('cluster') || Boolean(process.env.VIVARIUM_CLUSTER)
   if (sources.length > 1 || (sources.length === 0 && isRemote))
     throw new UsageError('Pass either --data-dir or --backup')
-  if (options.has('backup')) return historyInBackups(await openRepository(options), query)
+  if (options.has('backup')) return historyInBackups(await openRepository(options, query.warn), query)
   const dataDir = options.filled('data-dir') ?? join(defaultDataDirectory, 'server-1')
   return historyInLogs(dataDir, options.filled('data-log-dir') ?? dataDir, query)
 }
@@ -40,12 +40,20 @@ async function historyInBackups(
   { isWanted, untilMs, listsChanges }: Query,
 ): Promise<History> {
   const ids = await repository.ids()
-  const { timeMs: fromMs } = await repository.find(ids[0] ?? null)
-  let history: History = { tree: new Map(), changes: [], fromMs, toMs: fromMs, covers: () => true }
-  for (const id of ids) {
+  const fromMs = timeOfBackup(await repository.resolveId(ids[0] ?? null))
+  const earlier = ids.filter(id => timeOfBackup(id) <= untilMs)
+  let history: History = {
+    tree: new Map(),
+    changes: [],
+    lastZxid: null,
+    unfinishedDeletions: [],
+    fromMs,
+    toMs: fromMs,
+    covers: () => true,
+  }
+  for (const id of listsChanges ? earlier : earlier.slice(-1)) {
     const backup = await repository.read(id)
     const { timeMs, chroot, znodes } = backup
-    if (timeMs > untilMs) break
     const wanted = (await repository.znodesOf(backup)).filter(({ path }) => isWanted(path))
     const tree = new Map(wanted.map(znode => [znode.path, znode]))
     const covers = (path: string) => isSaved(path, chroot, znodes.excluded)

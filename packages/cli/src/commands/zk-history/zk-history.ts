@@ -26,10 +26,14 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     listsChanges: true,
     warn: reporterOn(io).warn,
   }).catch(explain)
-  for (const { timeMs, zxid, session, ...difference } of changes) {
+  for (const { timeMs, zxid, session, recursiveDeletion, ...difference } of changes) {
     const { data, text } = describe(difference)
     const origin = session === null ? `in the backup of zxid ${zxid}` : `zxid ${zxid}  session ${session}`
-    out.result({ timeMs, zxid, session, ...data }, `${iso(timeMs)}  ${origin}  ${text}`)
+    out.result({ timeMs, zxid, session, ...data, recursiveDeletion }, `${iso(timeMs)}  ${origin}  ${text}`)
+    if (recursiveDeletion !== undefined)
+      out.text(
+        `    This ends a recursive deletion of ${recursiveDeletion.count} znodes, which began at ${iso(recursiveDeletion.startMs)}.\n`,
+      )
   }
   const finding = covers(root) ? `Changes of ${root}: ${changes.length}` : `Backups leave out ${root}`
   const stream = out.isJson ? io.stderr : io.stdout

@@ -15,7 +15,8 @@ import type { CommandIo } from '../../io.ts'
 import { changeOptions, isDryRun, takesTime } from '../../tool/conventions.ts'
 import type { Output } from '../../tool/output.ts'
 import { type Given, ToolError, tool } from '../../tool/tool.ts'
-import { type Difference, describe, differences, iso, type Tree } from './history.ts'
+import { type Difference, describe, differences, type History, iso, type Tree } from './history.ts'
+import { znodesOf } from './recursive-deletions.ts'
 import { pathIn, readHistory, sourceOptions } from './sources.ts'
 
 const spec = {
@@ -27,6 +28,10 @@ const spec = {
     ...sourceOptions,
     ...ensembleOptions,
     at: { ...takesTime, about: 'The time to return to.' },
+    exact: {
+      about: 'Return to exactly that time, even if a recursive deletion was under way.',
+      yieldsAbbreviations: true,
+    },
     ...changeOptions,
   },
   examples: [
@@ -51,8 +56,17 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   const isWanted = (one: string) => isWithin(one, root) && !isWithin(one, '/zookeeper')
   const reporter = reporterOn(io)
   const query = { isWanted, untilMs, listsChanges: false, warn: reporter.warn }
-  const { tree, fromMs, toMs, covers } = await readHistory(options, query)
+  await zk.sync()
+  const ensembleZxid = zk.lastZxid
+  const history = await readHistory(options, query)
+  const { tree, fromMs, toMs, covers, lastZxid } = history
   if (untilMs < fromMs) throw new ToolError(`The history reaches back only to ${iso(fromMs)}`)
+  // The logs of an idle ensemble also end early, but they end with the ensemble's last transaction.
+  if (lastZxid !== null && toMs < untilMs && lastZxid !== ensembleZxid)
+    throw new ToolError(
+      `These logs end at ${iso(toMs)}, before --at, so a restore would also undo the changes in between. Fix: use the logs of a server that was running at ${iso(untilMs)}, or pass --at ${iso(toMs)}`,
+    )
+  if (!options.has('exact')) undoUnfinishedDeletions(history, reporter.warn)
   if (root !== '/' && !tree.has(root)) throw new ToolError(`The history has no znode ${root} at ${iso(toMs)}`)
   await zk.sync()
   const live = await zk.walk(root, one => isWanted(one) && covers(one))
@@ -61,7 +75,19 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   for (const chroot of new Set([...live.keys()].flatMap(one => kafkaFolder.exec(one)?.[1] ?? [])))
     if ((await zk.exists(chroot + paths.controllerEpoch)) !== null) chroots.push(chroot)
   for (const chroot of chroots) reporter.warn(`Kafka's own znodes in ${chroot || '/'} are left as they are`)
-  const changes = plan(live, tree, chroots, reporter.warn)
+  let changes = plan(live, tree, chroots, reporter.warn)
+  if (lastZxid === null && toMs < untilMs) {
+    reporter.warn(
+      `The last backup before --at is from ${iso(toMs)}. Changes and deletions between those two times are undone too`,
+    )
+    changes = changes.filter(change => {
+      if (change.after !== undefined || Number(live.get(change.path)!.stat.ctime) >= untilMs) return true
+      reporter.warn(
+        `${change.path} is left as it is, because it was created after the backup but before --at. To undo that too, pass --at ${iso(toMs)}`,
+      )
+      return false
+    })
+  }
   out.text(
     `The history reaches back to ${iso(fromMs)}. Changes that return ${root} to ${iso(toMs)}: ${changes.length}.\n`,
   )
@@ -86,6 +112,21 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   }
   out.text(isPlanOnly ? dryRunNotice : 'The restore is complete.\n')
   return 0
+}
+
+/** Puts back the znodes that a recursive deletion had already removed at the target time. */
+function undoUnfinishedDeletions(
+  { tree, unfinishedDeletions }: History,
+  warn: (message: string) => void,
+): void {
+  for (const deletion of unfinishedDeletions) {
+    const removed = znodesOf(deletion).filter(({ path }) => !tree.has(path))
+    for (const znode of removed) tree.set(znode.path, znode)
+    if (removed.length > 0)
+      warn(
+        `--at falls inside a recursive deletion of ${deletion.path}, which began at ${iso(deletion.startMs)}. The ${removed.length} znodes that it had already removed are restored too. To leave them out, pass --exact`,
+      )
+  }
 }
 
 function plan(

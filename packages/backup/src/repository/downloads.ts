@@ -1,0 +1,50 @@
+// Downloads segments with enough concurrency to hide the latency of a bucket, and with bounded memory.
+import type { RemotePartition } from '@vivarium/log-storage'
+import { inParallel, largeTransfers, smallTransfers } from '../parallel.ts'
+import { type SavedSegment, type SegmentList, segmentBytes, sizeOf } from './format.ts'
+import type { Repository } from './repository.ts'
+
+const smallPartitionBytes = 1024 * 1024
+const maxSegmentsPerGroup = 16
+
+/** Runs a task for each partition: for many small partitions at a time, and then for a few large partitions at a time. */
+export async function forEachPartition<T extends SegmentList>(
+  partitions: readonly T[],
+  task: (partition: T, worker: number) => Promise<void>,
+): Promise<void> {
+  const { small = [], large = [] } = Object.groupBy(partitions, partition =>
+    sizeOf([partition]) <= smallPartitionBytes ? 'small' : 'large',
+  )
+  await inParallel(small, task, smallTransfers)
+  await inParallel(large, task, largeTransfers)
+}
+
+/** Yields segments in order. Small segments are downloaded concurrently, and yielded as one group. */
+export async function* download(
+  repository: Repository,
+  partition: RemotePartition,
+  segments: readonly SavedSegment[],
+): AsyncGenerator<{ segment: SavedSegment; bytes: Buffer }[]> {
+  for (const group of groupsOf(segments))
+    yield await Promise.all(
+      group.map(async segment => ({ segment, bytes: await repository.batchesOf(partition, segment) })),
+    )
+}
+
+function* groupsOf(segments: readonly SavedSegment[]): Generator<SavedSegment[]> {
+  let group: SavedSegment[] = []
+  let groupBytes = 0
+  for (const segment of segments) {
+    if (
+      group.length === maxSegmentsPerGroup ||
+      (group.length > 0 && groupBytes + segment.sizeBytes > segmentBytes)
+    ) {
+      yield group
+      group = []
+      groupBytes = 0
+    }
+    group.push(segment)
+    groupBytes += segment.sizeBytes
+  }
+  if (group.length > 0) yield group
+}

@@ -1,0 +1,94 @@
+/**
+ * Leases keep a backup from being pruned while someone reads it.
+ *
+ * A reader may be connected to another cluster or to none, so the lock in ZooKeeper cannot protect it. It
+ * writes the object `lease.BACKUP.HOLDER.EXPIRY` instead. The expiry is part of the name, so one listing tells
+ * the pruner everything, and a reader that was killed does not hold its backup indefinitely.
+ *
+ * A reader writes its lease and then reads the manifest. The pruner removes a manifest and then lists the
+ * leases again. At least one of the two therefore sees the other: either the reader fails before it has
+ * begun, or the pruner puts the manifest back.
+ */
+import { contentOf } from '@vivarium/log-storage/internal'
+import { type Clock, type Random, sleep } from '@vivarium/platform'
+import { BackupError } from '../backup-error.ts'
+import type { Reporter } from '../reporter.ts'
+import type { Backup } from './format.ts'
+import { manifestName } from './object-names.ts'
+import type { Repository } from './repository.ts'
+
+/** Everything that reading a backup needs. */
+export interface RepositoryAccess {
+  readonly repository: Repository
+  readonly reporter: Reporter
+  readonly clock: Clock
+  readonly random: Random
+}
+
+interface LeaseOptions {
+  /** Names a task that can be repeated. Its lease outlasts a failure, and ends when a repetition succeeds. */
+  resumableAs?: string
+}
+
+/** A lease lasts long enough for an operator to notice an interrupted restore, and for clocks to differ. */
+const leaseMs = 24 * 3_600_000
+const renewalMs = 3_600_000
+
+/** Calls `read` with a backup, or with the newest backup, and keeps that backup from being pruned meanwhile. */
+export async function withLeasedBackup<T>(
+  { repository, reporter, clock, random }: RepositoryAccess,
+  wanted: string | null,
+  read: (backup: Backup) => Promise<T>,
+  { resumableAs }: LeaseOptions = {},
+): Promise<T> {
+  const { store, address } = repository
+  const id = await repository.resolveId(wanted)
+  const prefix = `lease.${id}.${resumableAs ?? random.bytes(8).toString('hex')}.`
+  // A reader may lack the permission to write, and that must never prevent a restore.
+  const writeLease = () =>
+    store
+      .put(`${prefix}${Math.floor(clock.wallMs()) + leaseMs}`, contentOf(Buffer.from(id)))
+      .catch((error: Error) =>
+        reporter.warn(
+          `Backup ${id} is not protected from pruning while it is read, because no lease can be written to ${address}: ${error.message}`,
+        ),
+      )
+  const finished = new AbortController()
+  const keepRenewing = async () => {
+    for (;;) {
+      await sleep(clock, renewalMs, finished.signal)
+      if (finished.signal.aborted) return
+      await writeLease()
+    }
+  }
+  await writeLease()
+  const renewing = keepRenewing()
+  let keepsLease = false
+  try {
+    return await read(await repository.read(id))
+  } catch (error) {
+    if (error instanceof BackupError && !(await repository.has(manifestName(id))))
+      throw new BackupError(`Backup ${id} has just been pruned from ${address}. Fix: choose another backup`)
+    keepsLease = resumableAs !== undefined
+    throw error
+  } finally {
+    finished.abort()
+    await renewing
+    if (!keepsLease)
+      await store
+        .list(prefix)
+        .then(names => store.remove(names))
+        .catch((error: Error) =>
+          reporter.warn(
+            `Backup ${id} cannot be pruned for a day, because its lease could not be removed: ${error.message}`,
+          ),
+        )
+  }
+}
+
+export async function listLeases({ store }: Repository) {
+  return (await store.list('lease.')).flatMap(name => {
+    const match = /^lease\.(\w+)\.[\w-]+\.(\d{1,15})(\.incomplete)?$/.exec(name)
+    return match === null ? [] : { name, backupId: match[1]!, expiresMs: Number(match[2]) }
+  })
+}

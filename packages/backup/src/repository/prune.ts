@@ -1,0 +1,163 @@
+/**
+ * Removes expired backups, and the objects that no remaining backup needs.
+ *
+ * A backup refers only to objects of its own generation and to objects that the previous backup refers to.
+ * The backups that need an object are therefore consecutive, and an object of an expired backup is garbage
+ * exactly if neither neighbour of that backup needs it. Pruning one backup reads at most three manifests,
+ * however many backups there are.
+ *
+ * The manifest is removed before the objects, so an interruption leaves only unused objects behind. The
+ * sweep finds those, and also the objects of version 1, for which the rule above does not hold.
+ */
+import { BackupError } from '../backup-error.ts'
+import { chunksOf, inParallel, smallTransfers } from '../parallel.ts'
+import { type Backup, partitionsOf, type SavedPartition, timeOfBackup } from './format.ts'
+import { listLeases, type RepositoryAccess } from './leases.ts'
+import {
+  generationOf,
+  isOwnObject,
+  manifestName,
+  markerName,
+  pageName,
+  segmentObjects,
+  znodesName,
+} from './object-names.ts'
+import type { Repository } from './repository.ts'
+
+export type PruningRule = (backup: Pick<Backup, 'id' | 'timeMs'>, newerCount: number) => boolean
+
+export interface Pruning extends RepositoryAccess {
+  /** Rejects if this run no longer holds the cluster's lock. */
+  checkLock(): Promise<void>
+}
+
+const removalsPerLockCheck = 256
+
+/** Applies a rule to backups that one more backup follows. That newest backup never expires. */
+export function expiredAmong(earlierIds: readonly string[], isExpired: PruningRule): string[] {
+  return earlierIds.filter((id, index) =>
+    isExpired({ id, timeMs: timeOfBackup(id) }, earlierIds.length - index),
+  )
+}
+
+/** Returns the ids of the backups that would expire with the next backup, newest first. */
+export async function expiringNext(repository: Repository, isExpired: PruningRule): Promise<string[]> {
+  // The repository does not exist until the first backup creates it, so nothing can expire.
+  if (!(await repository.has(markerName))) return []
+  return expiredAmong(await repository.ids(), isExpired).reverse()
+}
+
+/** Removes those of the `expired` backups that nobody is reading. Returns their ids, newest first. */
+export async function prune(
+  pruning: Pruning,
+  allIds: readonly string[],
+  expired: readonly string[],
+): Promise<string[]> {
+  const { repository } = pruning
+  const remaining = [...allIds]
+  const pruned: string[] = []
+  for (const id of expired) {
+    if (await isLeased(pruning, id)) continue
+    const backup = await unlessDamaged(pruning, () => repository.read(id))
+    await removeObjects(pruning, [manifestName(id)])
+    if (backup !== null && (await isLeased(pruning, id))) {
+      await repository.commit(backup)
+      continue
+    }
+    const index = remaining.indexOf(id)
+    remaining.splice(index, 1)
+    pruned.push(id)
+    if (backup === null) continue
+    const neighbours = remaining.slice(Math.max(0, index - 1), index + 1)
+    await removeObjects(
+      pruning,
+      (await unlessDamaged(pruning, () => garbageOf(repository, backup, neighbours))) ?? [],
+    )
+  }
+  return pruned.reverse()
+}
+
+/** Removes expired leases, and the listed objects that are not newer than the oldest backup and that no backup needs. */
+export async function sweep(pruning: Pruning, objects: ReadonlySet<string>): Promise<void> {
+  const { repository, clock } = pruning
+  const findUnused = async () => {
+    let unused = new Set(objects)
+    for (const id of await repository.ids()) {
+      const backup = await repository.read(id)
+      unused = unused.difference(await objectsOf(repository, backup, new Set()))
+      // A later backup can have inherited an older object only through the first backup of version 2.
+      if (backup.version > 1)
+        return [...unused].filter(name => isOwnObject(name) && (generationOf(name) ?? '') < id)
+    }
+    return []
+  }
+  const unused = (await unlessDamaged(pruning, findUnused)) ?? []
+  const expiredLeases = (await listLeases(repository)).filter(({ expiresMs }) => expiresMs <= clock.wallMs())
+  await removeObjects(pruning, [...unused, ...expiredLeases.map(({ name }) => name)])
+}
+
+export async function removeObjects(
+  { repository, checkLock }: Pruning,
+  names: readonly string[],
+): Promise<void> {
+  for (const chunk of chunksOf(names, removalsPerLockCheck)) {
+    await checkLock()
+    await inParallel(chunk, name => repository.store.remove([name]), smallTransfers)
+  }
+}
+
+async function isLeased({ repository, reporter, clock }: Pruning, id: string): Promise<boolean> {
+  const leases = await listLeases(repository)
+  const lease = leases.find(({ backupId, expiresMs }) => backupId === id && expiresMs > clock.wallMs())
+  if (lease === undefined) return false
+  reporter.warn(
+    `Backup ${id} is not pruned yet, because a restore or a verification is reading it. If that reader has been stopped, its lease expires at ${new Date(lease.expiresMs).toISOString()}`,
+  )
+  return true
+}
+
+/** Damage to an old backup must not make every new backup fail. Returns null after a warning about such damage. */
+function unlessDamaged<T>({ reporter }: Pruning, read: () => Promise<T>): Promise<T | null> {
+  return read().catch(error => {
+    if (!(error instanceof BackupError)) throw error
+    reporter.warn(`Some unused objects stay until a damaged backup has been pruned. ${error.message}`)
+    return null
+  })
+}
+
+async function garbageOf(
+  repository: Repository,
+  backup: Backup,
+  neighbourIds: readonly string[],
+): Promise<string[]> {
+  const neighbours = await Promise.all(neighbourIds.map(id => repository.read(id)))
+  // A page that two backups share need not be read, because both backups need all its segments.
+  const sharedPages = pagesOf([backup]).intersection(pagesOf(neighbours))
+  let garbage = await objectsOf(repository, backup, sharedPages)
+  for (const neighbour of neighbours)
+    garbage = garbage.difference(await objectsOf(repository, neighbour, sharedPages))
+  return [...garbage].filter(name => generationOf(name) !== null)
+}
+
+function pagesOf(backups: readonly Backup[]): Set<string> {
+  return new Set(
+    backups.flatMap(({ topics }) => partitionsOf(topics)).flatMap(({ pages }) => pages.map(pageName)),
+  )
+}
+
+/** Returns the names of a backup's objects, except for some pages and the segments in those pages. */
+async function objectsOf(
+  repository: Repository,
+  backup: Backup,
+  ignoredPages: ReadonlySet<string>,
+): Promise<Set<string>> {
+  const names = new Set([znodesName(backup.znodes)])
+  const addPartition = async (partition: SavedPartition) => {
+    const pages = partition.pages.filter(page => !ignoredPages.has(pageName(page)))
+    for (const page of pages) names.add(pageName(page))
+    for (const segment of await repository.segmentsOf({ pages, segments: partition.segments }))
+      for (const name of segmentObjects(partition, segment)) names.add(name)
+  }
+  await inParallel(partitionsOf(backup.topics), addPartition, smallTransfers)
+  return names
+}

@@ -1,0 +1,67 @@
+import {
+  CommittedOffsets,
+  type CoordinatorState,
+  ProgressOfPartition,
+  partitionKey,
+  replayAll,
+  splitPartition,
+} from '@vivarium/broker/internal'
+import { decodeStored, offsetCommitKey, offsetCommitValue } from '@vivarium/kafka-protocol'
+import { download, forEachPartition } from './downloads.ts'
+import { type Backup, offsetsTopic, partitionsOf, type SavedTopic, shareStateTopic } from './format.ts'
+import type { Repository } from './repository.ts'
+
+export type Positions = ReturnType<Awaited<ReturnType<typeof readPositions>>>
+
+/** Replays the coordinators' topics up to the cut. Returns a function that gives the positions of all groups in a topic. */
+export async function readPositions(repository: Repository, backup: Backup) {
+  const replay = (name: string, create: () => CoordinatorState) =>
+    forEachPartition(partitionsOf(backup.topics.filter(topic => topic.name === name)), async partition => {
+      const state = create()
+      for await (const group of download(repository, partition, await repository.segmentsOf(partition)))
+        for (const { bytes } of group) replayAll(bytes, state)
+    })
+  const progress = new ProgressOfPartition()
+  await replay(shareStateTopic, () => progress)
+  const states: CommittedOffsets[] = []
+  await replay(offsetsTopic, () => {
+    states.push(new CommittedOffsets())
+    return replayingInto(states.at(-1)!)
+  })
+  const all = states.flatMap(state =>
+    [...state.groupIds()].flatMap(groupId =>
+      Array.from(state.of(groupId), ([key, commit]) => ({ groupId, ...splitPartition(key), ...commit })),
+    ),
+  )
+  const commits = Map.groupBy(all, ({ topic }) => topic)
+  const shares = Map.groupBy(progress.all(), ({ id }) => id.topicId)
+  return ({ name, topicId, partitions }: SavedTopic) => ({
+    // A client may commit any offset.
+    commits: (commits.get(name) ?? [])
+      .filter(({ partition }) => partition < partitions.length)
+      .map(one => ({ ...one, offset: Math.min(one.offset, partitions[one.partition]!.endOffset) })),
+    shares: (shares.get(topicId) ?? [])
+      .map(({ id, progress }) => ({ ...id, ...progress }))
+      .filter(one => one.startOffset >= 0),
+  })
+}
+
+function replayingInto(offsets: CommittedOffsets): CoordinatorState {
+  return {
+    replay({ key, value, offset: recordOffset }, producerId) {
+      // Other records describe members, which join again.
+      if (key === null || key.readInt16BE(0) > 1) return
+      const { group, ...partition } = decodeStored(offsetCommitKey, key).value
+      if (value === null) return offsets.delete(group, partitionKey(partition), recordOffset)
+      const { commitTimestamp: commitTimestampMs, ...commit } = decodeStored(offsetCommitValue, value).value
+      offsets.commit(
+        group,
+        partitionKey(partition),
+        { ...commit, commitTimestampMs, recordOffset },
+        producerId,
+      )
+    },
+    endTransaction: (producerId, isCommit) => offsets.endTransaction(producerId, isCommit),
+    resign() {},
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * The znodes that record an unfinished restore in the target cluster.
+ *
+ *     /admin/restores/topic:NAME    the intent, written before the topic is created or closed
+ *     /admin/restores/TOPIC_ID      the claim, which replaces the intent once the topic is closed and empty
+ *
+ * Both hold the id of the backup and the id of the topic in that backup. A repeated restore reads them to
+ * continue with the same backup. A backup reads them to leave out half-restored topics, and to keep the
+ * backup that the restore needs.
+ */
+import { type Connections, createAdminZnode } from './connections.ts'
+import { chunksOf, inParallel, smallTransfers } from './parallel.ts'
+import { ifMissing } from './znodes/paths.ts'
+
+/** While this topic configuration is 0, brokers refuse the records of producers, and accept the records of a restore. */
+export const gateConfig = 'max.message.bytes'
+
+/** The source of the records that a restore writes into a topic. */
+export interface Origin {
+  readonly backupId: string
+  readonly topicId: string
+}
+
+/** The origins of unfinished restores, by the names of their znodes. */
+export type RestoreMarkers = ReadonlyMap<string, Origin>
+
+/** Limit for one multi request, well below the 1 MB that servers accept. */
+const maxRequestBytes = 512 * 1024
+const folderOf = (chroot: string) => `${chroot}/admin/restores`
+
+export const intentOf = (topic: string): string => `topic:${topic}`
+
+export async function readRestoreMarkers({ zk, chroot }: Connections): Promise<RestoreMarkers> {
+  const markers = new Map<string, Origin>()
+  const read = async (name: string) => {
+    const znode = await zk.getData(`${folderOf(chroot)}/${name}`).catch(ifMissing)
+    if (znode === null) return
+    const [backupId = '', topicId = ''] = String(znode.data).split(' ')
+    markers.set(name, { backupId, topicId })
+  }
+  await zk.retry(async () => {
+    await zk.sync()
+    const listed = await zk.getChildren(folderOf(chroot)).catch(ifMissing)
+    await inParallel(listed?.children ?? [], read, smallTransfers)
+  })
+  return markers
+}
+
+export async function writeRestoreMarker(
+  connections: Connections,
+  name: string,
+  origin: Origin,
+): Promise<void> {
+  const { zk, chroot } = connections
+  const path = `${folderOf(chroot)}/${name}`
+  const data = `${origin.backupId} ${origin.topicId}`
+  await createAdminZnode(connections, path, data)
+  // An abandoned restore of another backup may have left an intent with the same name.
+  await zk.retry(() => zk.setData(path, data))
+}
+
+/** Removes markers in as few transactions as possible, so that a restore ends for all its topics at once. */
+export async function removeRestoreMarkers(
+  { zk, chroot }: Connections,
+  names: readonly string[],
+): Promise<void> {
+  const folder = folderOf(chroot)
+  const longestName = names.reduce((longest, name) => Math.max(longest, name.length), 0)
+  const operationBytes = 32 + Buffer.byteLength(folder) + longestName
+  await zk.retry(async () => {
+    await zk.sync()
+    const present = new Set((await zk.getChildren(folder).catch(ifMissing))?.children)
+    const remaining = names.filter(name => present.has(name))
+    for (const chunk of chunksOf(remaining, Math.ceil(maxRequestBytes / operationBytes)))
+      await zk.multi(chunk.map(name => ({ op: 'delete', path: `${folder}/${name}` })))
+  })
+}
+
+export async function removeRestoreMarker({ zk, chroot }: Connections, name: string): Promise<void> {
+  await zk.retry(() => zk.delete(`${folderOf(chroot)}/${name}`)).catch(ifMissing)
+}

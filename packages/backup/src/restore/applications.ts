@@ -1,0 +1,96 @@
+/**
+ * Restores the znodes of applications, which may lie anywhere in the ensemble.
+ *
+ * Other Kafka clusters may share the ensemble. Their znodes are in the backup too, but recreating them would
+ * bring back a neighbour's deleted topics and revoked ACLs. A chroot is left alone if it held another cluster
+ * at the time of the backup, or if it holds another cluster now.
+ */
+import { paths } from '@vivarium/broker/metadata'
+import { parentOf } from '@vivarium/zookeeper-protocol'
+import type { Connections } from '../connections.ts'
+import { inParallel } from '../parallel.ts'
+import type { Backup, SavedZnode } from '../repository/format.ts'
+import { digestOf } from '../repository/object-names.ts'
+import { kindOf } from '../znodes/kafka-znodes.ts'
+import { ifDenied, ifMissing, isWithin } from '../znodes/paths.ts'
+import { createZnodes } from '../znodes/znode-creation.ts'
+
+const concurrency = 64
+/** Every broker creates these znodes when it starts. A chroot that has both belongs to a Kafka cluster. */
+const kafkaSignature = [paths.brokerIds, paths.topics]
+
+export interface ApplicationPlan {
+  /** The znodes that the restore creates. */
+  missing: SavedZnode[]
+  /** The znodes that exist with the saved data, or that this user may not read. */
+  existing: SavedZnode[]
+  /** The chroots of other Kafka clusters. An empty string stands for the root. */
+  skippedChroots: string[]
+}
+
+export async function planApplications(
+  connections: Connections,
+  backup: Backup,
+  znodes: readonly SavedZnode[],
+): Promise<ApplicationPlan> {
+  const { zk, chroot, reporter } = connections
+  const candidates = znodes.filter(
+    ({ path }) => path !== '/' && kindOf(path, backup.chroot) === 'application',
+  )
+  const neighbours = await findNeighbours(connections, znodes)
+  const plan: ApplicationPlan = { missing: [], existing: [], skippedChroots: neighbours }
+  const belongsTo = (neighbour: string, path: string) => {
+    // A cluster without a chroot shares the root with applications, and a chroot may contain the restored chroot.
+    const isShared =
+      neighbour === '' || (backup.chroot.length > neighbour.length && isWithin(path, backup.chroot))
+    if (!isShared) return isWithin(path, neighbour)
+    return kindOf(path, neighbour) !== 'application' || isWithin(path, `${neighbour}/consumers`)
+  }
+  const compare = async (znode: SavedZnode) => {
+    const { path } = znode
+    if (neighbours.some(neighbour => belongsTo(neighbour, path))) return
+    if (kindOf(path, chroot) !== 'application')
+      return reporter.warn(`The znode ${path} is skipped, because the brokers of this cluster use that path`)
+    const readData = async () => ({ found: await zk.getData(path).catch(ifMissing) })
+    const readable = await zk.retry(readData).catch(ifDenied)
+    if (readable === null) {
+      reporter.warn(`The znode ${path} exists and keeps its data, which this user may not read`)
+      plan.existing.push(znode)
+    } else if (readable.found === null) plan.missing.push(znode)
+    else if ((readable.found.data?.toString('base64') ?? '') === (znode.data ?? '')) plan.existing.push(znode)
+    else reporter.warn(`The znode ${path} exists with other data, and is left as it is`)
+  }
+  await inParallel(candidates, compare, concurrency)
+  return plan
+}
+
+export function restoreApplications(
+  { zk, reporter }: Connections,
+  backup: Backup,
+  { missing, existing }: ApplicationPlan,
+): Promise<void> {
+  // A repeated restore derives the same secret, and only someone who can read the backup can derive it.
+  const secret = digestOf([Buffer.from(JSON.stringify(backup))])
+  return createZnodes(zk, missing, existing, reporter, secret)
+}
+
+async function findNeighbours({ zk, chroot }: Connections, znodes: readonly SavedZnode[]): Promise<string[]> {
+  const saved = new Set(znodes.map(({ path }) => path))
+  const parents = new Set(Array.from(saved, path => (parentOf(path) ?? '/').replace(/^\/$/, '')))
+  const neighbours: string[] = []
+  const isLive = async (root: string) => {
+    for (const path of kafkaSignature) {
+      // A server denies access only to a znode that exists.
+      const exists = await zk.retry(async () => (await zk.exists(root + path)) !== null).catch(ifDenied)
+      if (exists === false) return false
+    }
+    return true
+  }
+  const check = async (root: string) => {
+    // A backup leaves out the `/brokers` of its own cluster, so only other clusters have a saved signature.
+    const wasNeighbour = kafkaSignature.every(path => saved.has(root + path))
+    if (wasNeighbour || (root !== chroot && (await isLive(root)))) neighbours.push(root)
+  }
+  await inParallel(parents, check, concurrency)
+  return neighbours.sort()
+}

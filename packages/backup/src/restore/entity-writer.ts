@@ -1,0 +1,121 @@
+import { readAcls, resourceTypes } from '@vivarium/broker/internal'
+import { aclOf, paths } from '@vivarium/broker/metadata'
+import { KafkaError } from '@vivarium/kafka-client'
+import { checked } from '@vivarium/kafka-client/internal'
+import { describeAcls, errorCode } from '@vivarium/kafka-protocol'
+import type { Operation } from '@vivarium/zookeeper-client'
+import { type Acl, parentOf } from '@vivarium/zookeeper-protocol'
+import type { Connections } from '../connections.ts'
+import type { SavedZnode } from '../repository/format.ts'
+import { type EntityUpdate, mergeEntity, patternOf } from '../znodes/entities.ts'
+import { ifMissing } from '../znodes/paths.ts'
+
+const patternTypes = { Literal: 3, Prefixed: 4 }
+const matchAny = 1
+/** Time that brokers get to load new ACLs if this user may not ask them. */
+const aclPropagationMs = 2_000
+
+/**
+ * Writes users, quotas, configurations and ACLs into the target cluster's znodes, and notifies the brokers.
+ *
+ * With `zookeeper.set.acl`, brokers protect a znode with the ACL of its creator. The operator of a restore is
+ * usually someone else, such as ZooKeeper's super user, and that ACL would lock the brokers out. New znodes
+ * therefore copy the ACL of a znode that the target's brokers have created.
+ */
+export class EntityWriter {
+  readonly #connections: Connections
+
+  constructor(connections: Connections) {
+    this.#connections = connections
+  }
+
+  async restoreConfigs(znodes: readonly SavedZnode[]): Promise<void> {
+    const { reporter } = this.#connections
+    for (const znode of znodes) {
+      if (/^\/config\/brokers\/\d/.test(znode.path))
+        reporter.warn(`${znode.path} is skipped, because it belongs to one broker`)
+      else await this.update(znode.path, present => mergeEntity(znode, present, reporter))
+    }
+  }
+
+  /** Resolves when all brokers enforce the ACLs. */
+  async restoreAcls(znodes: readonly SavedZnode[]): Promise<void> {
+    const { reporter } = this.#connections
+    // Brokers handle the notifications of each pattern type in order, so the last change stands for all changes.
+    const lastChanges = new Map<string, { path: string; count: number }>()
+    for (const znode of znodes) {
+      const { path } = znode
+      const { data, noticePrefix } = await this.update(path, present => mergeEntity(znode, present, reporter))
+      lastChanges.set(noticePrefix, { path, count: readAcls(path, Buffer.from(data)).length })
+    }
+    for (const { path, count } of lastChanges.values()) await this.#awaitAcls(path, count)
+  }
+
+  /** Changes an entity and creates its notification in one transaction. `entityPath` lacks the chroot. */
+  update(entityPath: string, change: (present: Buffer | null) => EntityUpdate): Promise<EntityUpdate> {
+    const { zk, chroot } = this.#connections
+    const path = chroot + entityPath
+    return zk.retry(async () => {
+      const found = await zk.getData(path).catch(ifMissing)
+      const update = change(found?.data ?? null)
+      const { data, noticePrefix, notice } = update
+      const [acl, noticeAcl] = await Promise.all([this.#prepare(entityPath), this.#prepare(noticePrefix)])
+      const write: Operation =
+        found === null
+          ? { op: 'create', path, data, acl }
+          : { op: 'setData', path, data, version: found.stat.version }
+      await zk.multi([
+        write,
+        {
+          op: 'create',
+          path: chroot + noticePrefix,
+          data: notice,
+          acl: noticeAcl,
+          mode: 'persistent-sequential',
+        },
+      ])
+      return update
+    })
+  }
+
+  /** Creates the parents of a znode, and returns the ACL that the brokers would give the znode. */
+  async #prepare(path: string): Promise<readonly Acl[]> {
+    const { zk, chroot } = this.#connections
+    const isPublic = aclOf(path, true).some(({ id }) => id.scheme === 'world')
+    const { acl } = await zk.getAcl(chroot + paths.configs(isPublic ? 'topics' : 'users'))
+    await zk.createRecursive(parentOf(chroot + path)!, null, acl)
+    return acl
+  }
+
+  #awaitAcls(path: string, count: number): Promise<void> {
+    const { cluster, reporter } = this.#connections
+    const { type, name, patternType } = patternOf(path)
+    const filter = {
+      resourceTypeFilter: resourceTypes[type],
+      resourceNameFilter: name,
+      patternTypeFilter: patternTypes[patternType],
+      principalFilter: null,
+      hostFilter: null,
+      operation: matchAny,
+      permissionType: matchAny,
+    }
+    return cluster.retry(async () => {
+      await cluster.refresh([])
+      for (const id of [...cluster.brokers.keys()]) {
+        const answer = await cluster.broker(id, describeAcls, filter)
+        if (answer.errorCode === errorCode.SECURITY_DISABLED)
+          return reporter.warn(
+            `The restored ACLs, such as those of ${type} ${name}, have no effect, because broker ${id} has no authorizer.class.name`,
+          )
+        if (answer.errorCode === errorCode.CLUSTER_AUTHORIZATION_FAILED)
+          return cluster.pause(aclPropagationMs)
+        if (
+          checked(answer, 'Checking the restored ACLs').resources.flatMap(({ acls }) => acls).length < count
+        )
+          throw new KafkaError(`Broker ${id} has not loaded the restored ACLs in ${path}`, {
+            isRetriable: true,
+          })
+      }
+    })
+  }
+}

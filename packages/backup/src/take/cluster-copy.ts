@@ -1,0 +1,119 @@
+import { Admin, type Cluster } from '@vivarium/kafka-client'
+import type { RemotePartition } from '@vivarium/log-storage'
+import { Semaphore } from '@vivarium/platform'
+import { getOrInsert } from '@vivarium/platform/internal/base'
+import type { Connections } from '../connections.ts'
+import { inParallel, largeTransfers, smallTransfers } from '../parallel.ts'
+import { type Backup, partitionsOf, type SavedTopic, sizeOf } from '../repository/format.ts'
+import type { Generation } from '../repository/generation.ts'
+import { partitionKey } from '../repository/object-names.ts'
+import { type Cut, isCompacted, type Selection, takeCut } from './cut.ts'
+import { PartitionCopy } from './partition-copy.ts'
+
+/** The copies of all partitions, which advance together from one cut to the next. */
+export class ClusterCopy {
+  copiedBytes = 0
+  readonly #connections: Connections
+  readonly #generation: Generation
+  readonly #copies = new Map<string, PartitionCopy>()
+  /** The topics that have lost records between a cut and their copy. */
+  readonly #volatileTopics = new Set<string>()
+
+  constructor(connections: Connections, generation: Generation, previous: Backup | null) {
+    this.#connections = connections
+    this.#generation = generation
+    if (previous === null) return
+    for (const topic of previous.topics)
+      for (const saved of partitionsOf([topic]))
+        this.#copyOf(saved).continueFrom(saved, topic, previous.timeMs)
+  }
+
+  /** Discards the copy of each partition that needs an object which the listing lacks. */
+  async checkObjects(objects: ReadonlySet<string>): Promise<void> {
+    const check = async (copy: PartitionCopy) => {
+      if (!(await copy.chain.isStoredIn(objects))) copy.restart('the last backup lacks a part of it')
+    }
+    await inParallel(this.#copies.values(), check, smallTransfers)
+  }
+
+  /** Takes a cut, and copies up to it. `overtaken` names a partition that needs another round, if there is any. */
+  async copyRound(selection: Selection): Promise<{ cut: Cut; overtaken: string | null }> {
+    const { cluster, reporter } = this.#connections
+    const sizes = await localSizes(cluster)
+    const cut = await takeCut(this.#connections, selection)
+    const tasks = this.#partitionsOf(cut)
+    // Topics that lose records quickly are copied first, so that their success does not depend on the cluster's size.
+    const urgencyOf = ({ topic }: (typeof tasks)[number]) =>
+      this.#volatileTopics.has(topic.name) || topic.name.endsWith('-repartition')
+        ? 2
+        : Number(isCompacted(topic))
+    tasks.sort((a, b) => urgencyOf(b) - urgencyOf(a))
+
+    const expectedBytes = tasks.reduce(
+      (sum, { name, copy }) => sum + Math.max(0, (sizes.get(name) ?? 0) - sizeOf([copy.chain])),
+      0,
+    )
+    const report = reporter.progress('Copied', expectedBytes)
+    const onBytes = (count: number) => {
+      this.copiedBytes += count
+      report(count)
+    }
+    const largeCopies = new Semaphore(largeTransfers)
+    let overtaken: string | null = null
+    const extend = async ({ name, topic, copy }: (typeof tasks)[number], worker: number) => {
+      const localBytes = sizes.get(name) ?? null
+      if (await copy.extend({ topic, timeMs: cut.timeMs, localBytes, worker, largeCopies, onBytes })) return
+      overtaken = name
+      this.#volatileTopics.add(topic.name)
+    }
+    await inParallel(tasks, extend, smallTransfers)
+    return { cut, overtaken }
+  }
+
+  /** Describes the topics for the manifest, after a complete round. */
+  async finish(cut: Cut): Promise<SavedTopic[]> {
+    await inParallel(this.#partitionsOf(cut), ({ copy }) => copy.chain.writePages(), smallTransfers)
+    return cut.topics.map(topic => ({
+      ...topic,
+      partitions: topic.partitions.map(({ startOffset, endOffset }, partition) => {
+        const { pages, segments } = this.#copyOf({
+          topic: topic.name,
+          topicId: topic.topicId,
+          partition,
+        }).chain
+        return { startOffset, endOffset, pages, segments }
+      }),
+    }))
+  }
+
+  #partitionsOf({ topics }: Cut) {
+    return topics.flatMap(topic =>
+      topic.partitions.map((_, partition) => ({
+        name: `${topic.name}-${partition}`,
+        topic,
+        copy: this.#copyOf({ topic: topic.name, topicId: topic.topicId, partition }),
+      })),
+    )
+  }
+
+  #copyOf({ topic, topicId, partition }: RemotePartition): PartitionCopy {
+    const source = { topic, topicId, partition }
+    return getOrInsert(
+      this.#copies,
+      partitionKey(source),
+      () => new PartitionCopy(this.#connections, this.#generation, source),
+    )
+  }
+}
+
+/** The size of each partition's largest replica. */
+function localSizes(cluster: Cluster): Promise<Map<string, number>> {
+  const admin = new Admin(cluster)
+  return cluster.retry(async () => {
+    const { brokers } = await admin.describeCluster()
+    const directories = await Promise.all(brokers.map(({ id }) => admin.describeLogDirs(id)))
+    const replicas = directories.flat().flatMap(({ replicas }) => replicas)
+    replicas.sort((a, b) => a.sizeBytes - b.sizeBytes)
+    return new Map(replicas.map(({ topic, partition, sizeBytes }) => [`${topic}-${partition}`, sizeBytes]))
+  })
+}

@@ -1,0 +1,201 @@
+/**
+ * Reads one partition for a backup, and accepts only batches that are intact.
+ *
+ * Brokers send batches without checking them, so a backup can meet damage before the scrubber does. A bad
+ * checksum is easy to see. A flipped bit in an offset is not: the checksum does not cover the offset, and the
+ * result may look like a gap that compaction has left. A broker also answers with no records both for a range
+ * that it knows to be damaged and for a range that compaction has emptied.
+ *
+ *     response                              action
+ *     valid batches without a gap           accept them
+ *     a bad checksum, or offsets that fall  read from another in-sync replica
+ *     a gap, or no records                  have the broker verify its segments, and read them again
+ *
+ * The topic's current cleanup policy plays no part, because it does not tell whether the log was ever compacted.
+ */
+import { type Cluster, KafkaError } from '@vivarium/kafka-client'
+import { checked } from '@vivarium/kafka-client/internal'
+import { errorCode, fetch, offsetForLeaderEpoch } from '@vivarium/kafka-protocol'
+import { verifySegments } from '@vivarium/kafka-protocol/internal'
+import type { RemotePartition } from '@vivarium/log-storage'
+import { type OffsetRange, type ScannedBatch, scanBatches } from '../batches.ts'
+import type { Connections } from '../connections.ts'
+import { atLeader, DeletedTopicError, laneOf } from '../leaders.ts'
+import type { Reporter } from '../reporter.ts'
+import type { SavedSegment } from '../repository/format.ts'
+
+export const fetchBytes = 1024 * 1024
+/** A broker may have to read a segment of a gigabyte before it answers. */
+const verificationTimeoutMs = 120_000
+
+/** Retention, DeleteRecords or a truncation has removed the requested offset from the log. */
+export class OffsetGoneError extends Error {
+  override name = 'OffsetGoneError'
+}
+
+interface Source extends RemotePartition {
+  readonly logStartOffset: number
+  readonly isTiered: boolean
+}
+
+/** Consecutive batches from one response. There are none if the rest of the requested range has no records. */
+interface Chunk {
+  readonly bytes: Buffer
+  readonly batches: readonly ScannedBatch[]
+}
+
+export class LogReader {
+  /** Counts how often the records came from another replica than before. Replicas compact independently. */
+  replicaChanges = 0
+  readonly #cluster: Cluster
+  readonly #reporter: Reporter
+  readonly #source: Source
+  readonly #name: string
+  readonly #worker: number
+  #lastReplica: number | null = null
+  /** The replicas on which this reader has met damage. They are asked last. */
+  readonly #damaged = new Set<number>()
+  /** The range that each replica has most recently verified. */
+  readonly #verified = new Map<number, OffsetRange>()
+
+  constructor({ cluster, reporter }: Connections, source: Source, worker: number) {
+    this.#cluster = cluster
+    this.#reporter = reporter
+    this.#source = source
+    this.#name = `${source.topic}-${source.partition}`
+    this.#worker = worker
+  }
+
+  /** Reads the first batches of a range. While all in-sync replicas are damaged, it waits for a repair. */
+  read(range: OffsetRange, maxBytes = fetchBytes): Promise<Chunk> {
+    const { topic, topicId, partition } = this.#source
+    return atLeader(this.#cluster, this.#source, async leader => {
+      const known = this.#cluster.known(topic)
+      if (known?.topicId !== topicId) throw new DeletedTopicError(`Topic ${topic} has been deleted`)
+      const replicas = [...new Set([leader, ...known.partitions[partition]!.isr])]
+      replicas.sort((a, b) => Number(this.#damaged.has(a)) - Number(this.#damaged.has(b)))
+      for (const replica of replicas) {
+        const result = await this.#readFrom(replica, range, maxBytes)
+        if ('defect' in result) {
+          if (!this.#damaged.has(replica))
+            this.#reporter.warn(
+              `The replica of ${this.#name} on broker ${replica} is damaged at or after offset ${range.startOffset}: ${result.defect}. Trying the other in-sync replicas`,
+            )
+          this.#damaged.add(replica)
+          continue
+        }
+        if (this.#lastReplica !== null && this.#lastReplica !== replica) this.replicaChanges++
+        this.#lastReplica = replica
+        return result
+      }
+      throw new KafkaError(
+        `${this.#name} is corrupt at or after offset ${range.startOffset} on all in-sync replicas. Fix: repair the partition, or back up with --exclude-topic ${topic}`,
+        { isRetriable: true },
+      )
+    })
+  }
+
+  /** Whether the leader's log still has the history from which a segment was copied (KIP-101). */
+  async isInLog({ leaderEpoch, endOffset }: SavedSegment): Promise<boolean> {
+    // Records from before Kafka 0.11 have no leader epoch.
+    if (leaderEpoch < 0) return true
+    const { topic, partition } = this.#source
+    const topics = [{ topic, partitions: [{ partition, currentLeaderEpoch: -1, leaderEpoch }] }]
+    return atLeader(this.#cluster, this.#source, async leader => {
+      const answer = await this.#cluster.broker(leader, offsetForLeaderEpoch, { replicaId: -1, topics })
+      const end = checked(answer.topics[0]!.partitions[0]!, `Checking ${this.#name}`)
+      return end.leaderEpoch === leaderEpoch && end.endOffset >= endOffset
+    })
+  }
+
+  async #readFrom(
+    replica: number,
+    range: OffsetRange,
+    maxBytes: number,
+  ): Promise<Chunk | { defect: string }> {
+    const { topic, partition, logStartOffset } = this.#source
+    const { startOffset, endOffset } = range
+    for (let isSecondRead = false; ; isSecondRead = true) {
+      const leaderEpoch = this.#cluster.leaderEpochOf(topic, partition)
+      const bytes = await this.#fetch(replica, leaderEpoch, range, maxBytes)
+      if (bytes === null) return { defect: 'the broker cannot read it' }
+      const { batches, defect } = scanBatches(bytes, startOffset, startOffset === logStartOffset)
+      const wanted = batches.filter(batch => batch.startOffset < endOffset)
+      const chunk = { bytes: bytes.subarray(0, wanted.at(-1)?.endPosition ?? 0), batches: wanted }
+      // The checksum does not cover the leader epoch either.
+      if (leaderEpoch >= 0 && wanted.some(batch => batch.leaderEpoch > leaderEpoch || batch.leaderEpoch < -1))
+        return { defect: 'a batch has a leader epoch that the partition never had' }
+      const isContiguous = wanted[0]?.startOffset === startOffset && !wanted.some(batch => batch.followsGap)
+      if (isContiguous) return chunk
+      if (defect !== null) return { defect }
+      if (wanted.some(batch => batch.endOffset > endOffset && batch.followsGap))
+        return { defect: `a batch reaches beyond offset ${endOffset}` }
+
+      const doubtful = { startOffset, endOffset: wanted.at(-1)?.endOffset ?? endOffset }
+      // An empty response can also mean that the broker has found damage since its last verification.
+      if (this.#isVerified(replica, doubtful) && (bytes.length > 0 || isSecondRead)) return chunk
+      // Apache's brokers cannot verify segments, so the checks above have to suffice for them.
+      if (!(await this.#cluster.connection(replica)).versions.has(verifySegments.key)) return chunk
+      if (!(await this.#verify(replica, doubtful)))
+        return { defect: 'the broker has found a corrupt segment' }
+      // The first response is discarded, because the broker may have repaired the segment after sending it.
+    }
+  }
+
+  #isVerified(replica: number, { startOffset, endOffset }: OffsetRange): boolean {
+    const verified = this.#verified.get(replica)
+    return verified !== undefined && verified.startOffset <= startOffset && endOffset <= verified.endOffset
+  }
+
+  async #verify(replica: number, range: OffsetRange): Promise<boolean> {
+    const { topicId, partition } = this.#source
+    const options = { lane: laneOf(this.#worker), timeoutMs: verificationTimeoutMs }
+    const answer = await this.#cluster.broker(
+      replica,
+      verifySegments,
+      { topicId, partition, ...range },
+      options,
+    )
+    if (checked(answer, `Verifying ${this.#name}`).isDamaged) return false
+    this.#verified.set(replica, answer)
+    return true
+  }
+
+  /** Returns null if the broker reports damage. */
+  async #fetch(
+    replica: number,
+    currentLeaderEpoch: number,
+    range: OffsetRange,
+    maxBytes: number,
+  ): Promise<Buffer | null> {
+    const { topic, topicId, partition, isTiered } = this.#source
+    const fetchOffset = range.startOffset
+    const topics = [
+      {
+        topic,
+        topicId,
+        partitions: [{ partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes: maxBytes }],
+      },
+    ]
+    const request = { replicaId: -1, maxWaitMs: 500, minBytes: 1, maxBytes, sessionEpoch: -1, topics }
+    const answer = await this.#cluster.broker(replica, fetch, request, {
+      lane: laneOf(this.#worker),
+      versions: [4, 13],
+    })
+    const part = checked(answer, `Reading ${this.#name}`).responses[0]?.partitions[0]
+    if (part?.errorCode === errorCode.CORRUPT_MESSAGE) return null
+    if (part?.errorCode === errorCode.OFFSET_OUT_OF_RANGE)
+      throw new OffsetGoneError(`${this.#name} has no offset ${fetchOffset}`)
+    const bytes = (part && checked(part, `Reading ${this.#name}`).records) ?? Buffer.alloc(0)
+    if (bytes.length > 0) return bytes
+    // A quota, a lagging high watermark and slow remote storage all cause empty responses that prove nothing.
+    const isConclusive =
+      answer.throttleTimeMs === 0 && (part?.highWatermark ?? 0) >= range.endOffset && !isTiered
+    if (isConclusive) return bytes
+    if (isTiered && (await this.#cluster.connection(replica)).versions.has(verifySegments.key)) {
+      if (!(await this.#verify(replica, { startOffset: fetchOffset, endOffset: fetchOffset + 1 })))
+        return null
+    }
+    throw new KafkaError(`${this.#name} returns no records at offset ${fetchOffset}`, { isRetriable: true })
+  }
+}

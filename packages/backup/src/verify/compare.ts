@@ -1,0 +1,172 @@
+/**
+ * Compares the records of a backup with a running cluster: the cluster that was backed up, or a restored cluster.
+ *
+ * A cluster moves on after a backup, so most differences are only changes: records are appended, and retention
+ * and compaction remove others. Two findings cannot be explained that way, and count as mismatches:
+ *
+ * - The cluster has a record before the cut that the backup lacks, or that differs from the saved record.
+ * - The cluster's log ends before the cut.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { Admin, type TopicInfo } from '@vivarium/kafka-client'
+import { type DecodedRecord, decodeRecords } from '@vivarium/kafka-protocol'
+import type { OffsetRange } from '../batches.ts'
+import { type Connections, repositoryAccess } from '../connections.ts'
+import { download, forEachPartition } from '../repository/downloads.ts'
+import {
+  type Backup,
+  holdsPositions,
+  partitionsOf,
+  type SavedPartition,
+  type SavedTopic,
+  sizeOf,
+} from '../repository/format.ts'
+import { withLeasedBackup } from '../repository/leases.ts'
+import { isTiered, unsavedTopics } from '../take/cut.ts'
+import { LogReader, OffsetGoneError } from '../take/log-reader.ts'
+
+export interface TopicComparison {
+  topic: string
+  /** `recreated`: the cluster that was backed up has another topic of this name by now. */
+  status: 'compared' | 'only in the backup' | 'only in the cluster' | 'recreated'
+  equalRecords: number
+  /** Saved records that retention or compaction has removed from the cluster. */
+  removedRecords: number
+  /** Offsets that the cluster has written after the cut. */
+  newerOffsets: number
+  /** The keys of the topic's configuration whose values differ. */
+  changedConfigs: string[]
+  /** The first mismatch of each partition that has any. */
+  mismatches: string[]
+}
+
+export function compareWithCluster(connections: Connections, backup: Backup): Promise<TopicComparison[]> {
+  const { cluster, reporter } = connections
+  const isCompared = ({ name }: { name: string }) => !holdsPositions(name) && !unsavedTopics.has(name)
+  const byName = <T extends { name: string }>(topics: readonly T[]) =>
+    new Map(topics.filter(isCompared).map(topic => [topic.name, topic]))
+  return withLeasedBackup(repositoryAccess(connections), backup.id, async () => {
+    const savedTopics = byName(backup.topics)
+    const liveTopics = byName(await new Admin(cluster).describeTopics())
+    const onBytes = reporter.progress('Compared', sizeOf(partitionsOf([...savedTopics.values()])))
+    const results: TopicComparison[] = []
+    for (const topic of [...new Set([...savedTopics.keys(), ...liveTopics.keys()])].sort()) {
+      const saved = savedTopics.get(topic)
+      const live = liveTopics.get(topic)
+      const result: TopicComparison = {
+        topic,
+        status: 'compared',
+        equalRecords: 0,
+        removedRecords: 0,
+        newerOffsets: 0,
+        changedConfigs: [],
+        mismatches: [],
+      }
+      if (saved === undefined) result.status = 'only in the cluster'
+      else if (live === undefined) result.status = 'only in the backup'
+      else if (cluster.clusterId === backup.clusterId && live.topicId !== saved.topicId)
+        result.status = 'recreated'
+      else await compareTopic(connections, { saved, live, onBytes }, result)
+      results.push(result)
+    }
+    return results
+  })
+}
+
+async function compareTopic(
+  connections: Connections,
+  { saved, live, onBytes }: { saved: SavedTopic; live: TopicInfo; onBytes(count: number): void },
+  result: TopicComparison,
+): Promise<void> {
+  const admin = new Admin(connections.cluster)
+  const { name: topic, topicId } = live
+  const entries = await admin.describeConfigs({ type: 'topic', name: topic })
+  const configs = Object.fromEntries(
+    entries.filter(({ isOwn }) => isOwn).map(({ name, value }) => [name, value ?? '']),
+  )
+  result.changedConfigs = Object.keys({ ...configs, ...saved.configs }).filter(
+    key => configs[key] !== saved.configs[key],
+  )
+  const ends = await admin.listOffsets(
+    live.partitions.map((_, partition) => ({ topic, partition })),
+    'latest',
+  )
+  const endOffsets = new Map(ends.map(({ partition, offset }) => [partition, offset]))
+  for (const [partition, offset] of endOffsets)
+    result.newerOffsets += Math.max(0, offset - (saved.partitions[partition]?.endOffset ?? 0))
+
+  await forEachPartition(partitionsOf([saved]), async (savedPartition, worker) => {
+    const { partition, endOffset } = savedPartition
+    const liveEnd = endOffsets.get(partition)
+    const source = { topic, topicId, partition, isTiered: isTiered({ configs }) }
+    let mismatch: string | null
+    if (liveEnd === undefined) mismatch = 'the cluster has no such partition'
+    else if (liveEnd < endOffset)
+      mismatch = `the log ends at offset ${liveEnd}, and the backup at ${endOffset}`
+    else
+      mismatch = await firstMismatch(
+        savedRecords(connections, savedPartition, onBytes),
+        liveRecords(connections, source, savedPartition, worker),
+        result,
+      )
+    if (mismatch !== null) result.mismatches.push(`${topic}-${partition}: ${mismatch}`)
+  })
+}
+
+/** Merges two sequences of records by offset, and counts the equal and the removed records. */
+async function firstMismatch(
+  saved: AsyncGenerator<DecodedRecord>,
+  live: AsyncGenerator<DecodedRecord>,
+  counts: TopicComparison,
+): Promise<string | null> {
+  let next = await live.next()
+  for await (const record of saved) {
+    if (next.done || next.value.offset > record.offset) {
+      counts.removedRecords++
+      continue
+    }
+    if (next.value.offset < record.offset) break
+    if (!isDeepStrictEqual(next.value, record)) return `the records at offset ${record.offset} differ`
+    counts.equalRecords++
+    next = await live.next()
+  }
+  return next.done ? null : `the backup lacks the record at offset ${next.value.offset}`
+}
+
+async function* savedRecords(
+  { repository }: Connections,
+  partition: SavedPartition,
+  onBytes: (count: number) => void,
+): AsyncGenerator<DecodedRecord> {
+  for await (const group of download(repository, partition, await repository.segmentsOf(partition)))
+    for (const { bytes } of group) {
+      yield* decodeRecords(bytes).filter(({ offset }) => offset >= partition.startOffset)
+      onBytes(bytes.length)
+    }
+}
+
+async function* liveRecords(
+  connections: Connections,
+  source: { topic: string; topicId: string; partition: number; isTiered: boolean },
+  { startOffset, endOffset }: OffsetRange,
+  worker: number,
+): AsyncGenerator<DecodedRecord> {
+  let position = startOffset
+  let reader = new LogReader(connections, { ...source, logStartOffset: position }, worker)
+  while (position < endOffset) {
+    try {
+      const { bytes, batches } = await reader.read({ startOffset: position, endOffset })
+      yield* decodeRecords(bytes).filter(({ offset }) => offset >= position)
+      position = batches.at(-1)?.endOffset ?? endOffset
+      await connections.throttle.take(bytes.length)
+    } catch (error) {
+      if (!(error instanceof OffsetGoneError)) throw error
+      const { topic, partition } = source
+      const [start] = await new Admin(connections.cluster).listOffsets([{ topic, partition }], 'earliest')
+      // If the log start offset has not moved, the log has been truncated during the comparison.
+      if (start!.offset <= position) throw error
+      position = start!.offset
+      reader = new LogReader(connections, { ...source, logStartOffset: position }, worker)
+    }
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Proves that a backup can be restored, without a cluster.
+ *
+ * A digest shows only that an object is what the backup wrote. The verification therefore also does everything
+ * with the data that a restore does: it checks each batch as a broker would before appending it, replays the
+ * groups' positions, and parses the users, quotas and ACLs. A restore calls the same functions before it writes.
+ */
+import { ZnodeError } from '@vivarium/broker/internal'
+import { pathProblem } from '@vivarium/zookeeper-protocol'
+import { BackupError } from '../backup-error.ts'
+import { scanBatches } from '../batches.ts'
+import { download, forEachPartition } from '../repository/downloads.ts'
+import {
+  type Backup,
+  partitionsOf,
+  type SavedPartition,
+  type SavedSegment,
+  type SavedTopic,
+  type SavedZnode,
+  sizeOf,
+} from '../repository/format.ts'
+import { type RepositoryAccess, withLeasedBackup } from '../repository/leases.ts'
+import { segmentName, znodesName } from '../repository/object-names.ts'
+import { readPositions } from '../repository/saved-positions.ts'
+import { entitiesAmong, mergeEntity } from '../znodes/entities.ts'
+
+type Reading = Pick<RepositoryAccess, 'repository' | 'reporter'>
+
+/** Verifies a backup, or the newest backup. Rejects with the name of the first damaged object. */
+export function verifyBackup(access: RepositoryAccess, backupId: string | null): Promise<Backup> {
+  return withLeasedBackup(access, backupId, async backup => {
+    await verifyZnodes(access, backup)
+    await verifyRecords(access, backup.topics)
+    await readPositions(access.repository, backup)
+    return backup
+  })
+}
+
+/** Returns the znodes of a backup, after checking that a restore can write them. */
+export async function verifyZnodes({ repository, reporter }: Reading, backup: Backup): Promise<SavedZnode[]> {
+  const znodes = await repository.znodesOf(backup)
+  const name = znodesName(backup.znodes)
+  for (const { path } of znodes)
+    if (pathProblem(path) !== null)
+      throw repository.damaged(name, `${JSON.stringify(path)} is not a valid path`)
+  try {
+    for (const kind of ['config', 'acl'] as const)
+      for (const entity of entitiesAmong(znodes, backup.chroot, kind)) mergeEntity(entity, null, reporter)
+  } catch (error) {
+    if (!(error instanceof ZnodeError)) throw error
+    throw new BackupError(
+      `Backup ${backup.id} cannot be restored as a whole, because ${error.message}. Fix: correct that znode and back up again, or restore with --topic`,
+    )
+  }
+  return znodes
+}
+
+/** Reads every batch of some topics. Returns the timestamp of each topic's oldest segment, by which retention judges. */
+export async function verifyRecords(
+  { repository, reporter }: Reading,
+  topics: readonly SavedTopic[],
+): Promise<Map<string, number>> {
+  const partitions = partitionsOf(topics)
+  const onBytes = reporter.progress('Verified', sizeOf(partitions))
+  const oldestMs = new Map<string, number>()
+  await forEachPartition(partitions, async partition => {
+    let offset = partition.startOffset
+    for await (const group of download(repository, partition, await repository.segmentsOf(partition)))
+      for (const { segment, bytes } of group) {
+        const problem = problemOf(partition, segment, bytes, offset)
+        if (problem !== null) throw repository.damaged(segmentName(partition, segment), problem)
+        offset = segment.endOffset
+        const { maxTimestampMs } = segment
+        if (maxTimestampMs >= 0)
+          oldestMs.set(
+            partition.topic,
+            Math.min(maxTimestampMs, oldestMs.get(partition.topic) ?? maxTimestampMs),
+          )
+        onBytes(bytes.length)
+      }
+  })
+  return oldestMs
+}
+
+/** Checks a segment that has to continue its partition at `offset`. */
+function problemOf(
+  partition: SavedPartition,
+  segment: SavedSegment,
+  bytes: Buffer,
+  offset: number,
+): string | null {
+  // The first segment may begin with records that were deleted after it was copied.
+  const isFirst = offset === partition.startOffset
+  const { batches, defect } = scanBatches(bytes, isFirst ? segment.startOffset : offset, isFirst)
+  const last = batches.at(-1)
+  if (defect !== null) return defect
+  if (last?.endPosition !== bytes.length) return 'its last batch is incomplete'
+  if (last.endOffset !== segment.endOffset)
+    return `it ends at offset ${last.endOffset} instead of ${segment.endOffset}`
+  if (last.endOffset > partition.endOffset)
+    return `it reaches beyond the cut at offset ${partition.endOffset}`
+  return null
+}

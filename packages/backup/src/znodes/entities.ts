@@ -1,0 +1,69 @@
+// Entities are the znodes that hold Kafka's users, quotas, configurations and ACLs. Their paths here lack the chroot.
+import {
+  changeRoots,
+  type ResourcePattern,
+  readAcls,
+  writeAclChange,
+  writeAcls,
+} from '@vivarium/broker/internal'
+import { paths, readConfig, writeConfig, writeConfigChange } from '@vivarium/broker/metadata'
+import type { Reporter } from '../reporter.ts'
+import type { SavedZnode } from '../repository/format.ts'
+import { kindOf } from './kafka-znodes.ts'
+import { isWithin } from './paths.ts'
+import { dataOf } from './znode-creation.ts'
+
+/** The new data of an entity, and the notification that makes the brokers read it. */
+export interface EntityUpdate {
+  data: string
+  noticePrefix: string
+  notice: string
+}
+
+/** Selects the entities of a backup. The configurations of topics are restored from the manifest instead. */
+export function entitiesAmong(
+  znodes: readonly SavedZnode[],
+  chroot: string,
+  kind: 'config' | 'acl',
+): SavedZnode[] {
+  return znodes
+    .filter(({ path, data }) => Boolean(data) && kindOf(path, chroot) === kind)
+    .map(znode => ({ ...znode, path: znode.path.slice(chroot.length) }))
+    .filter(({ path }) => !isWithin(path, paths.configs('topics')))
+}
+
+/** Adds a saved entity to the data that the cluster has. Throws if either is malformed. */
+export function mergeEntity(znode: SavedZnode, present: Buffer | null, reporter: Reporter): EntityUpdate {
+  return kindOf(znode.path, '') === 'acl' ? mergeAcls(znode, present) : mergeConfig(znode, present, reporter)
+}
+
+export function configUpdate(path: string, config: Record<string, string>): EntityUpdate {
+  const notice = writeConfigChange(path.slice('/config/'.length))
+  return { data: writeConfig(config), noticePrefix: paths.configChangePrefix, notice }
+}
+
+/** Returns the resources to which the ACLs in a znode apply. The name of a group may contain slashes. */
+export function patternOf(path: string): ResourcePattern {
+  const isLiteral = isWithin(path, '/kafka-acl')
+  const [type, ...name] = path.split('/').slice(isLiteral ? 2 : 3)
+  return { type, name: name.join('/'), patternType: isLiteral ? 'Literal' : 'Prefixed' } as ResourcePattern
+}
+
+function mergeConfig(znode: SavedZnode, present: Buffer | null, { warn }: Reporter): EntityUpdate {
+  const saved = readConfig(znode.path, dataOf(znode))
+  const merged = { ...saved, ...readConfig(znode.path, present) }
+  for (const key of Object.keys(saved))
+    if (saved[key] !== merged[key]) warn(`${znode.path} already has another ${key}, which is left as it is`)
+  return configUpdate(znode.path, merged)
+}
+
+function mergeAcls(znode: SavedZnode, present: Buffer | null): EntityUpdate {
+  const entries = [present, dataOf(znode)].flatMap(data => (data?.length ? readAcls(znode.path, data) : []))
+  const distinct = new Map(entries.map(entry => [JSON.stringify(entry), entry]))
+  const pattern = patternOf(znode.path)
+  return {
+    data: writeAcls([...distinct.values()]),
+    noticePrefix: `${changeRoots[pattern.patternType]}/acl_changes_`,
+    notice: writeAclChange(pattern),
+  }
+}

@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
+import { at, create, write } from '../../test-support/src/simulation/stage-topic.ts'
+import { repositoryAccess, verifyBackup } from '../src/internal.ts'
+import { partitionsOf } from '../src/repository/format.ts'
+import { listLeases, withLeasedBackup } from '../src/repository/leases.ts'
+import {
+  manifestName,
+  markerName,
+  pageName,
+  segmentName,
+  znodesName,
+} from '../src/repository/object-names.ts'
+import { restored } from './support.ts'
+
+const keepNone = { isExpired: () => true }
+
+/** Returns a cluster with one backup, whose topic has been deleted since. */
+async function withObsoleteBackup() {
+  const site = await stage({ brokers: 1 })
+  await create(site)
+  await write(site, 3)
+  const { id } = (await site.backUp()).backup
+  await site.run(site.admin.deleteTopics(['t']))
+  return { site, id }
+}
+
+async function assertOnlyNeededObjects({ repository, store, run }: Stage): Promise<void> {
+  const needed = new Set([markerName])
+  for (const id of await run(repository.ids())) {
+    const backup = await run(repository.read(id))
+    needed.add(manifestName(id)).add(znodesName(backup.znodes))
+    for (const partition of partitionsOf(backup.topics)) {
+      for (const page of partition.pages) needed.add(pageName(page))
+      for (const segment of await run(repository.segmentsOf(partition)))
+        needed.add(segmentName(partition, segment))
+    }
+  }
+  assert.deepEqual(new Set(store.objects.keys()), needed)
+}
+
+test('a backup is not pruned while it is being verified, and is pruned afterwards', async () => {
+  const { site, id } = await withObsoleteBackup()
+  site.store.faultOf = (operation, name) => (operation === 'get' && name.endsWith('.log') ? 'delayed' : null)
+  const verification = verifyBackup(repositoryAccess(site.connections), id)
+  assert.deepEqual((await site.backUp(keepNone)).pruned, [])
+  assert.match(site.warnings.join(), /is not pruned yet/)
+  await site.run(verification)
+  assert.ok((await site.backUp(keepNone)).pruned.includes(id))
+  await assertOnlyNeededObjects(site)
+})
+
+test('a reader that begins while its manifest is being removed keeps its backup', async () => {
+  const { site, id } = await withObsoleteBackup()
+  site.store.faultOf = (operation, name) => {
+    if (operation !== 'remove' || name !== manifestName(id)) return null
+    void withLeasedBackup(repositoryAccess(site.connections), id, () => site.cluster.pause(60_000))
+    return 'delayed'
+  }
+  assert.deepEqual((await site.backUp(keepNone)).pruned, [])
+  assert.equal((await site.verify(id)).id, id)
+})
+
+test('the lease of a reader that was killed expires', async () => {
+  const { site, id } = await withObsoleteBackup()
+  const access = repositoryAccess(site.connections)
+  const clock = { ...access.clock, wallMs: () => access.clock.wallMs() - 25 * 3_600_000 }
+  void withLeasedBackup({ ...access, clock }, id, () => new Promise(() => {}))
+  await site.world.pass(1_000)
+  assert.equal((await site.run(listLeases(site.repository))).length, 1)
+  assert.deepEqual((await site.backUp(keepNone)).pruned, [id])
+  await assertOnlyNeededObjects(site)
+})
+
+test('a read-only repository can be restored, with a warning', async () => {
+  const { site } = await withObsoleteBackup()
+  site.store.faultOf = operation => (operation === 'put' || operation === 'remove' ? 'refused' : null)
+  await site.restore()
+  assert.equal((await site.read('t')).length, 3)
+  assert.match(site.warnings.join(), /is not protected from pruning/)
+})
+
+test('the next backup completes an interrupted pruning, and leaves foreign files alone', async () => {
+  const { site } = await withObsoleteBackup()
+  site.store.objects.set('segments/notes.txt', Buffer.from('mine'))
+  site.store.faultOf = (operation, name) =>
+    operation === 'remove' && name.endsWith('.log') ? 'refused' : null
+  await assert.rejects(site.backUp(keepNone), /does not answer/)
+  site.store.heal()
+  await site.backUp()
+  assert.ok(site.store.objects.delete('segments/notes.txt'))
+  await assertOnlyNeededObjects(site)
+})
+
+test('pruning backups in any order leaves exactly the objects that the remaining backups need', async () => {
+  const site = await stage({ brokers: 1 })
+  const { chance } = site.world
+  await create(site)
+  let pageCount = 0
+  for (let count = 1; count <= 70; count++) {
+    await write(site, 1)
+    if (count > 25 && chance.happens(0.2)) await site.run(site.admin.deleteRecords([at(count - 25)]))
+    const excludedTopics = count === 45 ? ['t'] : []
+    const { backup } = await site.backUp({ excludedTopics, isExpired: () => chance.happens(0.2) })
+    pageCount += backup.topics[0]?.partitions[0]!.pages.length ?? 0
+    await assertOnlyNeededObjects(site)
+  }
+  assert.ok(pageCount > 0)
+  assert.deepEqual(await (await restored(site, { brokers: 1 })).read('t'), await site.read('t'))
+})

@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
+import { at, create, restartAll, write } from '../../test-support/src/simulation/stage-topic.ts'
+import { planRestore, restoreBackup } from '../src/internal.ts'
+import { beforeRequests, restored } from './support.ts'
+
+const readOnly = { perms: 1, id: { scheme: 'world', id: 'anyone' } }
+const authorizer = {
+  'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
+  'allow.everyone.if.no.acl.found': 'true',
+}
+
+/** Makes every write of the operator fail, to brokers and to ZooKeeper, once `remaining` has run out. */
+function limitWrites(on: Stage): { remaining: number } {
+  const limit = { remaining: Number.POSITIVE_INFINITY }
+  const count = () => {
+    if (limit.remaining-- <= 0) throw new Error('interrupted')
+  }
+  beforeRequests(on, api => /^(Restore|Create|Incremental)/.test(api) && count())
+  for (const method of ['create', 'setData', 'setAcl', 'multi', 'delete'] as const) {
+    const call = on.zk[method].bind(on.zk) as (...args: unknown[]) => Promise<never>
+    on.zk[method] = async (...args: unknown[]) => {
+      // The lock of a killed process disappears with its session.
+      if (!String(args[0]).includes('backup_lock')) count()
+      return call(...args)
+    }
+  }
+  return limit
+}
+
+test('a restore that is interrupted at any write ends exactly, although a backup runs and prunes meanwhile', async () => {
+  const site = await stage({ brokers: 1 })
+  const { run, admin, zk } = site
+  await create(site)
+  await write(site, 20)
+  await run(admin.alterConsumerGroupOffsets('g', [at(7)]))
+  const limit = limitWrites(site)
+  let interruptions = 0
+  // The first two writes only validate the topic and record the intent, so nothing has begun before them.
+  for (let writes = 3; writes === interruptions + 3; writes++) {
+    const expected = await site.read('t')
+    await site.backUp()
+    await run(admin.deleteTopics(['t']))
+    await site.world.pass(2_000)
+    limit.remaining = writes
+    const error = await site.restore().catch((error: Error) => error)
+    limit.remaining = Number.POSITIVE_INFINITY
+    if (error !== undefined) {
+      assert.match(error.message, /interrupted/)
+      interruptions++
+      const { backup } = await site.backUp({ isExpired: () => true })
+      const saved = backup.topics.find(({ name }) => name === 't')
+      if (saved !== undefined)
+        assert.deepEqual([saved.configs, saved.partitions[0]!.endOffset], [{}, expected.length])
+      await site.restore()
+    }
+    assert.deepEqual(await site.read('t'), expected)
+    assert.equal((await run(admin.listConsumerGroupOffsets('g')))[0]?.offset, 7)
+    assert.deepEqual((await run(zk.getChildren('/admin/restores'))).children, [])
+    await write(site, 1)
+  }
+  assert.ok(interruptions >= 10, `${interruptions}`)
+})
+
+test('a repeated restore completes a protected subtree, and removes its temporary identity', async () => {
+  const source = await stage({ brokers: 1 })
+  await source.run(source.zk.createRecursive('/app/child'))
+  await source.run(source.zk.setAcl('/app', [readOnly]))
+  await source.backUp()
+  const target = await stage({ seed: 2, brokers: 1, from: source })
+  limitWrites(target).remaining = 1
+  await assert.rejects(target.restore(), /interrupted/)
+  assert.equal((await target.run(target.zk.getAcl('/app'))).acl.length, 2)
+  target.connections.zk = target.openZooKeeper()
+  await target.restore()
+  assert.notEqual(await target.run(target.zk.exists('/app/child')), null)
+  assert.deepEqual((await target.run(target.zk.getAcl('/app'))).acl, [readOnly])
+})
+
+test('a topic that a client fills between the plan and the restore is not reconfigured', async () => {
+  const source = await stage({ brokers: 1 })
+  await create(source, { 'retention.ms': '1' })
+  await source.backUp()
+  const target = await stage({ seed: 2, brokers: 1, from: source })
+  const plan = await target.run(planRestore(target.connections, {}))
+  await create(target)
+  await write(target, 1)
+  const configStat = () => target.run(target.zk.exists('/config/topics/t'))
+  const before = await configStat()
+  await assert.rejects(target.run(restoreBackup(target.connections, plan)), /Topic t exists, with records/)
+  assert.deepEqual(await configStat(), before)
+})
+
+/** Backs up a cluster with a user, and with an ACL that lets everyone only read the topic. */
+async function securedSource(): Promise<Stage> {
+  const source = await stage({ brokers: 1 })
+  await create(source)
+  await write(source, 3)
+  const acls = [{ principal: 'User:*', permissionType: 'Allow', operation: 'Read', host: '*' }]
+  await source.run(source.zk.createRecursive('/kafka-acl/Topic/t', JSON.stringify({ version: 1, acls })))
+  await source.run(source.admin.alterClientQuotas({ user: 'anna' }, { producer_byte_rate: 1_000 }))
+  await source.backUp()
+  return source
+}
+
+test('restored users and ACLs belong to the brokers, and not to the operator who restores them', async () => {
+  const target = await stage({ seed: 2, brokers: 1, from: await securedSource(), settings: authorizer })
+  const { run, zk } = target
+  const owners = [{ perms: 31, id: { scheme: 'ip', id: '10.0.0.0/16' } }]
+  await run(zk.setAcl('/config/users', owners))
+  await run(zk.setAcl('/config/topics', [...owners, readOnly]))
+  await run(zk.addAuth('digest', 'operator:secret'))
+  await target.restore()
+  assert.deepEqual((await run(zk.getAcl('/config/users/anna'))).acl, owners)
+  assert.deepEqual((await run(zk.getAcl('/kafka-acl/Topic/t'))).acl, [...owners, readOnly])
+  await restartAll(target)
+})
+
+test('the ACLs of a topic are in force before its first record, and do not keep the topic closed', async () => {
+  const source = await securedSource()
+  const target = await stage({ seed: 2, brokers: 2, from: source, settings: authorizer })
+  const aclCounts = new Set<number>()
+  beforeRequests(
+    target,
+    async api => api === 'RestoreRecords' && aclCounts.add((await target.admin.describeAcls()).length),
+  )
+  await target.restore()
+  assert.deepEqual([...aclCounts], [1])
+  assert.deepEqual(await target.read('t'), await source.read('t'))
+  assert.doesNotMatch(
+    String((await target.run(target.zk.getData('/config/topics/t'))).data),
+    /max.message.bytes/,
+  )
+  assert.match((await restored(source, { brokers: 1 })).warnings.join(), /ACLs.*have no effect/)
+})

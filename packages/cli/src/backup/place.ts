@@ -1,0 +1,36 @@
+// The place of a repository, as the user writes it: a directory, or a bucket with a prefix.
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { markerName } from '@vivarium/backup/internal'
+import { UsageError } from '../tool/options.ts'
+
+type Place = { directory: string } | { bucket: string; prefix: string }
+
+/**
+ * Refuses the notations of other tools for remote places. Taken as a relative path, such a notation would leave
+ * the backup on the machine that it is meant to survive. A directory of that name still opens if it has backups.
+ */
+export function parsePlace(text: string, warn: (message: string) => void): Place {
+  const [, bucket, prefix] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/.exec(text) ?? []
+  if (bucket !== undefined) return { bucket, prefix: prefix ? `${prefix}/` : '' }
+  if (text.includes('://'))
+    throw new UsageError(`--backup takes a directory or s3://bucket/prefix, not ${text}`)
+  const directory = resolve(text)
+  const mistake = mistakeIn(text)
+  if (mistake === null) return { directory }
+  if (!existsSync(join(directory, markerName)))
+    throw new UsageError(`${text} ${mistake}. For a local directory with this name, write ./${text}`)
+  warn(`${text} is the local directory ${directory}. If you meant another place, the backups are not there`)
+  return { directory }
+}
+
+function mistakeIn(text: string): string | null {
+  if (/^[a-z]:[\\/]/i.test(text)) return null
+  if (/^s3[an]?:/i.test(text))
+    return 'is not the address of a bucket. Fix: write s3://bucket/prefix, and name another provider with --s3-endpoint'
+  if (/^[^/\\]*:/.test(text) || (text.startsWith('\\\\') && process.platform !== 'win32'))
+    return 'looks like a place on another machine. Fix: mount that file system and give its path, or use s3://bucket/prefix'
+  if (/^(~|\$[\w{(]|%\w+%)/.test(text))
+    return 'begins with a shorthand that no shell has expanded. Fix: write the full path'
+  return null
+}
