@@ -33,5 +33,6 @@ export const published: Readonly<Record<string, Selection>> = {
     rows: /./,
   },
   Logs: { only: [''], rows: /^backlog$|^line to webhook,|^idle agent: CPU/ },
+  Recovery: { only: [''], rows: /./ },
   Idle: { only: [''], rows: /./ },
 }

@@ -12,6 +12,7 @@ import * as logs from './logs.ts'
 import * as pages from './pages.ts'
 import { published } from './published.ts'
 import * as queues from './queues.ts'
+import * as recovery from './recovery.ts'
 import {
   asCells,
   asTable,
@@ -46,6 +47,7 @@ const suites: Record<string, (options: Options) => Promise<Figures>> = {
   Pages: pages.measure,
   Transfers: transfers.measure,
   Logs: eachRound(logs.measure),
+  Recovery: eachRound(recovery.measure),
   Idle: idle.measure,
 }
 const methods: Readonly<Record<string, string>> = {
@@ -56,6 +58,7 @@ const methods: Readonly<Record<string, string>> = {
   Transfers: transfers.method,
   Logs: logs.method,
   Scale: scale.method,
+  Recovery: recovery.method,
   Idle: idle.method,
 }
 
@@ -65,7 +68,7 @@ const command = new Command('npm run bench --')
   )
   .argument(
     '[suites...]',
-    'zookeeper, scale, kafka, partitions, compaction, queues, streams, clients, pages, transfers, logs, idle; default: all',
+    'zookeeper, scale, kafka, partitions, compaction, queues, streams, clients, pages, transfers, logs, recovery, idle; default: all',
   )
   .option('--rounds <count>', 'how often to measure each side, in turn', rounds, 3)
   .option(
@@ -119,7 +122,7 @@ if (unknown.length > 0) {
 const names = known
   .filter(suite => wanted.length === 0 || wanted.includes(suite.toLowerCase()))
   .filter(suite => !isPublished || published[suite]!.only.some(text => isNamed(text, options.only)))
-const needsApache = names.some(name => !['Clients', 'Pages', 'Logs', 'Idle'].includes(name))
+const needsApache = names.some(name => !['Clients', 'Pages', 'Logs', 'Recovery', 'Idle'].includes(name))
 const missing =
   (needsApache ? await fetchPeer('apache-3.9') : null) ??
   (names.includes('Streams') ? await fetchPeer('kafka-streams') : null) ??

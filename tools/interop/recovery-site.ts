@@ -26,8 +26,9 @@ export async function vivarium(...words: string[]) {
     timeoutMs: 600_000,
   })
   const memory = Number(/maxRSS (\d+)/.exec(outcome.stderr)?.[1]) / 1024
-  const cost = `${((performance.now() - startMs) / 1000).toFixed(1)} s, ${memory.toFixed()} MiB, load ${loadavg()[0]}`
-  return { ...JSON.parse(linesOf(outcome).join(''))[0], cost }
+  const seconds = (performance.now() - startMs) / 1000
+  const cost = `${seconds.toFixed(1)} s, ${memory.toFixed()} MiB, load ${loadavg()[0]}`
+  return { ...JSON.parse(linesOf(outcome).join(''))[0], cost, seconds, memoryMib: memory }
 }
 
 /** A ZooKeeper server and brokers. Disposing of them erases their disks. */
