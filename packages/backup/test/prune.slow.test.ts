@@ -103,7 +103,7 @@ test('pruning backups in any order leaves exactly the objects that the remaining
     if (count > 25 && chance.happens(0.2)) await site.run(site.admin.deleteRecords([at(count - 25)]))
     const excludedTopics = count === 45 ? ['t'] : []
     const { backup } = await site.backUp({ excludedTopics, isExpired: () => chance.happens(0.2) })
-    pageCount += backup.topics[0]?.partitions[0]!.pages.length ?? 0
+    pageCount += backup.topics[0]?.partitions[0]?.pages.length ?? 0
     await assertOnlyNeededObjects(site)
   }
   assert.ok(pageCount > 0)

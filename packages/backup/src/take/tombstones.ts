@@ -40,9 +40,9 @@ export async function readTombstoneRetention(
   const configured = await zk.retry(() => zk.getChildren(chroot + paths.configs('brokers'))).catch(ifMissing)
   const brokerPaths = (configured?.children ?? []).map(entity => paths.config('brokers', entity))
   const stats = await Promise.all([paths.brokerIds, paths.configs('brokers'), ...brokerPaths].map(statOf))
-  const brokersVersion = stats
-    .flatMap(stat => (stat === null ? [] : [stat.mzxid, stat.pzxid]))
-    .reduce((newest, zxid) => (zxid > newest ? zxid : newest), 0n)
+  let brokersVersion = 0n
+  for (const zxid of stats.flatMap(stat => (stat === null ? [] : [stat.mzxid, stat.pzxid])))
+    if (zxid > brokersVersion) brokersVersion = zxid
   const withDefault = topics.find(({ configs }) => configs[retentionKey] === undefined)
   const defaultMs = withDefault === undefined ? 0 : await shortestRetentionMs(cluster, withDefault.name)
 

@@ -348,8 +348,8 @@ test('a topic with the longest possible name is backed up to a directory, which 
 })
 
 test('zk restore from a backup keeps a znode that was created after the backup but before --at', async () => {
-  const { stat } = await source.zk.create('/config/shop/later')
-  const at = new Date(Number(stat.ctime) + 1).toISOString()
+  await source.zk.create('/config/shop/later')
+  const at = new Date(Date.now() + 1_000).toISOString()
   const words = ['restore', '/config/shop', '--at', at, '--zookeeper', source.servers.zookeeperConnect]
   const { stderr } = await runCommand('zk', [...words, '--backup', place], '', { isShortName: true })
   assert.match(stderr, /\/config\/shop\/later is left as it is/)

@@ -57,18 +57,19 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   const reporter = reporterOn(io)
   const query = { isWanted, untilMs, listsChanges: false, warn: reporter.warn }
   await zk.sync()
-  const ensembleZxid = zk.lastZxid
+  const zxidBeforeReading = zk.lastZxid
   const history = await readHistory(options, query)
   const { tree, fromMs, toMs, covers, lastZxid } = history
   if (untilMs < fromMs) throw new ToolError(`The history reaches back only to ${iso(fromMs)}`)
   // The logs of an idle ensemble also end early, but they end with the ensemble's last transaction.
-  if (lastZxid !== null && toMs < untilMs && lastZxid !== ensembleZxid)
+  await zk.sync()
+  const areLogsStale = lastZxid !== null && (lastZxid < zxidBeforeReading || lastZxid > zk.lastZxid)
+  if (areLogsStale && toMs < untilMs)
     throw new ToolError(
       `These logs end at ${iso(toMs)}, before --at, so a restore would also undo the changes in between. Fix: use the logs of a server that was running at ${iso(untilMs)}, or pass --at ${iso(toMs)}`,
     )
   if (!options.has('exact')) undoUnfinishedDeletions(history, reporter.warn)
   if (root !== '/' && !tree.has(root)) throw new ToolError(`The history has no znode ${root} at ${iso(toMs)}`)
-  await zk.sync()
   const live = await zk.walk(root, one => isWanted(one) && covers(one))
   // Epochs and producer ids must never go back, and running brokers would not notice other changes.
   const chroots: string[] = []
