@@ -112,11 +112,11 @@ test('drain and rebalance on disks that are nearly full', { skip }, async t => {
   await t.test(
     'an added broker relieves a full broker, and stores the replicas on the disk where they fit',
     async () => {
-      leaveFree(3, 500_000)
-      await until(() => servers[3]!.output.includes('has no space left'))
+      leaveFree(1, 500_000)
+      await until(() => servers[1]!.output.includes('has no space left'))
       await until(async () => {
         await writeToAll(50_000)
-        return (await partitions()).every(({ isr }) => !isr.includes(3))
+        return (await partitions()).every(({ isr }) => !isr.includes(1))
       })
       assert.match((await run('rebalance')).stdout, /Done/)
       await until(async () => (await partitions()).every(({ isr }) => isr.length === 3))

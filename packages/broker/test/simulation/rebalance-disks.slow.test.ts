@@ -125,13 +125,12 @@ test('the reassignments of another tool pause before they fill a disk, and the b
   await world.until('they complete', 10_000, () => controller().controller.reassignments()!.length === 0)
 })
 
-for (const full of [[3], [2, 3]])
-  test(`an added broker relieves ${full.length} full brokers that have dropped out of every ISR`, async () => {
+for (const full of [[1], [2, 3]])
+  test(`an added broker relieves full brokers that have dropped out of every ISR (${full.length} of 3)`, async () => {
     const { world, ask, leaveFree, write, writeToAll, done, partitions } = await scene(3, {
       'min.insync.replicas': 3 - full.length,
     })
-    leaveFree(400_000, [1])
-    leaveFree(400_000, [2])
+    leaveFree(400_000, [1, 2, 3])
     leaveFree(1_000_000, [4])
     leaveFree(10_000, full)
     await world.pass(3_000)
