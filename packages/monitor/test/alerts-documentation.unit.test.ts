@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { parseAlertSettings } from '../src/alerts/alert-settings.ts'
 import type { Rule } from '../src/rules/rule.ts'
 import { rules } from '../src/rules/rules.ts'
 
@@ -25,4 +26,11 @@ test('docs/alerts.md describes every rule as it is', () => {
 test('the condition of every rule explains each of its thresholds', () => {
   for (const { name, when, thresholds } of rules)
     for (const key of Object.keys(thresholds)) assert.ok(when.includes(`\`${key}\``), `${name}.${key}`)
+})
+
+test('the monitor accepts the custom rules that the guide to alerting shows', () => {
+  const guide = readFileSync(new URL('../../../docs/guides/alerting.md', import.meta.url), 'utf8')
+  const [example] = /^"ownRules": \{.*?^\}/ms.exec(guide)!
+  const settings = parseAlertSettings(`{${example}}`, 'alerts.json')
+  assert.ok(settings.rules.some(({ name }) => name === 'PaymentFailed'))
 })
