@@ -154,20 +154,20 @@ export class Controller {
   // ---- for request handlers; these return null if this broker is not the controller ---------------------------------
 
   alterPartitions(request: AlterPartitionRequest, apiVersion: number): Promise<AlterAnswer | null> {
-    return this.#ask('AlterPartition', context => alterPartitions(context, request, apiVersion))
+    return this.ask('AlterPartition', context => alterPartitions(context, request, apiVersion))
   }
 
   /** @internal */
   resignReplicas(broker: number, resignations: readonly Resignation[]): Promise<number | null> {
-    return this.#ask('ResignReplicas', context => resignReplicas(context, broker, resignations))
+    return this.ask('ResignReplicas', context => resignReplicas(context, broker, resignations))
   }
 
   allocateProducerIds(broker: number, brokerEpoch: number): Promise<AllocationAnswer | null> {
-    return this.#ask('AllocateProducerIds', context => allocateProducerIds(context, broker, brokerEpoch))
+    return this.ask('AllocateProducerIds', context => allocateProducerIds(context, broker, brokerEpoch))
   }
 
   shutDownBroker(broker: number, brokerEpoch: number): Promise<ShutdownAnswer | null> {
-    return this.#ask('ControlledShutdown', context => shutDownBroker(context, broker, brokerEpoch))
+    return this.ask('ControlledShutdown', context => shutDownBroker(context, broker, brokerEpoch))
   }
 
   /** Elects leaders of the given partitions, or of all if `partitions` is null. Returns an error code for each. */
@@ -175,7 +175,7 @@ export class Controller {
     partitions: readonly { topic: string; index: number }[] | null,
     isUnclean: boolean,
   ): Promise<{ topic: string; index: number; errorCode: number }[] | null> {
-    return this.#ask('ElectLeaders', function* (context) {
+    return this.ask('ElectLeaders', function* (context) {
       const asked = partitions ?? [...context.partitions()].map(({ topic, index }) => ({ topic, index }))
       const known = asked.flatMap(({ topic, index }) => context.partition(topic, index) ?? [])
       const codes = yield* elect(context, known, isUnclean ? 'unclean' : 'preferred')
@@ -193,7 +193,7 @@ export class Controller {
     index: number,
     target: readonly number[] | null,
   ): Promise<ReassignmentAnswer | null> {
-    return this.#ask('AlterPartitionReassignments', context =>
+    return this.ask('AlterPartitionReassignments', context =>
       alterReassignment(context, topic, index, target),
     )
   }
@@ -264,8 +264,8 @@ export class Controller {
     void this.#events.add(name, run)
   }
 
-  /** Queues a decision and returns its result; null if this broker is not the controller when its turn comes, or is overloaded. */
-  async #ask<T>(name: string, decide: (context: ControllerContext) => Deciding<T>): Promise<T | null> {
+  /** @internal Queues a decision and returns its result; null if this broker is not the controller when its turn comes, or is overloaded. */
+  async ask<T>(name: string, decide: (context: ControllerContext) => Deciding<T>): Promise<T | null> {
     const { isFull, length } = this.#events
     if (isFull && !this.#hasWarnedOfLoad)
       this.#log.warn(`Rejecting ${name} and further requests while ${length} events are queued`)

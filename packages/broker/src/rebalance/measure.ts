@@ -3,6 +3,7 @@ import { describeDisks, partitionKey } from '@vivarium/kafka-protocol/internal'
 import { effectiveReserveBytes } from '@vivarium/platform/internal'
 import { isBug } from '@vivarium/platform/internal/base'
 import type { AssignableBroker } from '../metadata/replica-assignment.ts'
+import { ControllerView } from './controller-view.ts'
 import { ongoingMoves, type RebalanceHost } from './host.ts'
 import { type DirectoryReport, Measurement } from './measurement.ts'
 
@@ -23,11 +24,12 @@ export async function measure(
     }),
   )
   const directories = (await Promise.all(reports)).flat()
+  const view = await ControllerView.of(controller)
   return new Measurement({
     atMs: clock.monotonicMs(),
     directories,
     failures,
-    partitions: metadata.partitions().filter(({ topic }) => !controller.isDeleting(topic)),
+    partitions: view.partitions(),
     ongoing: ongoingMoves(broker),
     maxUsedPercent: settings.values['vivarium.rebalance.max.disk.percent'],
     margins,

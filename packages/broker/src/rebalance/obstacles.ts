@@ -1,18 +1,18 @@
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { awaitedReplicas } from '../controller/awaited-replicas.ts'
-import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { Move } from '../planner/index.ts'
+import type { ControllerView } from './controller-view.ts'
 import { addedBrokers } from './host.ts'
 import type { Measurement } from './measurement.ts'
 
 /** Returns the reason why a reassignment could not complete now, even if its new replicas caught up; null if it could. */
-export function obstacleTo(move: Move, metadata: MetadataCache, measurement: Measurement): string | null {
+export function obstacleTo(move: Move, view: ControllerView, measurement: Measurement): string | null {
   const { topic, partition, from, to } = move
-  const down = to.find(id => !metadata.isAlive(id))
+  const down = to.find(id => !view.isAlive(id))
   if (down !== undefined) return brokerIsDown(down)
-  const state = metadata.partition(topic, partition)
+  const state = view.partition(topic, partition)
   if (state === null) return null
-  if (state.leader < 0 || to.some(id => state.offlineReplicas.includes(id)))
+  if (state.leader < 0 || to.some(id => !view.isOnline(topic, partition, id)))
     return `${partitionName(move)} has no leader, or a replica on a failed disk. Fix: see vivarium doctor`
   const onlyReorders = from.length === to.length && addedBrokers(move).length === 0
   if (onlyReorders) return null

@@ -15,6 +15,7 @@
  * - A move that cannot complete is not started, and holds no slot if it has started. Otherwise it could block the
  *   moves that would remove its obstacle.
  * - A running rebalance makes progress, or `status.problem` says what it is waiting for (`progress-watch.ts`).
+ * - A move starts only from the assignment that it was planned for, so it never changes a replication factor.
  * - The throttle is derived from the goal, so it cannot outlive the rebalance.
  * - A bug stops the rebalancer but not the broker, because the same goal would crash the next controller too.
  */
@@ -25,6 +26,7 @@ import { counted, isBug } from '@vivarium/platform/internal/base'
 import type { Move } from '../planner/index.ts'
 import { minInSyncReplicas } from '../settings/log-config.ts'
 import { AutoRebalance } from './auto-rebalance.ts'
+import { ControllerView } from './controller-view.ts'
 import { type Goal, StoredGoal } from './goal.ts'
 import { ongoingMoves, type RebalanceHost } from './host.ts'
 import { measure } from './measure.ts'
@@ -243,7 +245,7 @@ export class Rebalancer {
     if (!isInformed || (await this.#advance(run))) return
     // Only a fresh plan shows that nothing is left: topics and brokers may have changed.
     const { round, measurement } = await this.#planRound(run, this.goal.drained)
-    const obstacle = round.obstacle(measurement)
+    const obstacle = await round.obstacle(measurement)
     if (obstacle !== null) throw new Error(obstacle)
     this.#logPlan()
     if (round.unfinished.length > 0 || !controller.isActive) return
@@ -317,8 +319,9 @@ export class Rebalancer {
 
   /** Returns false, and changes nothing, if the partition needs its new replicas to accept writes or to keep its records. */
   async #revert({ topic, partition, from }: Move): Promise<boolean> {
-    const { controller, metadata, settings, configs } = this.#broker
-    const isr = metadata.partition(topic, partition)?.isr ?? []
+    const { controller, settings, configs } = this.#broker
+    const view = await ControllerView.of(controller)
+    const isr = view.partition(topic, partition)?.isr ?? []
     const minIsr = Math.min(from.length, minInSyncReplicas(settings.values, configs.topicTexts(topic)))
     if (isr.length >= minIsr && isr.filter(id => from.includes(id)).length < minIsr) return false
     const answer = await controller.reassign(topic, partition, null)

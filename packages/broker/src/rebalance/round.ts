@@ -2,6 +2,7 @@ import { alterReplicaLogDirs, errorCode, errorName } from '@vivarium/kafka-proto
 import { partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Log } from '@vivarium/platform'
 import type { Move } from '../planner/index.ts'
+import { ControllerView, startIfUnchanged } from './controller-view.ts'
 import { addedBrokers, ongoingMoves, type RebalanceHost } from './host.ts'
 import type { MeasuredDisk, Measurement } from './measurement.ts'
 import { obstacleTo } from './obstacles.ts'
@@ -41,17 +42,19 @@ export class Round {
   }
 
   /** Returns the reason why none of the unfinished moves can complete; null if a move can, or if none is left. */
-  obstacle(measurement: Measurement): string | null {
+  async obstacle(measurement: Measurement): Promise<string | null> {
+    const view = await ControllerView.of(this.#broker.controller)
     const ongoing = ongoingMoves(this.#broker)
-    const obstacles = this.unfinished.map(move => this.#obstacleTo(move, ongoing, measurement))
+    const obstacles = this.unfinished.map(move => obstacleTo(fromOrigin(move, ongoing), view, measurement))
     return obstacles.includes(null) ? null : (obstacles[0] ?? null)
   }
 
   /** Starts the next reassignments and leader elections. The result is `idle` if there is nothing to start or wait for. */
   async advance(measurement: Measurement, drained: readonly number[]): Promise<'acted' | 'copying' | 'idle'> {
-    const hasElected = await this.#electPreferredLeaders(measurement, drained)
+    const view = await ControllerView.of(this.#broker.controller)
+    const hasElected = await this.#electPreferredLeaders(view, measurement, drained)
     const ongoing = ongoingMoves(this.#broker)
-    const canComplete = (move: Move) => this.#obstacleTo(move, ongoing, measurement) === null
+    const canComplete = (move: Move) => obstacleTo(fromOrigin(move, ongoing), view, measurement) === null
     const copying = [...ongoing.values()].filter(canComplete)
     const slots = new Slots(maxMovesPerBroker)
     for (const move of copying) slots.take(busyBrokers(move))
@@ -60,15 +63,14 @@ export class Round {
       if (!slots.areFree(busyBrokers(move)) || !canComplete(move)) continue
       this.#waiting.delete(move)
       // If the partition has been reassigned, deleted or has grown too much since it was planned, the next plan decides.
-      const present =
-        ongoing.get(partitionKey(move))?.to ??
-        this.#broker.metadata.partition(move.topic, move.partition)?.replicas
-      const disks = present?.join() === move.from.join() ? measurement.claim(move) : null
+      const disks = measurement.claim(move)
       if (disks === null) continue
       for (const [id, disk] of disks)
         if (measurement.disksOf(id).length > 1) await this.#chooseDirectory(move, id, disk)
+      if (!(await startIfUnchanged(this.#broker.controller, move))) continue
       slots.take(busyBrokers(move))
-      await this.#start(move)
+      this.#elected.delete(partitionKey(move))
+      this.hasStarted = true
       hasActed = true
     }
     this.#noteOngoing(measurement)
@@ -81,23 +83,6 @@ export class Round {
       ...move,
       bytes: measurement.bytesLeftOf(move),
     }))
-  }
-
-  /** A move that changes the target of an ongoing reassignment starts from the origin of that reassignment. */
-  #obstacleTo(move: Move, ongoing: ReadonlyMap<string, Move>, measurement: Measurement): string | null {
-    const { from } = ongoing.get(partitionKey(move)) ?? move
-    return obstacleTo({ ...move, from }, this.#broker.metadata, measurement)
-  }
-
-  async #start(move: Move): Promise<void> {
-    this.#elected.delete(partitionKey(move))
-    const answer = await this.#broker.controller.reassign(move.topic, move.partition, move.to)
-    if (answer === null) throw new Error('The controller is overloaded, or has resigned')
-    // The topic has just been deleted.
-    if (answer.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return
-    if (answer.errorCode !== errorCode.NONE)
-      throw new Error(`Could not reassign ${partitionName(move)}: ${answer.message}`)
-    this.hasStarted = true
   }
 
   /** Tells a broker with several disks where to create a replica, as `kafka-reassign-partitions.sh` does (KIP-113). */
@@ -119,12 +104,16 @@ export class Round {
     )
   }
 
-  async #electPreferredLeaders(measurement: Measurement, drained: readonly number[]): Promise<boolean> {
-    const { metadata, controller } = this.#broker
+  async #electPreferredLeaders(
+    view: ControllerView,
+    measurement: Measurement,
+    drained: readonly number[],
+  ): Promise<boolean> {
+    const { controller } = this.#broker
     const ongoing = ongoingMoves(this.#broker)
     const slots = new Slots(maxElectionsPerBroker)
     const needElection: { topic: string; index: number }[] = []
-    for (const state of metadata.partitions()) {
+    for (const state of view.partitions()) {
       const preferred = state.replicas[0]!
       if (state.leader < 0 || state.leader === preferred || !state.isr.includes(preferred)) continue
       const key = partitionKey(state)
@@ -139,6 +128,12 @@ export class Round {
     const results = await controller.electLeaders(needElection, false)
     return results?.some(result => result.errorCode === errorCode.NONE) === true
   }
+}
+
+/** A move that changes the target of an ongoing reassignment starts from the origin of that reassignment. */
+function fromOrigin(move: Move, ongoing: ReadonlyMap<string, Move>): Move {
+  const { from } = ongoing.get(partitionKey(move)) ?? move
+  return { ...move, from }
 }
 
 /** The brokers whose slots a move takes. A move that only reorders replicas takes a slot of the new preferred leader. */

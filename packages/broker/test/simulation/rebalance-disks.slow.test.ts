@@ -168,15 +168,17 @@ test('a drain says so if producers write faster than its throttle allows it to c
 
 test('a bug stops the rebalancer and fails the simulation, but the broker keeps serving', async () => {
   const { world, controller, ask, writeToAll } = await scene(3)
+  await ask({ action: 'start' })
   let calls = 0
-  controller().controller.reassign = () => {
+  const { ask: working } = controller().controller
+  controller().controller.ask = () => {
     calls++
     throw new TypeError('planted')
   }
-  await ask({ action: 'start' })
   await assert.rejects(world.pass(2_000), /"The rebalancer" .* has hit a bug/)
   await world.pass(7_000)
   assert.equal(calls, 1)
+  controller().controller.ask = working
   assert.match((await ask({})).problem, /stopped because of a bug \(TypeError: planted\)/)
   assert.equal((await ask({ action: 'cancel' })).state, 'cancelled')
   await writeToAll()

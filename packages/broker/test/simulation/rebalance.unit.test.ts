@@ -129,3 +129,16 @@ test('unattended, a new broker gets replicas, and loses them only if it stays do
   await world.pass(15_000)
   assert.deepEqual(replicas().toSorted(), [0, 5, 5, 6])
 })
+
+test("a rebalance keeps the replication factor although the metadata of the controller's broker is outdated", async () => {
+  const { world, ask, done, controller, added } = await scene()
+  await ask({ action: 'start', throttle: 2_000 })
+  await world.pass(1_000)
+  // From here on, this cache lists the old and the new replicas of the reassignments together.
+  const { metadata } = controller().broker!
+  assert.ok(metadata.partitions().some(({ replicas }) => replicas.length === 3))
+  metadata.update = () => []
+  await done()
+  await world.pass(100)
+  assert.ok(added.broker!.metadata.partitions().every(({ replicas }) => replicas.length === 2))
+})
