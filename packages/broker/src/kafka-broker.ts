@@ -322,6 +322,7 @@ export class KafkaBroker implements Broker {
         where: this.settings.given.get('zookeeper.connect')?.where ?? this.settings.file,
         problem: `could not be reached: ${(error as Error).message}`,
         fix: 'start the ensemble, or correct the addresses',
+        isTransient: true,
       })
     }
     await ensureRootPaths(this.zookeeper)

@@ -137,6 +137,7 @@ async function servePages(broker: KafkaBroker, address: Address, shortages: () =
       value: address.port,
       problem: `cannot be used: ${(error as Error).message}`,
       fix: 'choose a free port on this machine, or remove the setting',
+      isTransient: true,
     })
   }
 }

@@ -11,6 +11,11 @@ import { showHidden } from './text.ts'
 export class ConfigError extends Error {
   override name = 'ConfigError'
   readonly key: string
+  /**
+   * Whether a later start may succeed with the same settings, for example because a port has become free.
+   * @internal
+   */
+  readonly isTransient: boolean
 
   constructor(e: {
     key: string
@@ -19,11 +24,14 @@ export class ConfigError extends Error {
     problem: string
     fix: string
     cause?: unknown
+    /** @internal */
+    isTransient?: boolean
   }) {
     const location = e.where === undefined ? '' : `${e.where}: `
     const setting = e.value === undefined ? e.key : `${e.key}=${showHidden(String(e.value))}`
     super(`${location}${setting} ${e.problem}. Fix: ${e.fix}`, { cause: e.cause })
     this.key = e.key
+    this.isTransient = e.isTransient ?? false
   }
 }
 

@@ -16,7 +16,10 @@ const problems: Readonly<Record<string, readonly [problem: string, fix: string]>
   ENOTDIR: ['is a file, or is inside a path that is a file', 'name a directory'],
   EACCES: ['is not accessible to the user of this server', 'give that user write permission there'],
   EPERM: ['is not accessible to the user of this server', 'give that user write permission there'],
-  EROFS: ['is on a read-only file system', 'remount it read-write'],
+  EROFS: [
+    'is on a read-only file system',
+    'under systemd, add the directory to ReadWritePaths= with systemctl edit, because ProtectSystem=strict makes all other paths read-only; otherwise remount it read-write',
+  ],
 }
 
 /**
@@ -39,6 +42,7 @@ export async function lockDirectory(disk: Disk, setting: DirectorySetting): Prom
       where,
       problem: `is in use by another server (${error.holder})`,
       fix: 'stop that server, or give this one its own directory',
+      isTransient: true,
     })
   }
 }
@@ -94,7 +98,8 @@ export function isDiskError(error: unknown): boolean {
 
 function explained({ key, path, where }: DirectorySetting, code: string, cause: unknown): ConfigError {
   const [problem, fix] = problems[code]!
-  return new ConfigError({ key, value: path, where, problem, fix, cause })
+  const isTransient = code === 'ENOSPC' || code === 'EDQUOT'
+  return new ConfigError({ key, value: path, where, problem, fix, cause, isTransient })
 }
 
 function isWithin(path: string, directory: string): boolean {

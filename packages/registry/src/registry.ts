@@ -107,6 +107,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
                 value: `${host}:${port}`,
                 problem: 'is already in use',
                 fix,
+                isTransient: true,
               })
             : error,
         )

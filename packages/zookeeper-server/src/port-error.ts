@@ -25,5 +25,12 @@ export function cannotBind(
   const known = problems[error.code ?? '']
   if (known === undefined) return error
   const [problem, fix] = known
-  return new ConfigError({ key, value: `${host}:${port}`, where: file, problem, fix: fix(key, file) })
+  return new ConfigError({
+    key,
+    value: `${host}:${port}`,
+    where: file,
+    problem,
+    fix: fix(key, file),
+    isTransient: error.code !== 'EACCES',
+  })
 }

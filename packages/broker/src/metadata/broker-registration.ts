@@ -309,6 +309,7 @@ export class BrokerRegistration {
       where: settings.given.get('broker.id')?.where ?? settings.file,
       problem: `is taken: another broker with this id is running (${paths.broker(id)} exists in ZooKeeper)`,
       fix: 'give this broker a unique id, or stop the other one',
+      isTransient: true,
     })
   }
 

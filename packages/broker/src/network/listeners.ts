@@ -209,5 +209,6 @@ function cannotListen(error: NodeJS.ErrnoException, listener: ListenerSettings, 
     where: file,
     problem: known[0],
     fix: known[1],
+    isTransient: error.code !== 'EACCES',
   })
 }

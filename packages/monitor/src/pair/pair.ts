@@ -98,6 +98,7 @@ export class Pair<T> {
         value: this.#config.pair!.listen,
         problem: `cannot be used: ${error.message}`,
         fix,
+        isTransient: true,
       })
     })
     await this.sync()

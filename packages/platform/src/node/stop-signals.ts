@@ -1,6 +1,7 @@
 import { background } from '../background.ts'
 import { ConfigError } from '../config.ts'
 import type { Log } from '../log.ts'
+import { exitCodeFor } from './systemd.ts'
 
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP'
 
@@ -41,7 +42,7 @@ export function exitOnError(log: Log): (error: Error) => never {
     const isOperatorError =
       error instanceof ConfigError || ['LogDirectoryError', 'DataError', 'KerberosError'].includes(error.name)
     log.error(error.message, isOperatorError ? undefined : error)
-    return process.exit(1)
+    return process.exit(exitCodeFor(error, process.env))
   }
   process.on('uncaughtException', die)
   return die

@@ -55,5 +55,6 @@ function cannotListen(error: NodeJS.ErrnoException, host: string, port: number):
     where: 'dashboard.json',
     problem: 'is taken by another program',
     fix: 'stop that program, or choose another port',
+    isTransient: true,
   })
 }
