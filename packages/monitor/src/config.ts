@@ -1,6 +1,7 @@
 import { type Clock, ConfigError, type Disk, type Network, type Random } from '@vivarium/platform'
 import { secretFix } from '@vivarium/platform/internal'
 import { z } from 'zod'
+import { addressTemplate } from './address-template.ts'
 import { clientSecurity } from './client-settings.ts'
 import { readSettings } from './cluster-settings.ts'
 import { channelAddress, hasOneLog, listenAddress, logSettings, oneLog } from './log-settings.ts'
@@ -23,6 +24,16 @@ const schema = z.strictObject({
         .refine(hasOneLog, oneLog),
     )
     .default([]),
+  /**
+   * Logs and metrics of the brokers for which `brokers` names none. The monitor finds these brokers in the
+   * cluster's metadata, and replaces `{host}` with a broker's advertised host and `{id}` with its id.
+   */
+  otherBrokers: z
+    .strictObject({
+      metrics: addressTemplate(z.url({ protocol: /^https?$/ }), 'http://{host}:8080/metrics').optional(),
+      logAddress: addressTemplate(channelAddress, '{host}:9181').optional(),
+    })
+    .optional(),
   /** Whether to measure the end-to-end latency through each broker. That writes to a topic of the watched cluster. */
   canary: z.boolean().optional(),
   /** The replication factor of the monitor's topics. By default 3, or the number of brokers while there are fewer. */
@@ -77,12 +88,16 @@ export function readConfig(disk: Disk, path: string): Promise<MonitorConfig> {
 
 /** In a cluster with credentials, logs and the second monitor must not be the open door. Call it if there is no secret. */
 export function refuseOpenChannels(
-  { client, zookeeper, pair, servers, brokers }: MonitorConfig,
+  { client, zookeeper, pair, servers, brokers, otherBrokers }: MonitorConfig,
   where: string,
 ): void {
   const hasCredentials = [client, zookeeper].some(access => Object.keys(access ?? {}).length > 0)
   const key =
-    pair !== undefined ? 'pair' : [...servers, ...brokers].some(one => one.logAddress) ? 'logAddress' : null
+    pair !== undefined
+      ? 'pair'
+      : [...servers, ...brokers, otherBrokers].some(one => one?.logAddress)
+        ? 'logAddress'
+        : null
   if (hasCredentials && key !== null)
     throw new ConfigError({
       key,

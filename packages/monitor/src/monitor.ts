@@ -173,11 +173,18 @@ export class Monitor {
       this.#board.add(state)
       if (isNew && parts.pair?.role.isActive !== false) parts.publisher.add(found)
     }
+    // Follow the brokers that the last run had discovered, even if no broker responds now.
+    world.logs.discover(alerter.view.brokers?.brokers ?? [])
     const earlier = { ...alerter.view, positions: new Map(saved?.positions) }
     const collector = new Collector(
       config,
       { ...world, awakeMs: () => alerter.awakeMs() },
-      { sample, logGrew: name => parts.publisher.logGrew(name), fail },
+      {
+        sample,
+        logGrew: name => parts.publisher.logGrew(name),
+        logDiscovered: source => parts.publisher.addLog(source),
+        fail,
+      },
       earlier,
     )
     const parts: Parts = {

@@ -1,12 +1,14 @@
 import { background } from '@vivarium/platform'
 import type { MonitorConfig } from '../config.ts'
-import type { LogRecord } from '../records.ts'
+import type { BrokersRecord, LogRecord } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
 import type { View } from '../rules/view.ts'
 import type { CollectorWorld } from './collector-world.ts'
 import { KafkaSampler } from './kafka-sampler.ts'
 import type { Position } from './log-files/log-follower.ts'
 import { LogWatcher } from './log-files/log-watcher.ts'
+import { RemoteLog } from './log-files/remote-log.ts'
+import type { FollowedLog } from './log-sources.ts'
 import { TopicWatcher } from './log-topics/topic-watcher.ts'
 import { earlyMs, untilNext } from './until-next.ts'
 import { isAuditEntry } from './zookeeper/audit-event.ts'
@@ -24,6 +26,8 @@ export interface CollectorEvents {
   sample(sample: Sample, about: { startedMs: number; isNew: boolean }): void
   /** The log of this server or broker has new entries. */
   logGrew(name: string): void
+  /** The monitor has begun to follow the log of a broker that it found in the cluster's metadata. */
+  logDiscovered(source: FollowedLog): void
   /** Called on an internal error. */
   fail(error: Error): void
 }
@@ -34,7 +38,9 @@ export class Collector {
   readonly #world: CollectorWorld
   readonly #events: CollectorEvents
   readonly #stopping = new AbortController()
-  readonly #logs: readonly LogWatcher[]
+  readonly #logs = new Map<FollowedLog, LogWatcher>()
+  /** The positions at which new watchers resume, so that the rules see no entry twice. */
+  readonly #earlierPositions: Map<string, Position>
   /** null for an ensemble without Kafka. */
   readonly #kafka: KafkaSampler | null
   readonly #topics: readonly TopicWatcher[]
@@ -49,10 +55,8 @@ export class Collector {
     this.#config = config
     this.#world = world
     this.#events = events
-    this.#logs = world.logs.followed.map(
-      source =>
-        new LogWatcher(source, { ...world, files: source.files }, earlier.positions.get(source.name) ?? null),
-    )
+    this.#earlierPositions = new Map(earlier.positions)
+    for (const source of world.logs.followed) this.#addWatcher(source)
     this.#kafka = config.bootstrapServers.length === 0 ? null : new KafkaSampler(config, world, earlier)
     this.#topics = world.logs.topics.map(
       topic => new TopicWatcher(topic, this.#kafka!.cluster, earlier.positions),
@@ -62,9 +66,11 @@ export class Collector {
   /** The position up to which the rules have read each log. */
   get positions(): [string, Position][] {
     return [
-      ...this.#logs.flatMap(({ source, position }): [string, Position][] =>
-        position === null ? [] : [[source.name, position]],
-      ),
+      ...this.#logs
+        .values()
+        .flatMap(({ source, position }): [string, Position][] =>
+          position === null ? [] : [[source.name, position]],
+        ),
       ...this.#topics.flatMap(({ positions }) => positions),
     ]
   }
@@ -72,9 +78,11 @@ export class Collector {
   /** The errors of unreadable logs, by the name of their server or broker. */
   get logProblems(): [string, string][] {
     return [
-      ...this.#logs.flatMap(({ source, problem }): [string, string][] =>
-        problem === null ? [] : [[source.name, problem]],
-      ),
+      ...this.#logs
+        .values()
+        .flatMap(({ source, problem }): [string, string][] =>
+          problem === null ? [] : [[source.name, problem]],
+        ),
       ...this.#topics.flatMap(({ problems }) => problems),
     ]
   }
@@ -86,10 +94,10 @@ export class Collector {
 
   start(): void {
     const { signal } = this.#stopping
-    this.#world.logs.start(signal, this.#events.fail)
+    for (const source of this.#logs.keys()) this.#connect(source)
     for (const topic of this.#topics) background(topic.run(this.#emitEntry, signal), this.#events.fail)
     for (const server of this.#config.servers) this.#watchServer(server)
-    for (const log of this.#logs) this.#watchLog(log)
+    for (const [source, watcher] of this.#logs) this.#watchLog(source, watcher)
     if (this.#kafka !== null) this.#watchKafka(this.#kafka)
   }
 
@@ -99,9 +107,12 @@ export class Collector {
   }
 
   /** Calls `task` in a loop. The task returns the interval until its next call. */
-  #repeat(task: (startedMs: number) => Promise<number>, onEnd?: () => Promise<void>): void {
+  #repeat(
+    task: (startedMs: number) => Promise<number>,
+    onEnd?: () => Promise<void>,
+    signal = this.#stopping.signal,
+  ): void {
     const { clock } = this.#world
-    const { signal } = this.#stopping
     const loop = async () => {
       while (!signal.aborted) await untilNext(clock, await task(clock.monotonicMs()), signal)
     }
@@ -132,18 +143,53 @@ export class Collector {
   }
 
   #watchKafka(kafka: KafkaSampler): void {
-    this.#repeat(startedMs => kafka.sampleBrokers(startedMs, this.#emit))
+    const onBrokers = (sample: Sample, startedMs: number, isNew?: boolean) => {
+      if (sample.kind === 'brokers') this.#discoverLogs(sample.record)
+      this.#emit(sample, startedMs, isNew)
+    }
+    this.#repeat(startedMs => kafka.sampleBrokers(startedMs, onBrokers))
     this.#repeat(startedMs => kafka.sampleGroups(startedMs, this.#emit))
     this.#repeat(() => kafka.probeQuorum())
     if (kafka.canary !== null) background(kafka.canary.run(this.#stopping.signal), this.#events.fail)
   }
 
-  #watchLog(log: LogWatcher): void {
-    const { name, audit } = log.source
+  #discoverLogs({ brokers }: BrokersRecord): void {
+    if (this.#stopping.signal.aborted) return
+    for (const source of this.#world.logs.discover(brokers)) {
+      this.#connect(source)
+      this.#watchLog(source, this.#addWatcher(source))
+      this.#events.logDiscovered(source)
+    }
+  }
+
+  #addWatcher(source: FollowedLog): LogWatcher {
+    const position = this.#earlierPositions.get(source.name) ?? null
+    const watcher = new LogWatcher(source, { ...this.#world, files: source.files }, position)
+    this.#logs.set(source, watcher)
+    source.removed?.addEventListener('abort', () => {
+      this.#logs.delete(source)
+      if (watcher.position !== null) this.#earlierPositions.set(source.name, watcher.position)
+    })
+    return watcher
+  }
+
+  /** Returns a signal that is aborted when the monitor stops or the log is removed. */
+  #endOf({ removed }: FollowedLog): AbortSignal {
+    const { signal } = this.#stopping
+    return removed === undefined ? signal : AbortSignal.any([signal, removed])
+  }
+
+  #connect(source: FollowedLog): void {
+    if (source.files instanceof RemoteLog)
+      background(source.files.follow(this.#endOf(source)), this.#events.fail)
+  }
+
+  #watchLog(source: FollowedLog, log: LogWatcher): void {
+    const { name, audit } = source
     const read = async () => {
       await log.read(audit === undefined ? this.#emitEntry : () => {}, () => this.#events.logGrew(name))
       return logsEveryMs
     }
-    this.#repeat(read, () => log.close())
+    this.#repeat(read, () => log.close(), this.#endOf(source))
   }
 }

@@ -1,4 +1,5 @@
 import { Cluster, KafkaError } from '@vivarium/kafka-client'
+import { fillAddressTemplate } from '../address-template.ts'
 import { clientOptions, type MonitorConfig } from '../config.ts'
 import type { BrokersRecord } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
@@ -45,14 +46,29 @@ export class KafkaSampler {
     const metrics = new Map(
       brokers.flatMap(({ name, metrics: url }) => (url === undefined ? [] : [[name, url]])),
     )
+    const discoverMetrics = (id: number, address: string | null) => {
+      const template = config.otherBrokers?.metrics
+      if (template === undefined || address === null || metrics.has(`broker-${id}`)) return undefined
+      return fillAddressTemplate(template, id, address)
+    }
     this.#world = world
-    this.#brokers = new BrokerScraper({ cluster, client, metrics, readPage, awakeMs, known: earlier.brokers })
+    this.#brokers = new BrokerScraper({
+      cluster,
+      client,
+      metrics,
+      discoverMetrics,
+      readPage,
+      awakeMs,
+      known: earlier.brokers,
+    })
     this.#quorum = new QuorumProber(client, earlier.brokers?.quorum ?? null)
     this.cluster = new Cluster({ ...client, ...scrapeTimeouts })
     this.canary = config.canary ? new Canary({ ...client, clientId: 'vivarium-canary' }) : null
     this.#fenced = servers.length === 0 ? null : fencedBrokers(config, world, this.cluster)
     this.#groups = new GroupScraper(cluster, this.cluster, clock, {
       pages: [...metrics.values()],
+      discoveredPages: () =>
+        (this.#last?.brokers ?? []).flatMap(({ id, address }) => discoverMetrics(id, address) ?? []),
       tls: client.tls,
       readPage,
       awakeMs,

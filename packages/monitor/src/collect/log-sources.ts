@@ -1,8 +1,9 @@
-import { background, ConfigError } from '@vivarium/platform'
+import { ConfigError } from '@vivarium/platform'
 import { type LogFiles, type LogKind, parseChannelAddress } from '@vivarium/platform/internal'
 import { parseConnectString } from '@vivarium/zookeeper-client'
+import { fillAddressTemplate } from '../address-template.ts'
 import type { MonitorConfig } from '../config.ts'
-import { topics } from '../records.ts'
+import { type BrokerStatus, topics } from '../records.ts'
 import type { OwnHealth } from '../rules/view.ts'
 import type { MonitorWorld } from '../world.ts'
 import type { PublishedLog } from './log-files/log-reader.ts'
@@ -11,7 +12,11 @@ import { RemoteLog } from './log-files/remote-log.ts'
 import { isSameHost, type ShippedLog } from './log-topics/topic-lines.ts'
 import type { LogTopic } from './log-topics/topic-logs.ts'
 
-export type FollowedLog = PublishedLog & { files: LogFiles }
+export type FollowedLog = PublishedLog & {
+  files: LogFiles
+  /** Aborted when a discovered broker leaves the cluster or changes its address. */
+  removed?: AbortSignal
+}
 
 type Member = MonitorConfig['brokers'][number] & Partial<MonitorConfig['servers'][number]>
 
@@ -22,8 +27,13 @@ export class LogSources {
   readonly topics: readonly LogTopic[]
   readonly #shipped: (ShippedLog & { rawTopic: string })[] = []
   readonly #world: MonitorWorld
+  readonly #config: MonitorConfig
+  /** The logs of the brokers that were found in the cluster's metadata, by the broker's name. */
+  readonly #discovered = new Map<string, { log: FollowedLog; address: string; removal: AbortController }>()
 
-  constructor({ cluster, servers, brokers }: MonitorConfig, world: MonitorWorld) {
+  constructor(config: MonitorConfig, world: MonitorWorld) {
+    const { cluster, servers, brokers } = config
+    this.#config = config
     this.#world = world
     for (const server of servers) this.#add(cluster, server, 'zookeeper')
     for (const broker of brokers) this.#add(cluster, broker, 'broker')
@@ -57,9 +67,60 @@ export class LogSources {
     )
   }
 
-  start(signal: AbortSignal, fail: (error: Error) => void): void {
-    for (const { files } of this.followed)
-      if (files instanceof RemoteLog) background(files.follow(signal), fail)
+  /**
+   * Applies `otherBrokers.logAddress` to the current brokers: adds the logs of new brokers to `followed`, and
+   * removes the logs of brokers that have left or moved. Returns the added logs.
+   */
+  discover(brokers: readonly Pick<BrokerStatus, 'id' | 'address'>[]): FollowedLog[] {
+    const wanted = this.#logAddressesOf(brokers)
+    for (const [name, { log, address, removal }] of this.#discovered) {
+      if (wanted.get(name) === address) continue
+      this.#discovered.delete(name)
+      this.followed.splice(this.followed.indexOf(log), 1)
+      removal.abort()
+      this.#world.log.info(`No longer following the log of ${name} at ${address}`)
+    }
+    const added: FollowedLog[] = []
+    for (const [name, address] of wanted) {
+      if (this.#discovered.has(name)) continue
+      const removal = new AbortController()
+      const log = {
+        cluster: this.#config.cluster,
+        name,
+        topic: topics.brokerLogs,
+        ...this.#remote(address, 'broker'),
+        removed: removal.signal,
+      }
+      this.#discovered.set(name, { log, address, removal })
+      added.push(log)
+      this.#world.log.info(`Discovered ${name}; following its log at ${address}`)
+    }
+    this.followed.push(...added)
+    return added
+  }
+
+  #logAddressesOf(brokers: readonly Pick<BrokerStatus, 'id' | 'address'>[]): Map<string, string> {
+    const addresses = new Map<string, string>()
+    const template = this.#config.otherBrokers?.logAddress
+    if (template === undefined) return addresses
+    const withLog = this.#config.brokers.filter(
+      broker => broker.logFile ?? broker.logAddress ?? broker.logTopic,
+    )
+    const configured = new Set(withLog.map(({ name }) => name))
+    for (const { id, address } of brokers) {
+      if (address === null || configured.has(`broker-${id}`)) continue
+      const logAddress = fillAddressTemplate(template, id, address)
+      // The alert LogsNotCollected reports a broker whose host or id results in an invalid address.
+      if (parseChannelAddress(logAddress) !== null) addresses.set(`broker-${id}`, logAddress)
+    }
+    return addresses
+  }
+
+  #remote(address: string, kind: LogKind) {
+    const { clock, secretNetwork: network = this.#world.network } = this.#world
+    const path = `${address}/${kind}`
+    const files = new RemoteLog(path, parseChannelAddress(address)!, kind, { clock, network })
+    return { path, files, relay: new LogRelay() }
   }
 
   /** The disk with the log of a server or broker, or the one that its agent reports. */
@@ -71,7 +132,7 @@ export class LogSources {
 
   #add(cluster: string, member: Member, kind: LogKind): void {
     const { name, timeZone, logPattern, logFile, auditFile, logAddress, logTopic } = member
-    const { files, clock, secretNetwork: network = this.#world.network } = this.#world
+    const { files } = this.#world
     const log = {
       cluster,
       name,
@@ -99,11 +160,7 @@ export class LogSources {
         audit,
       })
     }
-    if (logAddress !== undefined) {
-      const path = `${logAddress}/${kind}`
-      const remote = new RemoteLog(path, parseChannelAddress(logAddress)!, kind, { clock, network })
-      this.followed.push({ ...log, files: remote, relay: new LogRelay(), path })
-    }
+    if (logAddress !== undefined) this.followed.push({ ...log, ...this.#remote(logAddress, kind) })
     if (logTopic === undefined) return
     const { topic: rawTopic, host, source } = logTopic
     const own =

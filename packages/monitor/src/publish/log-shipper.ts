@@ -49,7 +49,7 @@ export class LogShipper {
     this.#wakeUp.abort('the log has grown')
   }
 
-  /** Resolves when the connection is closed. */
+  /** Resolves when the connection is closed or the log is removed. */
   async run(): Promise<void> {
     await this.#connection.retry(`publish the log of ${this.#source.name}`, async () => {
       const position = await this.#findPublished()
@@ -70,7 +70,7 @@ export class LogShipper {
     }
     relay.listener = listener
     try {
-      while (!this.#connection.signal.aborted) {
+      while (!this.#connection.signal.aborted && !this.#source.removed?.aborted) {
         this.#wakeUp = new AbortController()
         const { signal } = this.#wakeUp
         const { position } = reader

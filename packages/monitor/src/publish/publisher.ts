@@ -1,5 +1,5 @@
 import { background, type Timer } from '@vivarium/platform'
-import type { LogSources } from '../collect/log-sources.ts'
+import type { FollowedLog, LogSources } from '../collect/log-sources.ts'
 import { clientOptions, type MonitorConfig } from '../config.ts'
 import { type AlertRecord, type Silence, topics } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
@@ -41,6 +41,7 @@ export class Publisher {
   /** The state in the last sample of each server, group, and of the brokers. */
   readonly #states = new Map<string, string>()
   #timer: Timer | null = null
+  #isPublishing = false
 
   constructor(
     config: MonitorConfig,
@@ -61,10 +62,7 @@ export class Publisher {
     )
     this.#connection = connection
     this.alerts = new AlertLog(connection, world, unpublished)
-    for (const source of world.logs.followed) {
-      const onLoss = (loss: string) => this.#noteLoss(source.name, loss)
-      this.#shippers.set(source.name, new LogShipper(source, connection, world.clock, onLoss))
-    }
+    for (const source of world.logs.followed) this.addLog(source)
     this.#buffers = {
       server: new RecordBuffer(topics.metrics, connection, world, 16 * mebibyte),
       brokers: new RecordBuffer(topics.brokers, connection, world, 8 * mebibyte),
@@ -91,6 +89,7 @@ export class Publisher {
     const { fail, reported } = this.#events
     background(this.#followSilences(), fail)
     if (!isActive) return
+    this.#isPublishing = true
     this.#timer = this.#world.clock.every(flushMs, () => void this.#flush())
     for (const shipper of this.#shippers.values()) background(shipper.run(), fail)
     for (const raw of this.#world.logs.topics)
@@ -114,6 +113,14 @@ export class Publisher {
   async stop(): Promise<void> {
     await within(this.#world.clock, lastFlushMs, this.#flush())
     await this.abandon()
+  }
+
+  /** Publishes a log until the log is removed. A standby publishes nothing. */
+  addLog(source: FollowedLog): void {
+    const onLoss = (loss: string) => this.#noteLoss(source.name, loss)
+    const shipper = new LogShipper(source, this.#connection, this.#world.clock, onLoss)
+    this.#shippers.set(source.name, shipper)
+    if (this.#isPublishing) background(shipper.run(), this.#events.fail)
   }
 
   logGrew(name: string): void {

@@ -32,7 +32,7 @@ export class Site {
   /** Chooses the faults. It is not that of the network and the disks, so a seed keeps its faults when the code changes. */
   readonly chance: Chance
   readonly servers: readonly SimulatedProcess[]
-  readonly brokers: readonly SimulatedProcess<KafkaBroker>[]
+  readonly brokers: SimulatedProcess<KafkaBroker>[]
   /** Servers and brokers. */
   readonly members: readonly SimulatedProcess[]
   /** One, or a pair. */
@@ -44,10 +44,15 @@ export class Site {
   onNotification: (notification: Notification) => void = () => {}
   heartbeatMs = 0
   readonly events = new Set<string>()
+  /** The hosts whose metrics a monitor has requested. */
+  readonly scrapedHosts = new Set<string>()
   readonly diary: string[] = []
 
   /** By default, the seed decides whether the logs come over the network, and whether there are two monitors. */
-  constructor(seed: number, { isRemote = seed % 3 !== 0, isPaired = seed % 2 === 1, hasLogs = true } = {}) {
+  constructor(
+    seed: number,
+    { isRemote = seed % 3 !== 0, isPaired = seed % 2 === 1, hasLogs = true, discovers = false } = {},
+  ) {
     const world = new World(seed)
     const chance = new Chance(~seed)
     this.chance = chance
@@ -66,6 +71,10 @@ export class Site {
     const hosts = isPaired ? ['10.0.5.1', '10.0.5.2'] : ['10.0.5.1']
     const addresses = hosts.map(host => `${host}:9183`)
     const config = this.#configure(chance.happens(0.25), hasLogs)
+    if (discovers) {
+      config.brokers = []
+      config.otherBrokers = { logAddress: '{host}:9181', metrics: 'http://{host}/metrics' }
+    }
     const heartbeat = { url: 'http://heartbeat.invalid/', everySeconds: 5 }
     const alerts = JSON.stringify({ receivers: [{ url: 'http://receiver.invalid/' }], heartbeat })
     this.monitors = hosts.map((host, index) => {
@@ -149,6 +158,7 @@ export class Site {
   }
 
   async #metricsAt({ hostname, searchParams }: URL, { clock }: MachineAccess): Promise<string> {
+    this.scrapedHosts.add(hostname)
     await sleep(clock, 1)
     const { program, state, isFrozen } = this.brokers.find(({ host }) => host === hostname)!
     if (state !== 'running' || isFrozen) throw new Error('no answer')

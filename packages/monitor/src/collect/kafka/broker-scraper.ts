@@ -40,6 +40,8 @@ export interface BrokerScraperOptions {
   client: ClusterOptions & { bootstrapServers: readonly string[]; clock: Clock; tls?: PageTls | undefined }
   /** URL of each broker's metrics, by `broker-<id>`. */
   metrics?: ReadonlyMap<string, string>
+  /** Returns the URL of the metrics of a broker that `metrics` does not list. */
+  discoverMetrics?: (id: number, address: string) => string | undefined
   readPage?: ReadPage | undefined
   /** The last sample of an earlier run, so that brokers that are down now can be named. */
   known?: BrokersRecord | null
@@ -178,7 +180,10 @@ export class BrokerScraper implements AsyncDisposable {
     // A broker without replicas that has left is no longer part of the cluster, unless monitor.json names it.
     for (const id of down.keys())
       if (this.#options.metrics?.has(`broker-${id}`)) ids.add(id)
-      else if (!ids.has(id)) this.#prober.addresses.delete(id)
+      else if (!ids.has(id)) {
+        this.#prober.addresses.delete(id)
+        this.problems.delete(`broker-${id}`)
+      }
     return [...ids]
       .sort((a, b) => a - b)
       .map(id => {
@@ -208,7 +213,7 @@ export class BrokerScraper implements AsyncDisposable {
     const at = address.lastIndexOf(':')
     const [disks, measured, certificateEndsMs] = await Promise.all([
       this.#readDisks(address, answers?.sizes).catch(nullIfUnavailable),
-      this.#readMetrics(id, answers?.pages),
+      this.#readMetrics(id, address, answers?.pages),
       this.#certificates.endOf({
         host: address.slice(0, at).replace(/^\[|\]$/g, ''),
         port: Number(address.slice(at + 1)),
@@ -240,10 +245,10 @@ export class BrokerScraper implements AsyncDisposable {
     return { disk, offlineLogDirs: offline.length, ...(sizes && results.length > 0 && { sizeBytes }) }
   }
 
-  async #readMetrics(id: number, pages?: Map<number, string>): Promise<Measured | null> {
-    const { metrics, client, readPage: read = readPage } = this.#options
+  async #readMetrics(id: number, address: string, pages?: Map<number, string>): Promise<Measured | null> {
+    const { metrics, discoverMetrics, client, readPage: read = readPage } = this.#options
     const name = `broker-${id}`
-    const url = metrics?.get(name)
+    const url = metrics?.get(name) ?? discoverMetrics?.(id, address)
     if (url === undefined) return unmeasured
     const reader = getOrInsert(this.#metrics, id, () => new BrokerMetrics())
     try {

@@ -37,6 +37,8 @@ export interface GroupScraperOptions {
   awakeMs?: (() => number) | undefined
   /** URLs of the brokers' metrics. */
   pages?: readonly string[]
+  /** Returns the URLs of the metrics of the brokers that the monitor has found in the cluster's metadata. */
+  discoveredPages?: () => readonly string[]
   tls?: PageTls | undefined
   readPage?: ReadPage | undefined
   /** The last samples of an earlier run. */
@@ -204,7 +206,8 @@ export class GroupScraper {
 
   /** The unacknowledged records (jobs) of all share groups; null if no broker reports them. */
   async #countJobs(): Promise<ReadonlyMap<string, readonly Attempts[]> | null> {
-    const { pages: urls = [], tls = {}, readPage: read = readPage } = this.#options
+    const { pages: configured = [], discoveredPages, tls = {}, readPage: read = readPage } = this.#options
+    const urls = [...configured, ...(discoveredPages?.() ?? [])]
     const answers = await Promise.allSettled(urls.map(url => read(`${url}?${jobsQuery}`, tls, pageTimeoutMs)))
     // Members hold no records of a broker that does not respond.
     const pages = answers.flatMap(answer => (answer.status === 'fulfilled' ? answer.value : []))
