@@ -1,6 +1,6 @@
 # Builds an image with all servers and tools. In the root of a clone:
 #   docker build --file deploy/docker/Dockerfile --tag vivarium .
-# BASE is a Debian with Node, npm and the user `node`.
+# BASE is a Debian with Node, npm and the user `node`, whose id is 1000.
 ARG BASE=node:26.10.0-slim
 
 FROM $BASE AS build
@@ -11,7 +11,7 @@ RUN npm run build \
  && npm init --yes >/dev/null && npm install --omit=dev --no-audit --no-fund /source/dist/*.tgz @aws-sdk/client-s3@3 \
  && cp /source/deploy/docker/start.mjs /source/deploy/docker/layout.sh . \
  && mkdir bin && cp /source/deploy/docker/tool.sh bin/vivarium \
- && for script in $(cd /source/bin && ls kafka-* zk* zookeeper-* schema-*) cub; do ln -s vivarium bin/$script && ln -sf vivarium bin/${script%.sh}; done
+ && for script in $(cd /source/bin && ls kafka-* zk* zookeeper-* schema-*) cub task; do ln -s vivarium bin/$script && ln -sf vivarium bin/${script%.sh}; done
 
 FROM $BASE
 ENV NODE_ENV=production PATH=/opt/vivarium/bin:$PATH
@@ -19,7 +19,9 @@ ENV NODE_ENV=production PATH=/opt/vivarium/bin:$PATH
 RUN apt-get update && apt-get install --yes --no-install-recommends netcat-openbsd curl wget libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/vivarium /opt/vivarium
 RUN sh /opt/vivarium/layout.sh
-USER node
+# This is the user `node`. Kubernetes can verify `runAsNonRoot` only for a numeric id.
+USER 1000
+WORKDIR /home/appuser
 VOLUME /var/lib/vivarium
 # 2181: ZooKeeper server, 9092: broker, 8081: schema registry, 8080: dashboard, or the metrics and health of a server
 EXPOSE 2181 8080 8081 9092

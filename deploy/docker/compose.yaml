@@ -22,7 +22,7 @@ x-cluster: &cluster
   ZOOKEEPER_SERVERS: zookeeper:2181
   BOOTSTRAP_SERVERS: broker:19092
 x-ready: &ready
-  test: [CMD, node, -e, "fetch('http://127.0.0.1:8080/ready').then(r => process.exit(r.ok ? 0 : 1))"]
+  test: [CMD, curl, --fail, --silent, --noproxy, "*", "http://127.0.0.1:8080/ready"]
   interval: 5s
   start_period: 1m
 
@@ -57,6 +57,9 @@ services:
   registry:
     <<: *server
     command: registry
+    healthcheck:
+      <<: *ready
+      test: [CMD, curl, --fail, --silent, --noproxy, "*", "http://127.0.0.1:8081/schemas/types"]
     depends_on: { broker: { condition: service_healthy } }
     ports: ["127.0.0.1:8081:8081"]
     environment:
@@ -66,6 +69,9 @@ services:
     <<: *server
     # It does not wait for the servers, so that it can report why they fail to start.
     command: monitor
+    healthcheck:
+      <<: *ready
+      test: [CMD, curl, --fail, --silent, --noproxy, "*", "http://127.0.0.1:9080/ready"]
     volumes: [monitor:/var/lib/vivarium, ../../config:/etc/vivarium:ro]
     environment:
       <<: *cluster
@@ -75,6 +81,9 @@ services:
   dashboard:
     <<: *server
     command: dashboard
+    healthcheck:
+      <<: *ready
+      test: [CMD, curl, --silent, --output, /dev/null, --noproxy, "*", "http://127.0.0.1:8080/"]
     depends_on: { broker: { condition: service_healthy } }
     ports: ["127.0.0.1:8080:8080"]
     volumes: [dashboard:/var/lib/vivarium]

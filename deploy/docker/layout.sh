@@ -29,3 +29,8 @@ chmod 775 $steps $steps/configure $steps/ensure
 install -d -o node -g root -m 775 /var/lib/vivarium /data /datalog /conf /bitnami /bitnami/kafka /bitnami/zookeeper \
   /var/lib/kafka /var/lib/kafka/data /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log \
   /etc/kafka /etc/kafka/secrets /opt/kafka/config /opt/bitnami/kafka/config /opt/bitnami/zookeeper/conf
+
+# The working directory is writable, as in Confluent's image, because Testcontainers creates files there. Health checks that were
+# written for other images call tools as bin/NAME.
+install -d -o node -g root -m 775 /home/appuser
+ln -s /usr/bin /home/appuser/bin

@@ -6,9 +6,14 @@ case $0 in
 */kafka/docker/run | */kafka/run.sh) exec $start broker ;;
 */zookeeper/run.sh) exec $start zookeeper ;;
 esac
+# Testcontainers starts a ZooKeeper server in the broker's container. Port 8080 belongs to the broker there, so the AdminServer is off
+# unless the server's own settings enable it.
+if [ "$name" = zookeeper-server-start ] && [ -n "${KAFKA_ZOOKEEPER_CONNECT:-${KAFKA_CFG_ZOOKEEPER_CONNECT:-}}" ]; then
+  export KAFKA_OPTS="-Dzookeeper.admin.enableServer=false ${KAFKA_OPTS:-}"
+fi
 case $name in
 run | launch | entrypoint | docker-entrypoint) exec $start "$@" ;;
-zkServer | cub) exec $start "$name" "$@" ;;
+zkServer | cub | task) exec $start "$name" "$@" ;;
 vivarium) ;;
 *) set -- "$name" "$@" ;;
 esac

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import * as broker from '@vivarium/broker'
-import { readJvmFlags } from '@vivarium/platform'
+import { parseProperties, readJvmFlags } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
 import * as zookeeper from '@vivarium/zookeeper-server'
 import { planBroker } from '../src/container/broker.ts'
@@ -207,13 +207,69 @@ test('a broker without variables is a single node', async t => {
   )
 })
 
+const inKubernetes = { KUBERNETES_SERVICE_HOST: 'kubernetes.invalid' }
+
+/** Returns the ids that a ZooKeeper server and a broker choose in a container. */
+function idsIn(env: Env, more: Parameters<typeof containerWith>[1]) {
+  const container = containerWith({ ...env, KAFKA_ZOOKEEPER_CONNECT: 'zk' }, more)
+  const { files, configFile } = planBroker(container)
+  return {
+    zookeeper: Number(planZooKeeper(container).files.get('/var/lib/vivarium/myid')),
+    broker: Number(/^broker\.id=(.*)$/m.exec(files.get(configFile)!)![1]),
+  }
+}
+
+test('a host name that ends in a number gives no id unless it belongs to the pod of a StatefulSet', () => {
+  for (const hostname of ['kafka-1', 'ip-10-0-3-17'])
+    assert.deepEqual(idsIn({}, { hostname }), { zookeeper: 1, broker: 0 }, hostname)
+  for (const hostname of ['ip-10-0-3-17', 'ip-10-0-3-17.internal', 'kafka-7d9f8b6c5-24567'])
+    assert.deepEqual(idsIn(inKubernetes, { hostname }), { zookeeper: 1, broker: 0 }, hostname)
+})
+
+test('the id in the data directory has priority over the name of a pod', () => {
+  const files = { '/var/lib/vivarium/myid': '7\n', '/second/meta.properties': 'version=0\nbroker.id=8\n' }
+  const env = { ...inKubernetes, KAFKA_LOG_DIRS: '/first, /second' }
+  assert.deepEqual(idsIn(env, { hostname: 'kafka-1', files }), { zookeeper: 7, broker: 8 })
+})
+
+test('a ZooKeeper server without an id takes the id of the member that has its host name', () => {
+  const env = { ZOO_SERVERS: 'zoo-1.example:2888:3888,zoo-2.example:2888:3888,zoo-3.example:2888:3888' }
+  assert.equal(idsIn(env, { hostname: 'zoo-2' }).zookeeper, 2)
+})
+
+test('an advertised port can depend on the id of the broker', async t => {
+  const env = {
+    KAFKA_ZOOKEEPER_CONNECT: 'zk',
+    KAFKA_LISTENERS: 'PLAINTEXT://:9094',
+    KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://node:{30094+id}',
+  }
+  const { listeners } = await brokerWith(t, { ...env, KAFKA_BROKER_ID: '7' })
+  assert.equal(listeners[0]!.advertisedPort, 30101)
+  assert.throws(() => brokerWith(t, { ...env, KAFKA_BROKER_ID: '-1' }), /the broker has no id yet/)
+})
+
+test('quotes and backslashes in a SASL password stay part of the password', () => {
+  const { files, configFile } = planBroker(
+    containerWith({
+      KAFKA_ZOOKEEPER_CONNECT: 'zk',
+      KAFKA_SASL_JAAS_CONFIG: 'Module required password={password};',
+      VIVARIUM_SASL_PASSWORD: 'a" b\\$&\n',
+    }),
+  )
+  const { value } = parseProperties(files.get(configFile)!, configFile).get('sasl.jaas.config')!
+  assert.equal(value, String.raw`Module required password="a\" b\\$&";`)
+})
+
 test('the name of a pod gives the ids', async t => {
   assert.equal(
-    planZooKeeper(containerWith({}, { hostname: 'zookeeper-2' })).files.get('/var/lib/vivarium/myid'),
+    planZooKeeper(containerWith(inKubernetes, { hostname: 'zookeeper-2' })).files.get(
+      '/var/lib/vivarium/myid',
+    ),
     '3\n',
   )
   assert.equal(
-    (await brokerWith(t, { KAFKA_ZOOKEEPER_CONNECT: 'zk' }, { hostname: 'broker-2' })).values['broker.id'],
+    (await brokerWith(t, { ...inKubernetes, KAFKA_ZOOKEEPER_CONNECT: 'zk' }, { hostname: 'broker-2' }))
+      .values['broker.id'],
     2,
   )
 })

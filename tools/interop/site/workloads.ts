@@ -96,7 +96,7 @@ export function kubernetesWorkloads(
 
 /** Resolves field references and `$(NAME)`. A variable from a Secret stays unset, as if that were optional and missing. */
 function podVariables(entries: Yaml[], fields: Readonly<Record<string, string>>): Record<string, string> {
-  const env: Record<string, string> = {}
+  const env: Record<string, string> = { KUBERNETES_SERVICE_HOST: 'kubernetes.invalid' }
   for (const { name, value, valueFrom } of entries) {
     const field = valueFrom?.fieldRef?.fieldPath
     if (value !== undefined)

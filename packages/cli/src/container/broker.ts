@@ -13,6 +13,8 @@ import {
   type Plan,
   PropertiesFile,
   variablesIn,
+  withoutFinalLineBreak,
+  withSaslPassword,
 } from './environment.ts'
 
 /** Variables for the JVM and its logging. The broker itself reads and reports those that end in `_OPTS`. */
@@ -94,20 +96,14 @@ export function planBroker(container: Container): BrokerPlan {
       const other = config.variableOf(key)
       if (other?.startsWith('KAFKA_') && config.get(key) !== value)
         throw new EnvironmentError(`${name} contradicts ${other}. Fix: remove one of them`)
-      config.set(key, value, name)
+      config.set(key, withSaslPassword(container, value, 'properties'), name)
     }
   }
   const isKraft = config.get('process.roles') !== undefined
-  if (config.get('node.id') === undefined && config.get('broker.id') === undefined) {
-    // Data from another image has the id that its broker generated.
-    const owner = /^broker\.id=(\d+)/m.exec(
-      container.read(join(config.get('log.dirs')!.split(',')[0]!, 'meta.properties')) ?? '',
-    )?.[1]
-    // Bitnami's brokers generate theirs, so that one service can have several.
-    const isGenerated =
-      owner === undefined ? isBitnami && !isKraft && ordinalOf(container) === null : Number(owner) > 1000
-    config.set('broker.id', isGenerated ? '-1' : String(ordinalOf(container) ?? owner ?? 0))
-  }
+  // Bitnami's brokers generate their ids, so that one service can have several brokers.
+  if (config.get('node.id') === undefined && config.get('broker.id') === undefined)
+    config.set('broker.id', String(defaultId(container, config, isBitnami && !isKraft)))
+  addIdToPorts(config)
   const advertised = config.get('advertised.listeners')
   if (config.get('listeners') === undefined && advertised !== undefined)
     config.set(
@@ -131,6 +127,33 @@ export function planBroker(container: Container): BrokerPlan {
   }
 }
 
+/** The id in the data directory has priority, because a broker refuses data that has another id. */
+function defaultId(container: Container, config: PropertiesFile, generatesId: boolean): number {
+  const generated = -1
+  for (const directory of config.get('log.dirs')!.split(',')) {
+    const properties = container.read(join(directory.trim(), 'meta.properties')) ?? ''
+    const stored = /^broker\.id=(\d+)/m.exec(properties)?.[1]
+    // Ids above 1000 were generated, and cannot be configured. The broker reads such an id by itself.
+    if (stored !== undefined) return Number(stored) > 1000 ? generated : Number(stored)
+  }
+  return ordinalOf(container) ?? (generatesId ? generated : 0)
+}
+
+/** Replaces an advertised port such as `{30094+id}`, with which pods of one template get different node ports. */
+function addIdToPorts(config: PropertiesFile): void {
+  const advertised = config.get('advertised.listeners')
+  if (advertised === undefined) return
+  const variable = config.variableOf('advertised.listeners')
+  const id = Number(config.get('node.id') ?? config.get('broker.id'))
+  const replaced = advertised.replace(/\{(\d+)\+id\}/g, (placeholder, firstPort) => {
+    if (id >= 0) return String(Number(firstPort) + id)
+    throw new EnvironmentError(
+      `${variable} has ${placeholder}, but the broker has no id yet. Fix: set KAFKA_BROKER_ID`,
+    )
+  })
+  config.set('advertised.listeners', replaced, variable)
+}
+
 /** A volume at another image's path is meant for the data. Data that is already in the image's own volume stays there. */
 function logDirectory(container: Container, notes: string[]): string {
   // Not the root of the volume, which also holds the generated configuration.
@@ -147,5 +170,5 @@ function readSecret(container: Container, name: string, file: string): string {
   const path = join('/etc/kafka/secrets', file)
   if (!container.exists(path))
     throw new EnvironmentError(`${name} names ${path}, which does not exist. Fix: mount the file there`)
-  return name.endsWith('_FILENAME') ? path : container.read(path)!.replace(/[\r\n]+$/, '')
+  return name.endsWith('_FILENAME') ? path : withoutFinalLineBreak(container.read(path)!)
 }

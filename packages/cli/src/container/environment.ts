@@ -34,10 +34,37 @@ export function httpPort({ env }: Container): string {
   return env.VIVARIUM_HTTP_PORT ?? '8080'
 }
 
-/** The number at the end of a pod's name in a Kubernetes StatefulSet. */
-export function ordinalOf({ hostname }: Container): number | null {
-  const digits = /-(\d+)$/.exec(hostname)?.[1]
+/**
+ * Returns the number at the end of a pod's name in a Kubernetes StatefulSet, and null for any other host.
+ * The kubelet sets KUBERNETES_SERVICE_HOST in every container. A pod on the host's network has the node's
+ * name, such as ip-10-0-3-17, and the pod of a Deployment ends in five random characters, which may be digits.
+ */
+export function ordinalOf({ env, hostname }: Container): number | null {
+  const name = hostname.split('.')[0]!
+  if (env.KUBERNETES_SERVICE_HOST === undefined || /(-\d{1,3}){4}$/.test(name)) return null
+  const digits = /-(0|[1-9]\d{0,3})$/.exec(name)?.[1]
   return digits === undefined ? null : Number(digits)
+}
+
+/**
+ * Replaces `{password}` in a JAAS configuration with VIVARIUM_SASL_PASSWORD, in quotes. Kubernetes can insert
+ * a Secret into a variable by itself, but does not escape quotes and backslashes.
+ */
+export function withSaslPassword(
+  { env }: Container,
+  jaasConfig: string,
+  syntax: 'plain' | 'properties',
+): string {
+  if (env.VIVARIUM_SASL_PASSWORD === undefined) return jaasConfig
+  const quoted = `"${withoutFinalLineBreak(env.VIVARIUM_SASL_PASSWORD).replace(/["\\]/g, '\\$&')}"`
+  return jaasConfig.replaceAll('{password}', () =>
+    syntax === 'plain' ? quoted : quoted.replaceAll('\\', '\\\\'),
+  )
+}
+
+/** Editors and `echo` end a file with a line break, which is not part of the password in that file. */
+export function withoutFinalLineBreak(text: string): string {
+  return text.replace(/[\r\n]+$/, '')
 }
 
 /** Kubernetes sets such variables for each service, for example ZOOKEEPER_PORT=tcp://10.0.0.1:2181. */
@@ -110,6 +137,10 @@ export class PropertiesFile {
 
   get(key: string): string | undefined {
     return this.#entries.get(key)?.value
+  }
+
+  keys(): string[] {
+    return [...this.#entries.keys()]
   }
 
   variableOf(key: string): string | undefined {

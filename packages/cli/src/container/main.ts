@@ -7,10 +7,12 @@ import { fileURLToPath } from 'node:url'
 import { bypassProxy } from '@vivarium/platform/internal'
 import { type Container, dataFolder, EnvironmentError } from './environment.ts'
 import { roleOf, roles } from './roles.ts'
+import { followTlsSecret } from './tls-secret.ts'
 
 // The first process of a container ignores signals that it does not handle. The server takes over once it can shut down gracefully.
 for (const signal of ['SIGINT', 'SIGTERM']) {
-  const stop = () => process.exit(0)
+  // An interrupted task has not done its work, so its Kubernetes Job must not count as complete.
+  const stop = () => process.exit(process.argv[2] === 'task' ? 1 : 0)
   process.once(signal, stop)
   process.on('newListener', handled => {
     if (handled === signal) process.nextTick(() => process.off(signal, stop))
@@ -30,6 +32,7 @@ const container: Container = {
 /** Runs a command that is not a server, and does not return then. Otherwise returns the role that it names, if any. */
 async function roleOrRun([command, ...args]: string[]): Promise<string | undefined> {
   if (command === undefined || Object.hasOwn(roles, command)) return command
+  if (command === 'task') process.exit(await (await import('./tasks/run-task.ts')).runTask(args, container))
   const name = command.replace(/^.*\/|\.sh$/g, '')
   if (name === 'zkServer' && args.join() === 'start-foreground') return 'zookeeper'
   if (name === 'zkServer' || name === 'cub') {
@@ -55,7 +58,10 @@ async function roleOrRun([command, ...args]: string[]): Promise<string | undefin
 
 /** Writes the configuration, and returns the arguments of the server. */
 async function prepare(): Promise<[main: string, configFile: string]> {
+  followTlsSecret(container)
   const role = roleOf(await roleOrRun(process.argv.slice(2)), container)
+  if (role === 'broker' && container.env.VIVARIUM_RACK_NODE_LABEL)
+    process.env.KAFKA_BROKER_RACK = await (await import('./node-label.ts')).readRackOfNode(container)
   const plan = await (await roles[role].load())(container)
   for (const note of plan.notes) console.log(note)
   for (const [path, text] of plan.files) {

@@ -12,7 +12,11 @@ import {
   type Plan,
   PropertiesFile,
   variablesIn,
+  withSaslPassword,
 } from './environment.ts'
+
+/** The key of the entry `*=…` in BROKER_METRICS and BROKER_LOGS, which stands for all brokers without an entry. */
+const anyBroker = 'broker-*'
 
 export function planRegistry(container: Container): Plan {
   const config = new PropertiesFile({ listeners: 'http://0.0.0.0:8081' })
@@ -20,7 +24,8 @@ export function planRegistry(container: Container): Plan {
   const { forJava = [], settings = [] } = Object.groupBy(variables, ({ rest }) =>
     /(^|_)OPTS$|^(JMX|LOG4J)_/.test(rest) ? 'forJava' : 'settings',
   )
-  for (const { name, rest, value } of settings) config.set(dottedKey(rest), value, name)
+  for (const { name, rest, value } of settings)
+    config.set(dottedKey(rest), withSaslPassword(container, value, 'properties'), name)
   return {
     ...planOf(container, 'registry', String(config)),
     notes: forJava.map(({ name }) => `${name} has no effect in this image`),
@@ -44,17 +49,21 @@ export function planMonitor(container: Container, access: object = {}): Plan {
     byBroker(container, 'BROKER_METRICS', 'url'),
     byBroker(container, 'BROKER_LOGS', 'host:port'),
   ]
+  const otherBrokers = { metrics: metrics.get(anyBroker), logAddress: logs.get(anyBroker) }
+  const names = new Set([...metrics.keys(), ...logs.keys()])
+  const hasOtherBrokers = names.delete(anyBroker)
   const { token, isSecret } = monitorToken(container)
   const config = {
     servers: servers.map((server, index) => ({ ...server, logAddress: serverLogs[index] })),
     ...cluster,
     ...access,
     ...(!isOff(container.env.CANARY ?? '') && { canary: true }),
-    brokers: [...new Set([...metrics.keys(), ...logs.keys()])].map(name => ({
+    brokers: [...names].map(name => ({
       name,
       metrics: metrics.get(name),
       logAddress: logs.get(name),
     })),
+    ...(hasOtherBrokers && { otherBrokers }),
     stateDirectory: dataFolder(container),
     alertsFile: ALERTS_FILE,
     // Not 8080: in a pod, the monitor may share its address with the dashboard. A token that is no secret is enough only where the
@@ -103,10 +112,10 @@ function monitorToken({ env }: Container): { token: string; isSecret: boolean } 
   }
 }
 
-/** Reads `0=value,1=value`. The keys of the result are the brokers' names. */
+/** Reads `0=value,1=value,*=value`. The keys of the result are the brokers' names. */
 function byBroker(container: Container, name: string, form: string): Map<string, string> {
   const entries = (container.env[name] ? list(container, name) : []).map(pair => {
-    const [, id, value] = /^(\d+)=(.+)$/.exec(pair) ?? []
+    const [, id, value] = /^(\d+|\*)=(.+)$/.exec(pair) ?? []
     if (id === undefined) throw new EnvironmentError(`${name}: ${pair} is not of the form id=${form}`)
     return [`broker-${id}`, value!] as const
   })
@@ -133,10 +142,7 @@ function planOf(container: Container, role: string, text: string): Plan {
 
 function clusterOf(container: Container) {
   const { BOOTSTRAP_SERVERS, CLUSTER_NAME, STORE_BOOTSTRAP_SERVERS, ZOOKEEPER_SERVERS } = container.env
-  const servers = (ZOOKEEPER_SERVERS ? list(container, 'ZOOKEEPER_SERVERS') : []).map(address => ({
-    name: address.split(':')[0],
-    address,
-  }))
+  const servers = (ZOOKEEPER_SERVERS ? list(container, 'ZOOKEEPER_SERVERS') : []).map(namedServer)
   const isWithoutKafka = !BOOTSTRAP_SERVERS && ZOOKEEPER_SERVERS && STORE_BOOTSTRAP_SERVERS
   return {
     ...(CLUSTER_NAME && { cluster: CLUSTER_NAME }),
@@ -146,6 +152,12 @@ function clusterOf(container: Container) {
       store: { bootstrapServers: list(container, 'STORE_BOOTSTRAP_SERVERS') },
     }),
   }
+}
+
+/** Reads `name=host:port`, or `host:port` for a server that is named after its host. */
+function namedServer(entry: string): { name: string; address: string } {
+  const [, name, address = entry] = /^([^=]+)=(.*)$/.exec(entry) ?? []
+  return { name: name ?? address.split(':')[0]!, address }
 }
 
 function list({ env }: Container, name: string): string[] {

@@ -1,25 +1,39 @@
-// The credentials of monitor and dashboard, from client properties in a file or in variables.
+// The credentials of monitor, dashboard and tasks, from client properties in a file or in variables.
 import { clientProperties } from '../kafka-tools/client-properties.ts'
 import { securityKeys } from '../kafka-tools/client-security.ts'
 import { ToolError } from '../tool/tool-error.ts'
 import { kafkaSettings, zooKeeperSettings } from '../watched-access.ts'
-import { type Container, dottedKey, EnvironmentError, type Plan, variablesIn } from './environment.ts'
+import {
+  type Container,
+  dottedKey,
+  EnvironmentError,
+  type Plan,
+  variablesIn,
+  withSaslPassword,
+} from './environment.ts'
+
+const clientPrefix = /^KAFKA_CLIENT_/
+
+/** Returns the client properties in the file COMMAND_CONFIG, overridden by the variables KAFKA_CLIENT_…. */
+export async function clientPropertiesOf(container: Container): Promise<Map<string, string>> {
+  const properties = await clientProperties(container.env.COMMAND_CONFIG || null)
+  for (const { rest, value } of variablesIn(container, clientPrefix))
+    properties.set(dottedKey(rest), withSaslPassword(container, value, 'plain'))
+  return properties
+}
 
 export function withAccess(plan: (container: Container, access: object) => Plan) {
   return async (container: Container): Promise<Plan> => {
-    const { COMMAND_CONFIG, ZK_TLS_CONFIG_FILE } = container.env
-    const variables = variablesIn(container, /^KAFKA_CLIENT_/).map(one => ({
-      ...one,
-      key: dottedKey(one.rest),
-    }))
+    const { ZK_TLS_CONFIG_FILE } = container.env
     try {
-      const properties = await clientProperties(COMMAND_CONFIG || null)
-      for (const { key, value } of variables) properties.set(key, value)
+      const properties = await clientPropertiesOf(container)
       const access = {
         client: await kafkaSettings(properties),
         zookeeper: await zooKeeperSettings(ZK_TLS_CONFIG_FILE || null),
       }
-      const unused = variables.filter(({ key }) => !securityKeys.includes(key))
+      const unused = variablesIn(container, clientPrefix).filter(
+        ({ rest }) => !securityKeys.includes(dottedKey(rest)),
+      )
       return {
         ...plan(container, access),
         notes: unused.map(({ name }) => `${name} has no effect in this image`),

@@ -165,16 +165,26 @@ function myId(
   count: number,
   dataDir: string,
 ): string {
-  const ordinal = ordinalOf(container)
-  const id =
-    given?.value.trim() ??
-    (ordinal === null ? container.read(join(dataDir, 'myid'))?.trim() : String(ordinal + 1)) ??
-    '1'
+  const id = given?.value.trim() ?? defaultId(container, members, dataDir)
   if (count > 1 && members.get(`server.${id}`) === undefined && given !== undefined)
     throw new EnvironmentError(
       `${given.name}=${id} is not among the ${count} servers of the ensemble. Fix: give the number of this server's entry`,
     )
   return id
+}
+
+/** The id in the data directory has priority: with another id, the server would vote as a different member. */
+function defaultId(container: Container, members: PropertiesFile, dataDir: string): string {
+  const stored = container.read(join(dataDir, 'myid'))?.trim()
+  if (stored) return stored
+  const firstLabel = (address: string) => address.split(/[.:]/)[0]
+  const ownEntries = members
+    .keys()
+    .filter(
+      key => key.startsWith('server.') && firstLabel(members.get(key)!) === firstLabel(container.hostname),
+    )
+  if (ownEntries.length === 1) return ownEntries[0]!.slice('server.'.length)
+  return String((ordinalOf(container) ?? 0) + 1)
 }
 
 function splitEntry(entry: string): [key: string, value: string] {

@@ -1,0 +1,109 @@
+/**
+ * Prepares a cluster for a StatefulSet of BROKER_COUNT brokers, whose ids are 0 to BROKER_COUNT − 1.
+ *
+ * Kubernetes removes pods without regard to their data. Helm therefore runs this task before every upgrade and
+ * rollback, and changes nothing if the task fails. The task asks the cluster which brokers exist, because a
+ * rollback and `helm template` do not know the current size.
+ *
+ * Invariants:
+ * - The task succeeds only if no broker that is about to be removed has a replica.
+ * - An upgrade that removes no broker goes ahead while the cluster is down, because it may be the repair.
+ */
+import { type Cluster, KafkaError } from '@vivarium/kafka-client'
+import { errorCode } from '@vivarium/kafka-protocol'
+import { rebalance } from '@vivarium/kafka-protocol/internal'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
+import { ToolError } from '../../tool/tool-error.ts'
+import { brokerCountIn, type TaskContext } from './task.ts'
+
+/** Brokers learn of the last reassignment a moment after the controller has completed it. */
+const metadataAttempts = 30
+const metadataBackoffMs = 1_000
+
+export async function prepareResize(context: TaskContext): Promise<void> {
+  const count = brokerCountIn(context, 'BROKER_COUNT')
+  const isShrinking =
+    brokerCountIn(context, 'PREVIOUS_BROKER_COUNT', count) > count || (await context.hasPod(count))
+  let brokers: Brokers
+  try {
+    await using cluster = await context.connect()
+    brokers = await describeBrokers(cluster)
+  } catch (error) {
+    if (!(error instanceof KafkaError || error instanceof ToolError)) throw error
+    if (isShrinking)
+      throw new ToolError(
+        `Brokers cannot be removed now, because they cannot be drained: ${error.message}. Fix: repair the cluster first, and keep the number of brokers until then`,
+      )
+    context.report(
+      `The cluster does not respond (${error.message}). No broker is being removed, so the upgrade continues.`,
+    )
+    return
+  }
+  await undrainReturning(context, count, brokers)
+  const leaving = [...brokers.registered.union(brokers.withReplicas)].filter(id => id >= count)
+  if (leaving.length === 0) context.report('No broker has to be drained.')
+  else
+    await drain(
+      context,
+      leaving.sort((a, b) => a - b),
+    )
+}
+
+interface Brokers {
+  readonly registered: ReadonlySet<number>
+  readonly withReplicas: ReadonlySet<number>
+  readonly drained: readonly number[]
+}
+
+async function describeBrokers(cluster: Cluster): Promise<Brokers> {
+  const status = await cluster.controller(rebalance, {}, answer => [answer.errorCode])
+  if (status.errorCode !== errorCode.NONE)
+    throw new ToolError(`the controller responds with error ${status.errorCode} ${status.problem}`.trim())
+  const { brokers, topics } = await metadataOf(cluster, null)
+  if (brokers.length === 0) throw new ToolError('the broker that responded has no metadata yet')
+  const partitions = topics.flatMap(topic => topic.partitions)
+  return {
+    registered: new Set(brokers.map(({ nodeId }) => nodeId)),
+    withReplicas: new Set(partitions.flatMap(({ replicaNodes }) => replicaNodes)),
+    drained: status.drained,
+  }
+}
+
+/**
+ * An id stays drained after its broker was removed, so a broker that is added again would get no replicas.
+ * A drained broker that still has a pod was drained by an operator, and stays drained.
+ */
+async function undrainReturning(context: TaskContext, count: number, brokers: Brokers): Promise<void> {
+  const previousCount = brokerCountIn(context, 'PREVIOUS_BROKER_COUNT', count)
+  for (const id of brokers.drained) {
+    if (id >= count) continue
+    const isReturning = id >= previousCount || !(brokers.registered.has(id) || (await context.hasPod(id)))
+    if (!isReturning) {
+      context.report(
+        `broker-${id} stays drained. To give it replicas again, run: vivarium drain ${id} --undo`,
+      )
+      continue
+    }
+    context.report(`broker-${id} is being added again, and may get replicas from now on.`)
+    if ((await context.runCommand(['drain', String(id), '--undo'])) !== 0)
+      throw new ToolError(
+        `broker-${id} is still marked as drained. Fix: see the error above, and upgrade again`,
+      )
+  }
+}
+
+async function drain(context: TaskContext, ids: readonly number[]): Promise<void> {
+  const names = ids.map(id => `broker-${id}`)
+  context.report(`Draining ${names.join(', ')}.`)
+  const refusal = `${names.join(', ')} could not be drained, so no broker is removed`
+  if ((await context.runCommand(['drain', ...names])) !== 0)
+    throw new ToolError(`${refusal}. Fix: see the error above, or keep the number of brokers`)
+  // The command also succeeds if an operator undoes the drain meanwhile, so the result is verified.
+  await using cluster = await context.connect()
+  for (let attempt = 0; attempt < metadataAttempts; attempt++) {
+    const { withReplicas } = await describeBrokers(cluster)
+    if (!ids.some(id => withReplicas.has(id))) return context.report(`${names.join(', ')} can be removed.`)
+    await cluster.pause(metadataBackoffMs)
+  }
+  throw new ToolError(`${refusal}: replicas remain. Fix: check vivarium drain --status, and upgrade again`)
+}
