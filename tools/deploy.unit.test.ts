@@ -1,20 +1,19 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { parse, parseAllDocuments } from 'yaml'
 import { planMonitor } from '../packages/cli/src/container/services.ts'
 import { parseAlertSettings } from '../packages/monitor/src/alerts/alert-settings.ts'
 
 const read = (path: string) => readFileSync(`deploy/${path}`, 'utf8')
+const resources = parseAllDocuments(read('kubernetes/vivarium.yaml')).map(document => document.toJS())
 
 test('a broker gets half an hour to close its logs in every deployment', () => {
   for (const unit of ['vivarium-broker', 'vivarium-broker@'])
     assert.match(read(`systemd/${unit}.service`), /^TimeoutStopSec=30min$/m)
   const [, compose] = /^ {2}broker:\n((?: {4}.*\n)+)/m.exec(read('docker/compose.yaml'))!
   assert.match(compose!, /stop_grace_period: 30m$/m)
-  const brokers = read('kubernetes/vivarium.yaml')
-    .split('---\n')
-    .find(part => part.includes('kind: StatefulSet\nmetadata: { name: broker }'))!
-  assert.match(brokers, /terminationGracePeriodSeconds: 1800$/m)
+  assert.equal(resource('StatefulSet', 'broker').spec.template.spec.terminationGracePeriodSeconds, 1800)
 })
 
 test('containers restart after a reboot', () => {
@@ -44,17 +43,14 @@ test('under systemd, a ZooKeeper server can write its dynamic configuration besi
 })
 
 test('the monitor of a pod takes receivers from the manifest, and its queued alerts survive it', () => {
-  const manifest = read('kubernetes/vivarium.yaml')
-  const [, map] = /^ {2}alerts\.json: \|\n((?: {4}.*\n)+)/m.exec(manifest)!
-  parseAlertSettings(map!, 'alerts.json')
-  const [, mounts] = /args: \[monitor\]\n[\s\S]*?volumeMounts:\n((?: {12}- .*\n)+)/.exec(manifest)!
-  assert.match(mounts!, /name: alerts, mountPath: \/etc\/vivarium /)
-  assert.match(mounts!, /name: data, mountPath: \/var\/lib\/vivarium /)
-  assert.match(
-    manifest,
-    /args: \[monitor\]\n(?:(?!---).*\n)*? {2}volumeClaimTemplates:\n {4}- metadata: \{ name: data \}/,
-  )
-  assert.match(manifest, /name: alerts, configMap: \{ name: alerts \}/)
+  parseAlertSettings(resource('ConfigMap', 'alerts').data['alerts.json'], 'alerts.json')
+  const { template, volumeClaimTemplates } = resource('StatefulSet', 'monitor').spec
+  assert.partialDeepStrictEqual(template.spec.containers[0].volumeMounts, [
+    { name: 'data', mountPath: '/var/lib/vivarium' },
+    { name: 'alerts', mountPath: '/etc/vivarium' },
+  ])
+  assert.equal(volumeClaimTemplates[0].metadata.name, 'data')
+  assert.partialDeepStrictEqual(template.spec.volumes, [{ name: 'alerts', configMap: { name: 'alerts' } }])
 })
 
 test('the monitor of the compose file takes receivers from config/alerts.json, and keeps its queued alerts', () => {
@@ -65,18 +61,50 @@ test('the monitor of the compose file takes receivers from config/alerts.json, a
 })
 
 test('the monitor of a container reads the metrics of every broker', () => {
-  const watched = (file: string) => {
-    const [, metrics] = /BROKER_METRICS(?:,?\n\s+value)?: "?([^"\n]+)/.exec(read(file))!
-    return monitorConfig({ BROKER_METRICS: metrics! }).brokers
-  }
-  assert.deepEqual(watched('docker/compose.yaml'), [
+  const { services } = parse(read('docker/compose.yaml'), { merge: true })
+  assert.deepEqual(monitorConfig({ BROKER_METRICS: services.monitor.environment.BROKER_METRICS }).brokers, [
     { name: 'broker-0', metrics: 'http://broker:8080/metrics' },
   ])
-  assert.deepEqual(
-    watched('kubernetes/vivarium.yaml'),
-    [0, 1, 2].map(id => ({ name: `broker-${id}`, metrics: `http://broker-${id}.broker:8080/metrics` })),
+  assert.deepEqual(monitorConfig({ BROKER_METRICS: variableOf('monitor', 'BROKER_METRICS') }).otherBrokers, {
+    metrics: 'http://{host}:8080/metrics',
+  })
+})
+
+test('brokers advertise names that resolve in every namespace', () => {
+  assert.equal(
+    variableOf('broker', 'KAFKA_ADVERTISED_LISTENERS'),
+    'PLAINTEXT://$(POD).broker.$(NAMESPACE).svc:9092',
   )
 })
+
+test('every workload uses a loaded image, requests resources, has a probe, and keeps a replica during evictions', () => {
+  for (const { metadata, spec } of resources.filter(one => one.spec?.template)) {
+    const [
+      {
+        imagePullPolicy,
+        resources: { requests },
+        readinessProbe,
+      },
+    ] = spec.template.spec.containers
+    assert.equal(imagePullPolicy, 'IfNotPresent')
+    assert.ok(requests.cpu && requests.memory && readinessProbe, metadata.name)
+    if (spec.replicas > 1) assert.equal(resource('PodDisruptionBudget', metadata.name).spec.maxUnavailable, 1)
+  }
+})
+
+test('the chart has the version of the project', () => {
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8'))
+  assert.partialDeepStrictEqual(parse(read('helm/Chart.yaml')), { version, appVersion: version })
+})
+
+function resource(kind: string, name: string) {
+  return resources.find(one => one.kind === kind && one.metadata.name === name)
+}
+
+function variableOf(statefulSet: string, name: string): string {
+  const [{ env }] = resource('StatefulSet', statefulSet).spec.template.spec.containers
+  return env.find((variable: { name: string }) => variable.name === name).value
+}
 
 function monitorConfig(more: Record<string, string> = {}) {
   const env = { ZOOKEEPER_SERVERS: 'zookeeper:2181', BOOTSTRAP_SERVERS: 'broker:9092', ...more }

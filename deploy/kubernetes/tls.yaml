@@ -1,128 +1,966 @@
-# The patches of kustomization.yaml. Every process reloads the Secret when it is renewed.
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: { name: zookeeper }
-spec:
-  template:
-    spec:
-      volumes: [{ name: tls, secret: { secretName: vivarium-tls } }]
-      containers:
-        - name: zookeeper
-          volumeMounts: [{ name: tls, mountPath: /etc/vivarium-tls, readOnly: true }]
-          env:
-            - name: ZOO_SERVERS
-              value: >-
-                server.1=zookeeper-0.zookeeper:2888:3888
-                server.2=zookeeper-1.zookeeper:2888:3888
-                server.3=zookeeper-2.zookeeper:2888:3888
-            - name: ZOO_CFG_EXTRA
-              value: >-
-                quorumListenOnAllIPs=true
-                secureClientPort=2181
-                client.certReload=true
-                ssl.keyStore.location=/etc/vivarium-tls/tls-combined.pem
-                ssl.trustStore.location=/etc/vivarium-tls/ca.crt
-                ssl.trustStore.type=PEM
-                sslQuorum=true
-                sslQuorumReloadCertFiles=true
-                ssl.quorum.keyStore.location=/etc/vivarium-tls/tls-combined.pem
-                ssl.quorum.trustStore.location=/etc/vivarium-tls/ca.crt
-                ssl.quorum.trustStore.type=PEM
+# The cluster with mutual TLS and an external listener; see kustomization.yaml.
+#
+# This file is generated from deploy/helm: UPDATE=1 node --test tools/interop/chart.test.ts
 ---
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: { name: broker }
+# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: broker
+  labels:
+    app: broker
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: broker
 spec:
-  template:
-    spec:
-      volumes: [{ name: tls, secret: { secretName: vivarium-tls } }]
-      containers:
-        - name: broker
-          volumeMounts: [{ name: tls, mountPath: /etc/vivarium-tls, readOnly: true }]
-          env:
-            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: EXTERNAL_DOMAIN, value: kafka.example.com }
-            - name: KAFKA_ADVERTISED_LISTENERS
-              value: >-
-                INTERNAL://$(POD).broker:9092,EXTERNAL://$(POD).$(EXTERNAL_DOMAIN):9094
-            - { name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP, value: "INTERNAL:SSL,EXTERNAL:SSL" }
-            - { name: KAFKA_INTER_BROKER_LISTENER_NAME, value: INTERNAL }
-            - { name: KAFKA_SSL_CLIENT_AUTH, value: required }
-            - { name: KAFKA_SSL_KEYSTORE_TYPE, value: PEM }
-            - { name: KAFKA_SSL_KEYSTORE_LOCATION, value: /etc/vivarium-tls/tls-combined.pem }
-            - { name: KAFKA_SSL_TRUSTSTORE_TYPE, value: PEM }
-            - { name: KAFKA_SSL_TRUSTSTORE_LOCATION, value: /etc/vivarium-tls/ca.crt }
-            - { name: KAFKA_ZOOKEEPER_SSL_CLIENT_ENABLE, value: "true" }
-            - { name: KAFKA_ZOOKEEPER_SSL_KEYSTORE_TYPE, value: PEM }
-            - { name: KAFKA_ZOOKEEPER_SSL_KEYSTORE_LOCATION, value: /etc/vivarium-tls/tls-combined.pem }
-            - { name: KAFKA_ZOOKEEPER_SSL_TRUSTSTORE_TYPE, value: PEM }
-            - { name: KAFKA_ZOOKEEPER_SSL_TRUSTSTORE_LOCATION, value: /etc/vivarium-tls/ca.crt }
+  maxUnavailable: 1
+  selector: { matchLabels: { app: broker } }
+---
+# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: monitor
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: monitor } }
+---
+# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: registry
+  labels:
+    app: registry
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: registry
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: registry } }
+---
+# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: zookeeper
+  labels:
+    app: zookeeper
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: zookeeper
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: zookeeper } }
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: alerts
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
+data:
+  alerts.json: |
+    {
+      "receivers": [],
+      "rules": {}
+    }
+---
+# This volume holds the token of the dashboard.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: dashboard
+  labels:
+    app: dashboard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: dashboard
+spec:
+  accessModes: [ ReadWriteOnce ]
+  resources: { requests: { storage: 1Gi } }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: broker
+  labels:
+    app: broker
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: broker
+spec:
+  clusterIP: None
+  # A broker becomes ready only after the other brokers have connected to it.
+  publishNotReadyAddresses: true
+  selector: { app: broker }
+  ports:
+    - { name: kafka, port: 9092 }
+    - { name: http, port: 8080 }
+---
+# Clients make their first connection to this address, which never changes and leads to a ready broker.
+apiVersion: v1
+kind: Service
+metadata:
+  name: bootstrap
+  labels:
+    app: broker
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: broker
+spec:
+  selector: { app: broker }
+  ports: [ { name: kafka, port: 9092 } ]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: dashboard
+  labels:
+    app: dashboard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: dashboard
+spec:
+  type: ClusterIP
+  selector: { app: dashboard }
+  ports: [ { name: http, port: 8080 } ]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: monitor
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: monitor }
+  ports: [ { name: pair, port: 9183 } ]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: monitor-status
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
+spec:
+  selector: { app: monitor }
+  sessionAffinity: ClientIP
+  ports: [ { name: http, port: 9080 } ]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: registry
+  labels:
+    app: registry
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: registry
+spec:
+  selector: { app: registry }
+  ports: [ { name: http, port: 8081 } ]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: zookeeper
+  labels:
+    app: zookeeper
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: zookeeper
+spec:
+  clusterIP: None
+  # The members must find each other before any member is ready.
+  publishNotReadyAddresses: true
+  selector: { app: zookeeper }
+  ports:
+    - { name: client, port: 2181 }
+    - { name: http, port: 8080 }
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: { name: registry }
+metadata:
+  name: dashboard
+  labels:
+    app: dashboard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: dashboard
 spec:
+  # The volume can be attached to only one node.
+  strategy: { type: Recreate }
+  selector: { matchLabels: { app: dashboard } }
   template:
+    metadata:
+      labels:
+        app: dashboard
+        app.kubernetes.io/component: dashboard
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
     spec:
-      volumes: [{ name: tls, secret: { secretName: vivarium-tls } }]
-      containers:
-        - name: registry
-          volumeMounts: [{ name: tls, mountPath: /etc/vivarium-tls, readOnly: true }]
-          env:
-            - { name: SCHEMA_REGISTRY_KAFKASTORE_SECURITY_PROTOCOL, value: SSL }
-            - { name: SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_TYPE, value: PEM }
-            - {
-                name: SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_LOCATION,
-                value: /etc/vivarium-tls/tls-combined.pem,
-              }
-            - { name: SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_TYPE, value: PEM }
-            - { name: SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_LOCATION, value: /etc/vivarium-tls/ca.crt }
----
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: { name: monitor }
-spec:
-  template:
-    spec:
-      volumes: [{ name: tls, secret: { secretName: vivarium-tls } }]
-      containers:
-        - name: monitor
-          volumeMounts: [{ name: tls, mountPath: /etc/vivarium-tls, readOnly: true }]
-          env:
-            - { name: KAFKA_CLIENT_SECURITY_PROTOCOL, value: SSL }
-            - { name: KAFKA_CLIENT_SSL_KEYSTORE_TYPE, value: PEM }
-            - { name: KAFKA_CLIENT_SSL_KEYSTORE_LOCATION, value: /etc/vivarium-tls/tls-combined.pem }
-            - { name: KAFKA_CLIENT_SSL_TRUSTSTORE_TYPE, value: PEM }
-            - { name: KAFKA_CLIENT_SSL_TRUSTSTORE_LOCATION, value: /etc/vivarium-tls/ca.crt }
-            - name: CLIENT_JVMFLAGS
-              value: >-
-                -Dzookeeper.client.secure=true
-                -Dzookeeper.ssl.keyStore.location=/etc/vivarium-tls/tls-combined.pem
-                -Dzookeeper.ssl.trustStore.location=/etc/vivarium-tls/ca.crt
-                -Dzookeeper.ssl.trustStore.type=PEM
----
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: dashboard }
-spec:
-  template:
-    spec:
-      volumes: [{ name: tls, secret: { secretName: vivarium-tls } }]
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      affinity: {}
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: dashboard
-          volumeMounts: [{ name: tls, mountPath: /etc/vivarium-tls, readOnly: true }]
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - dashboard
+          livenessProbe:
+            failureThreshold: 6
+            initialDelaySeconds: 120
+            tcpSocket:
+              port: 8080
+          ports:
+            - containerPort: 8080
+              name: http
+          readinessProbe:
+            periodSeconds: 5
+            tcpSocket:
+              port: 8080
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 25m
+              memory: 256Mi
           env:
-            - { name: KAFKA_CLIENT_SECURITY_PROTOCOL, value: SSL }
-            - { name: KAFKA_CLIENT_SSL_KEYSTORE_TYPE, value: PEM }
-            - { name: KAFKA_CLIENT_SSL_KEYSTORE_LOCATION, value: /etc/vivarium-tls/tls-combined.pem }
-            - { name: KAFKA_CLIENT_SSL_TRUSTSTORE_TYPE, value: PEM }
-            - { name: KAFKA_CLIENT_SSL_TRUSTSTORE_LOCATION, value: /etc/vivarium-tls/ca.crt }
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: VIVARIUM_TLS_SECRET
+              value: /etc/vivarium-tls
+            - name: VIVARIUM_TLS_KEYSTORE
+              value: /run/vivarium/keystore.pem
+            - name: BOOTSTRAP_SERVERS
+              value: broker-0.broker.$(NAMESPACE).svc:9092,broker-1.broker.$(NAMESPACE).svc:9092,broker-2.broker.$(NAMESPACE).svc:9092
+            - name: ZOOKEEPER_SERVERS
+              value: zookeeper-0.zookeeper=zookeeper-0.zookeeper.$(NAMESPACE).svc:2181,zookeeper-1.zookeeper=zookeeper-1.zookeeper.$(NAMESPACE).svc:2181,zookeeper-2.zookeeper=zookeeper-2.zookeeper.$(NAMESPACE).svc:2181
+            - name: KAFKA_CLIENT_SECURITY_PROTOCOL
+              value: SSL
+            - name: KAFKA_CLIENT_SSL_KEYSTORE_LOCATION
+              value: /run/vivarium/keystore.pem
+            - name: KAFKA_CLIENT_SSL_KEYSTORE_TYPE
+              value: PEM
+            - name: KAFKA_CLIENT_SSL_TRUSTSTORE_LOCATION
+              value: /etc/vivarium-tls/ca.crt
+            - name: KAFKA_CLIENT_SSL_TRUSTSTORE_TYPE
+              value: PEM
             - name: CLIENT_JVMFLAGS
-              value: >-
-                -Dzookeeper.client.secure=true
-                -Dzookeeper.ssl.keyStore.location=/etc/vivarium-tls/tls-combined.pem
-                -Dzookeeper.ssl.trustStore.location=/etc/vivarium-tls/ca.crt
-                -Dzookeeper.ssl.trustStore.type=PEM
+              value: -Dzookeeper.client.secure=true -Dzookeeper.ssl.keyStore.location=/run/vivarium/keystore.pem -Dzookeeper.ssl.trustStore.location=/etc/vivarium-tls/ca.crt -Dzookeeper.ssl.trustStore.type=PEM
+            - name: VIVARIUM_MONITOR_SECRET
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: monitoring
+                  optional: false
+            - name: MONITOR_URL
+              value: http://monitor-status:9080
+            - name: SCHEMA_REGISTRY
+              value: http://registry:8081
             - name: CONFIG_EXTRA
-              value: >-
-                {"tls": {"certificate": "/etc/vivarium-tls/tls-combined.pem", "key": "/etc/vivarium-tls/tls-combined.pem"}}
+              value: '{"tls":{"certificate":"/run/vivarium/keystore.pem","key":"/run/vivarium/keystore.pem"}}'
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: data
+            - mountPath: /tmp
+              name: tmp
+            - mountPath: /etc/vivarium-tls
+              name: tls
+              readOnly: true
+            - mountPath: /run/vivarium
+              name: keystore
+      volumes:
+        - name: data
+          persistentVolumeClaim:
+            claimName: dashboard
+        - emptyDir: {}
+          name: tmp
+        - name: tls
+          secret:
+            secretName: vivarium-tls
+        - emptyDir:
+            medium: Memory
+          name: keystore
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: registry
+  labels:
+    app: registry
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: registry
+spec:
+  replicas: 2
+  selector: { matchLabels: { app: registry } }
+  template:
+    metadata:
+      labels:
+        app: registry
+        app.kubernetes.io/component: registry
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app: registry
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: registry
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: registry
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - registry
+          ports:
+            - containerPort: 8081
+              name: http
+          readinessProbe:
+            httpGet:
+              path: /schemas/types
+              port: 8081
+            periodSeconds: 5
+            timeoutSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 25m
+              memory: 128Mi
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: VIVARIUM_TLS_SECRET
+              value: /etc/vivarium-tls
+            - name: VIVARIUM_TLS_KEYSTORE
+              value: /run/vivarium/keystore.pem
+            - name: SCHEMA_REGISTRY_HOST_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            - name: SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS
+              value: broker-0.broker.$(NAMESPACE).svc:9092,broker-1.broker.$(NAMESPACE).svc:9092,broker-2.broker.$(NAMESPACE).svc:9092
+            - name: SCHEMA_REGISTRY_KAFKASTORE_SECURITY_PROTOCOL
+              value: SSL
+            - name: SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_LOCATION
+              value: /run/vivarium/keystore.pem
+            - name: SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_TYPE
+              value: PEM
+            - name: SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_LOCATION
+              value: /etc/vivarium-tls/ca.crt
+            - name: SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_TYPE
+              value: PEM
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: settings
+            - mountPath: /tmp
+              name: tmp
+            - mountPath: /etc/vivarium-tls
+              name: tls
+              readOnly: true
+            - mountPath: /run/vivarium
+              name: keystore
+      volumes:
+        - emptyDir: {}
+          name: settings
+        - emptyDir: {}
+          name: tmp
+        - name: tls
+          secret:
+            secretName: vivarium-tls
+        - emptyDir:
+            medium: Memory
+          name: keystore
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: broker
+  labels:
+    app: broker
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: broker
+spec:
+  serviceName: broker
+  replicas: 3
+  # A pod that cannot start must not keep the other pods from starting.
+  podManagementPolicy: Parallel
+  # With an explicit partition, a pod that is deleted during an update always gets the new version.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  selector: { matchLabels: { app: broker } }
+  template:
+    metadata:
+      labels:
+        app: broker
+        app.kubernetes.io/component: broker
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 1800
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app: broker
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: broker
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: broker
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - broker
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /health
+              port: 8080
+            initialDelaySeconds: 60
+            periodSeconds: 10
+            timeoutSeconds: 10
+          ports:
+            - containerPort: 9092
+              name: kafka
+            - containerPort: 8080
+              name: http
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: 8080
+            periodSeconds: 5
+            timeoutSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 100m
+              memory: 1Gi
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: VIVARIUM_TLS_SECRET
+              value: /etc/vivarium-tls
+            - name: VIVARIUM_TLS_KEYSTORE
+              value: /run/vivarium/keystore.pem
+            - name: POD
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: EXTERNAL_DOMAIN
+              value: kafka.example.com
+            - name: KAFKA_ADVERTISED_LISTENERS
+              value: INTERNAL://$(POD).broker.$(NAMESPACE).svc:9092,EXTERNAL://$(POD).$(EXTERNAL_DOMAIN):9094
+            - name: KAFKA_ZOOKEEPER_CONNECT
+              value: zookeeper-0.zookeeper.$(NAMESPACE).svc:2181,zookeeper-1.zookeeper.$(NAMESPACE).svc:2181,zookeeper-2.zookeeper.$(NAMESPACE).svc:2181
+            - name: KAFKA_BROKER_RACK
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: KAFKA_DEFAULT_REPLICATION_FACTOR
+              value: "3"
+            - name: KAFKA_INTER_BROKER_LISTENER_NAME
+              value: INTERNAL
+            - name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP
+              value: INTERNAL:SSL,EXTERNAL:SSL
+            - name: KAFKA_LISTENERS
+              value: INTERNAL://:9092,EXTERNAL://:9094
+            - name: KAFKA_MIN_INSYNC_REPLICAS
+              value: "2"
+            - name: KAFKA_SSL_CLIENT_AUTH
+              value: required
+            - name: KAFKA_SSL_KEYSTORE_LOCATION
+              value: /run/vivarium/keystore.pem
+            - name: KAFKA_SSL_KEYSTORE_TYPE
+              value: PEM
+            - name: KAFKA_SSL_TRUSTSTORE_LOCATION
+              value: /etc/vivarium-tls/ca.crt
+            - name: KAFKA_SSL_TRUSTSTORE_TYPE
+              value: PEM
+            - name: KAFKA_VIVARIUM_DELETED_TOPIC_RETENTION_MS
+              value: "86400000"
+            - name: KAFKA_ZOOKEEPER_CONNECTION_TIMEOUT_MS
+              value: "180000"
+            - name: KAFKA_ZOOKEEPER_SSL_CLIENT_ENABLE
+              value: "true"
+            - name: KAFKA_ZOOKEEPER_SSL_KEYSTORE_LOCATION
+              value: /run/vivarium/keystore.pem
+            - name: KAFKA_ZOOKEEPER_SSL_KEYSTORE_TYPE
+              value: PEM
+            - name: KAFKA_ZOOKEEPER_SSL_TRUSTSTORE_LOCATION
+              value: /etc/vivarium-tls/ca.crt
+            - name: KAFKA_ZOOKEEPER_SSL_TRUSTSTORE_TYPE
+              value: PEM
+            - name: VIVARIUM_LOG_LISTEN
+              value: :9181
+            - name: VIVARIUM_MONITOR_SECRET
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: monitoring
+                  optional: false
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: data
+            - mountPath: /tmp
+              name: tmp
+            - mountPath: /etc/vivarium-tls
+              name: tls
+              readOnly: true
+            - mountPath: /run/vivarium
+              name: keystore
+      volumes:
+        - emptyDir: {}
+          name: tmp
+        - name: tls
+          secret:
+            secretName: vivarium-tls
+        - emptyDir:
+            medium: Memory
+          name: keystore
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ ReadWriteOnce ]
+        resources: { requests: { storage: 100Gi } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: monitor
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
+spec:
+  serviceName: monitor
+  replicas: 2
+  # A pod that cannot start must not keep the other pods from starting.
+  podManagementPolicy: Parallel
+  # With an explicit partition, a pod that is deleted during an update always gets the new version.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  selector: { matchLabels: { app: monitor } }
+  template:
+    metadata:
+      labels:
+        app: monitor
+        app.kubernetes.io/component: monitor
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app: monitor
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: monitor
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: monitor
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - monitor
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /health
+              port: 9080
+            initialDelaySeconds: 120
+            timeoutSeconds: 10
+          ports:
+            - containerPort: 9080
+              name: status
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: 9080
+            periodSeconds: 5
+            timeoutSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 50m
+              memory: 256Mi
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: VIVARIUM_TLS_SECRET
+              value: /etc/vivarium-tls
+            - name: VIVARIUM_TLS_KEYSTORE
+              value: /run/vivarium/keystore.pem
+            - name: BOOTSTRAP_SERVERS
+              value: broker-0.broker.$(NAMESPACE).svc:9092,broker-1.broker.$(NAMESPACE).svc:9092,broker-2.broker.$(NAMESPACE).svc:9092
+            - name: ZOOKEEPER_SERVERS
+              value: zookeeper-0.zookeeper=zookeeper-0.zookeeper.$(NAMESPACE).svc:2181,zookeeper-1.zookeeper=zookeeper-1.zookeeper.$(NAMESPACE).svc:2181,zookeeper-2.zookeeper=zookeeper-2.zookeeper.$(NAMESPACE).svc:2181
+            - name: KAFKA_CLIENT_SECURITY_PROTOCOL
+              value: SSL
+            - name: KAFKA_CLIENT_SSL_KEYSTORE_LOCATION
+              value: /run/vivarium/keystore.pem
+            - name: KAFKA_CLIENT_SSL_KEYSTORE_TYPE
+              value: PEM
+            - name: KAFKA_CLIENT_SSL_TRUSTSTORE_LOCATION
+              value: /etc/vivarium-tls/ca.crt
+            - name: KAFKA_CLIENT_SSL_TRUSTSTORE_TYPE
+              value: PEM
+            - name: CLIENT_JVMFLAGS
+              value: -Dzookeeper.client.secure=true -Dzookeeper.ssl.keyStore.location=/run/vivarium/keystore.pem -Dzookeeper.ssl.trustStore.location=/etc/vivarium-tls/ca.crt -Dzookeeper.ssl.trustStore.type=PEM
+            - name: VIVARIUM_MONITOR_SECRET
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: monitoring
+                  optional: false
+            - name: ZOOKEEPER_LOGS
+              value: zookeeper-0.zookeeper.$(NAMESPACE).svc:9181,zookeeper-1.zookeeper.$(NAMESPACE).svc:9181,zookeeper-2.zookeeper.$(NAMESPACE).svc:9181
+            - name: BROKER_LOGS
+              value: 0=broker-0.broker.$(NAMESPACE).svc:9181,1=broker-1.broker.$(NAMESPACE).svc:9181,2=broker-2.broker.$(NAMESPACE).svc:9181,*={host}:9181
+            - name: BROKER_METRICS
+              value: '*=http://{host}:8080/metrics'
+            - name: MONITOR_PAIR
+              value: monitor-0.monitor.$(NAMESPACE).svc:9183,monitor-1.monitor.$(NAMESPACE).svc:9183
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: data
+            - mountPath: /etc/vivarium
+              name: alerts
+            - mountPath: /tmp
+              name: tmp
+            - mountPath: /etc/vivarium-tls
+              name: tls
+              readOnly: true
+            - mountPath: /run/vivarium
+              name: keystore
+      volumes:
+        - configMap:
+            name: alerts
+          name: alerts
+        - emptyDir: {}
+          name: tmp
+        - name: tls
+          secret:
+            secretName: vivarium-tls
+        - emptyDir:
+            medium: Memory
+          name: keystore
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ ReadWriteOnce ]
+        resources: { requests: { storage: 1Gi } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: zookeeper
+  labels:
+    app: zookeeper
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: zookeeper
+spec:
+  serviceName: zookeeper
+  replicas: 3
+  # A pod that cannot start must not keep the other pods from starting.
+  podManagementPolicy: Parallel
+  # With an explicit partition, a pod that is deleted during an update always gets the new version.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  selector: { matchLabels: { app: zookeeper } }
+  template:
+    metadata:
+      labels:
+        app: zookeeper
+        app.kubernetes.io/component: zookeeper
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 300
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app: zookeeper
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: zookeeper
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: zookeeper
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - zookeeper
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /health
+              port: 8080
+            initialDelaySeconds: 60
+            periodSeconds: 10
+            timeoutSeconds: 10
+          ports:
+            - containerPort: 2181
+              name: client
+            - containerPort: 8080
+              name: http
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: 8080
+            periodSeconds: 5
+            timeoutSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 50m
+              memory: 256Mi
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: VIVARIUM_TLS_SECRET
+              value: /etc/vivarium-tls
+            - name: VIVARIUM_TLS_KEYSTORE
+              value: /run/vivarium/keystore.pem
+            - name: ZOO_SERVERS
+              value: server.1=zookeeper-0.zookeeper.$(NAMESPACE).svc:2888:3888 server.2=zookeeper-1.zookeeper.$(NAMESPACE).svc:2888:3888 server.3=zookeeper-2.zookeeper.$(NAMESPACE).svc:2888:3888
+            - name: ZOO_CFG_EXTRA
+              value: client.certReload=true quorumListenOnAllIPs=true secureClientPort=2181 ssl.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.trustStore.location=/etc/vivarium-tls/ca.crt ssl.quorum.trustStore.type=PEM ssl.trustStore.location=/etc/vivarium-tls/ca.crt ssl.trustStore.type=PEM sslQuorum=true sslQuorumReloadCertFiles=true
+            - name: VIVARIUM_LOG_LISTEN
+              value: :9181
+            - name: VIVARIUM_MONITOR_SECRET
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: monitoring
+                  optional: false
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: data
+            - mountPath: /tmp
+              name: tmp
+            - mountPath: /etc/vivarium-tls
+              name: tls
+              readOnly: true
+            - mountPath: /run/vivarium
+              name: keystore
+      volumes:
+        - emptyDir: {}
+          name: tmp
+        - name: tls
+          secret:
+            secretName: vivarium-tls
+        - emptyDir:
+            medium: Memory
+          name: keystore
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ ReadWriteOnce ]
+        resources: { requests: { storage: 10Gi } }
+---
+# A rolling update stops no ready server while another server of the same StatefulSet is not ready.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: vivarium.update-guard
+  labels:
+    app: update-guard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: update-guard
+spec:
+  failurePolicy: Fail
+  paramKind: { apiVersion: v1, kind: Pod }
+  matchConstraints:
+    resourceRules: [ { apiGroups: [ "" ], apiVersions: [ v1 ], resources: [ pods ], operations: [ DELETE ] } ]
+    objectSelector:
+      matchExpressions: [ { key: app, operator: In, values: [ "zookeeper", "broker" ] } ]
+      matchLabels:
+        app.kubernetes.io/name: vivarium
+  matchConditions:
+    # In some clusters, the controllers share one account. The StatefulSet controller is then recognised by its request,
+    # which lacks the options that kubectl, the kubelet and the garbage collector set.
+    - name: requested-by-the-statefulset-controller
+      expression: |-
+        request.userInfo.username == 'system:serviceaccount:kube-system:statefulset-controller' ||
+        ((request.userInfo.username == 'system:kube-controller-manager' || 'system:masters' in request.userInfo.groups) &&
+          !has(request.options.propagationPolicy) && !has(request.options.preconditions))
+    - name: stops-a-ready-server
+      expression: |-
+        !has(oldObject.metadata.deletionTimestamp) && has(oldObject.status.conditions) &&
+        oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  variables:
+    - name: isPeer
+      expression: |-
+        params.metadata.name != oldObject.metadata.name && params.metadata.labels.app == oldObject.metadata.labels.app
+    - name: isReady
+      expression: |-
+        !has(params.metadata.deletionTimestamp) && has(params.status.conditions) &&
+        params.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  validations:
+    - expression: "!variables.isPeer || variables.isReady"
+      reason: Forbidden
+      messageExpression: |-
+        oldObject.metadata.name + ' keeps running until ' + params.metadata.name + ' is ready. ' +
+        'If that pod needs this update to start, run: kubectl delete pod ' + params.metadata.name
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: vivarium.update-guard
+  labels:
+    app: update-guard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: update-guard
+spec:
+  policyName: vivarium.update-guard
+  validationActions: [ Deny ]
+  # Without a namespace, the parameters come from the namespace of the pod that is being deleted.
+  paramRef:
+    parameterNotFoundAction: Allow
+    selector:
+      matchExpressions:
+        - { key: app, operator: In, values: [ "zookeeper", "broker" ] }
+        - { key: statefulset.kubernetes.io/pod-name, operator: Exists }

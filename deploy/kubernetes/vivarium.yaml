@@ -1,312 +1,837 @@
-# Three ZooKeeper servers, three brokers, two schema registries, two monitors and the dashboard. Build the image, push it to where
-# your cluster fetches images, and set its name below. Then:
+# Three ZooKeeper servers, three brokers, two schema registries, two monitors and the dashboard. Load the image
+# into your nodes, or push it to a registry and set its name below. Then:
 #   kubectl apply --filename deploy/kubernetes/vivarium.yaml
-# For TLS and an external listener, see kustomization.yaml.
-# Name the receivers of alerts in the ConfigMap `alerts`; docs/guides/alerting.md describes them. Once the servers have credentials,
-# their logs need the Secret `monitoring`; see docs/guides/logs.md.
-# Programs in the same namespace connect to broker:9092, and to the schema registry at http://registry:8081.
-apiVersion: v1
-kind: Service
-metadata: { name: zookeeper }
+# Clients connect to bootstrap.NAMESPACE:9092, and to the schema registry at http://registry.NAMESPACE:8081.
+# Name the receivers of alerts in the ConfigMap `alerts`. For TLS and an external listener, see kustomization.yaml.
+#
+# This file is generated from deploy/helm: UPDATE=1 node --test tools/interop/chart.test.ts
+---
+# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: broker
+  labels:
+    app: broker
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: broker
 spec:
-  clusterIP: None
-  # Members must find each other before any of them is ready.
-  publishNotReadyAddresses: true
-  selector: { app: zookeeper }
-  ports:
-    - { name: client, port: 2181 }
-    - { name: http, port: 8080 }
+  maxUnavailable: 1
+  selector: { matchLabels: { app: broker } }
+---
+# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: monitor
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: monitor } }
+---
+# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: registry
+  labels:
+    app: registry
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: registry
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: registry } }
+---
+# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: zookeeper
+  labels:
+    app: zookeeper
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: zookeeper
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: zookeeper } }
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: alerts
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
+data:
+  alerts.json: |
+    {
+      "receivers": [],
+      "rules": {}
+    }
+---
+# This volume holds the token of the dashboard.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: dashboard
+  labels:
+    app: dashboard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: dashboard
+spec:
+  accessModes: [ ReadWriteOnce ]
+  resources: { requests: { storage: 1Gi } }
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: broker }
+metadata:
+  name: broker
+  labels:
+    app: broker
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: broker
 spec:
   clusterIP: None
+  # A broker becomes ready only after the other brokers have connected to it.
   publishNotReadyAddresses: true
   selector: { app: broker }
   ports:
     - { name: kafka, port: 9092 }
     - { name: http, port: 8080 }
 ---
+# Clients make their first connection to this address, which never changes and leads to a ready broker.
 apiVersion: v1
 kind: Service
-metadata: { name: registry }
+metadata:
+  name: bootstrap
+  labels:
+    app: broker
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: broker
 spec:
-  selector: { app: registry }
-  ports: [{ name: http, port: 8081 }]
+  selector: { app: broker }
+  ports: [ { name: kafka, port: 9092 } ]
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: dashboard }
+metadata:
+  name: dashboard
+  labels:
+    app: dashboard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: dashboard
 spec:
+  type: ClusterIP
   selector: { app: dashboard }
-  ports: [{ name: http, port: 8080 }]
----
-# Updates and drained nodes take one server at a time: the others keep a quorum, and every partition a leader.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: { name: zookeeper }
-spec: { maxUnavailable: 1, selector: { matchLabels: { app: zookeeper } } }
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: { name: broker }
-spec: { maxUnavailable: 1, selector: { matchLabels: { app: broker } } }
----
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: { name: zookeeper }
-spec:
-  serviceName: zookeeper
-  replicas: 3
-  podManagementPolicy: Parallel
-  selector: { matchLabels: { app: zookeeper } }
-  template:
-    metadata: { labels: { app: zookeeper } }
-    spec:
-      enableServiceLinks: false
-      securityContext:
-        { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 1
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector: { matchLabels: { app: zookeeper } }
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector: { matchLabels: { app: zookeeper } }
-      containers:
-        - name: zookeeper
-          image: vivarium
-          args: [zookeeper]
-          securityContext:
-            { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
-          env:
-            - name: ZOO_SERVERS
-              value: >-
-                server.1=zookeeper-0.zookeeper:2888:3888;2181
-                server.2=zookeeper-1.zookeeper:2888:3888;2181
-                server.3=zookeeper-2.zookeeper:2888:3888;2181
-            - { name: ZOO_CFG_EXTRA, value: quorumListenOnAllIPs=true }
-            - { name: VIVARIUM_LOG_LISTEN, value: ":9181" }
-            - name: VIVARIUM_MONITOR_SECRET
-              valueFrom: { secretKeyRef: { name: monitoring, key: secret, optional: true } }
-          readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 5 }
-          livenessProbe: { httpGet: { path: /health, port: 8080 }, periodSeconds: 10, failureThreshold: 6 }
-          volumeMounts: [{ name: data, mountPath: /var/lib/vivarium }]
-  volumeClaimTemplates:
-    - metadata: { name: data }
-      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
----
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: { name: broker }
-spec:
-  serviceName: broker
-  replicas: 3
-  podManagementPolicy: Parallel
-  selector: { matchLabels: { app: broker } }
-  template:
-    metadata: { labels: { app: broker } }
-    spec:
-      enableServiceLinks: false
-      # Long enough to wait for replicas that are catching up, to move partition leaders, and to close all logs. A broker that is killed
-      # before checks them at its next start.
-      terminationGracePeriodSeconds: 1800
-      securityContext:
-        { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 1
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector: { matchLabels: { app: broker } }
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector: { matchLabels: { app: broker } }
-      containers:
-        - name: broker
-          image: vivarium
-          args: [broker]
-          securityContext:
-            { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
-          env:
-            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: KAFKA_ADVERTISED_LISTENERS, value: "PLAINTEXT://$(POD).broker:9092" }
-            - {
-                name: KAFKA_ZOOKEEPER_CONNECT,
-                value: "zookeeper-0.zookeeper:2181,zookeeper-1.zookeeper:2181,zookeeper-2.zookeeper:2181",
-              }
-            # The node's zone, where Kubernetes copies that label to pods. Otherwise it is empty, and the broker has no rack.
-            - name: KAFKA_BROKER_RACK
-              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
-            - { name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3" }
-            - { name: KAFKA_VIVARIUM_DELETED_TOPIC_RETENTION_MS, value: "86400000" }
-            - { name: KAFKA_MIN_INSYNC_REPLICAS, value: "2" }
-            - { name: VIVARIUM_LOG_LISTEN, value: ":9181" }
-            - name: VIVARIUM_MONITOR_SECRET
-              valueFrom: { secretKeyRef: { name: monitoring, key: secret, optional: true } }
-          readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 5 }
-          livenessProbe: { httpGet: { path: /health, port: 8080 }, periodSeconds: 10, failureThreshold: 6 }
-          volumeMounts: [{ name: data, mountPath: /var/lib/vivarium }]
-  volumeClaimTemplates:
-    - metadata: { name: data }
-      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 100Gi } } }
----
-# All answer questions, and one writes. Schemas are in a topic, so no volume is needed.
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: registry }
-spec:
-  replicas: 2
-  selector: { matchLabels: { app: registry } }
-  template:
-    metadata: { labels: { app: registry } }
-    spec:
-      enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: RuntimeDefault } }
-      containers:
-        - name: registry
-          image: vivarium
-          args: [registry]
-          securityContext:
-            { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
-          env:
-            - { name: SCHEMA_REGISTRY_HOST_NAME, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
-            - {
-                name: SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS,
-                value: "broker-0.broker:9092,broker-1.broker:9092,broker-2.broker:9092",
-              }
-          readinessProbe: { httpGet: { path: /schemas/types, port: 8081 }, periodSeconds: 5 }
-          # Holds the settings that the image makes of the variables.
-          volumeMounts: [{ name: settings, mountPath: /var/lib/vivarium }]
-      volumes: [{ name: settings, emptyDir: {} }]
----
-apiVersion: v1
-kind: ConfigMap
-metadata: { name: alerts }
-data:
-  alerts.json: |
-    { "rules": {}, "receivers": [] }
+  ports: [ { name: http, port: 8080 } ]
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: monitor }
+metadata:
+  name: monitor
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: { app: monitor }
-  ports: [{ name: pair, port: 9183 }]
+  ports: [ { name: pair, port: 9183 } ]
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: monitor-status }
+metadata:
+  name: monitor-status
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
 spec:
   selector: { app: monitor }
   sessionAffinity: ClientIP
-  ports: [{ name: http, port: 9080 }]
+  ports: [ { name: http, port: 9080 } ]
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: { name: monitor }
-spec: { maxUnavailable: 1, selector: { matchLabels: { app: monitor } } }
----
-# One is active, and the other takes over when that fails.
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: { name: monitor }
-spec:
-  serviceName: monitor
-  replicas: 2
-  podManagementPolicy: Parallel
-  selector: { matchLabels: { app: monitor } }
-  template:
-    metadata: { labels: { app: monitor } }
-    spec:
-      enableServiceLinks: false
-      securityContext:
-        { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 1
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector: { matchLabels: { app: monitor } }
-      containers:
-        - name: monitor
-          image: vivarium
-          args: [monitor]
-          securityContext:
-            { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
-          env:
-            - name: ZOOKEEPER_SERVERS
-              value: zookeeper-0.zookeeper:2181,zookeeper-1.zookeeper:2181,zookeeper-2.zookeeper:2181
-            - {
-                name: BOOTSTRAP_SERVERS,
-                value: "broker-0.broker:9092,broker-1.broker:9092,broker-2.broker:9092",
-              }
-            - name: ZOOKEEPER_LOGS
-              value: zookeeper-0.zookeeper:9181,zookeeper-1.zookeeper:9181,zookeeper-2.zookeeper:9181
-            - name: BROKER_LOGS
-              value: 0=broker-0.broker:9181,1=broker-1.broker:9181,2=broker-2.broker:9181
-            - name: BROKER_METRICS
-              value: 0=http://broker-0.broker:8080/metrics,1=http://broker-1.broker:8080/metrics,2=http://broker-2.broker:8080/metrics
-            - { name: MONITOR_PAIR, value: "monitor-0.monitor:9183,monitor-1.monitor:9183" }
-            - name: VIVARIUM_MONITOR_SECRET
-              valueFrom: { secretKeyRef: { name: monitoring, key: secret, optional: true } }
-          readinessProbe: { httpGet: { path: /ready, port: 9080 }, periodSeconds: 5 }
-          volumeMounts:
-            - { name: data, mountPath: /var/lib/vivarium }
-            - { name: alerts, mountPath: /etc/vivarium }
-      volumes: [{ name: alerts, configMap: { name: alerts } }]
-  # Holds the alerts that no receiver has taken yet.
-  volumeClaimTemplates:
-    - metadata: { name: data }
-      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
----
-# Holds the token of the dashboard.
 apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: { name: dashboard }
-spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
+kind: Service
+metadata:
+  name: registry
+  labels:
+    app: registry
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: registry
+spec:
+  selector: { app: registry }
+  ports: [ { name: http, port: 8081 } ]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: zookeeper
+  labels:
+    app: zookeeper
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: zookeeper
+spec:
+  clusterIP: None
+  # The members must find each other before any member is ready.
+  publishNotReadyAddresses: true
+  selector: { app: zookeeper }
+  ports:
+    - { name: client, port: 2181 }
+    - { name: http, port: 8080 }
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: { name: dashboard }
+metadata:
+  name: dashboard
+  labels:
+    app: dashboard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: dashboard
 spec:
-  # Its volume can be attached to only one machine.
+  # The volume can be attached to only one node.
   strategy: { type: Recreate }
   selector: { matchLabels: { app: dashboard } }
   template:
-    metadata: { labels: { app: dashboard } }
+    metadata:
+      labels:
+        app: dashboard
+        app.kubernetes.io/component: dashboard
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
     spec:
+      automountServiceAccountToken: false
       enableServiceLinks: false
+      affinity: {}
       securityContext:
-        { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: dashboard
-          image: vivarium
-          args: [dashboard]
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - dashboard
+          livenessProbe:
+            failureThreshold: 6
+            initialDelaySeconds: 120
+            tcpSocket:
+              port: 8080
+          ports:
+            - containerPort: 8080
+              name: http
+          readinessProbe:
+            periodSeconds: 5
+            tcpSocket:
+              port: 8080
+          terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
-            { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 25m
+              memory: 256Mi
           env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: BOOTSTRAP_SERVERS
+              value: broker-0.broker.$(NAMESPACE).svc:9092,broker-1.broker.$(NAMESPACE).svc:9092,broker-2.broker.$(NAMESPACE).svc:9092
             - name: ZOOKEEPER_SERVERS
-              value: zookeeper-0.zookeeper:2181,zookeeper-1.zookeeper:2181,zookeeper-2.zookeeper:2181
-            - {
-                name: BOOTSTRAP_SERVERS,
-                value: "broker-0.broker:9092,broker-1.broker:9092,broker-2.broker:9092",
-              }
+              value: zookeeper-0.zookeeper=zookeeper-0.zookeeper.$(NAMESPACE).svc:2181,zookeeper-1.zookeeper=zookeeper-1.zookeeper.$(NAMESPACE).svc:2181,zookeeper-2.zookeeper=zookeeper-2.zookeeper.$(NAMESPACE).svc:2181
             - name: VIVARIUM_MONITOR_SECRET
-              valueFrom: { secretKeyRef: { name: monitoring, key: secret, optional: true } }
-            - { name: MONITOR_URL, value: "http://monitor-status:9080" }
-            - { name: SCHEMA_REGISTRY, value: "http://registry:8081" }
-          volumeMounts: [{ name: data, mountPath: /var/lib/vivarium }]
-      volumes: [{ name: data, persistentVolumeClaim: { claimName: dashboard } }]
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: monitoring
+                  optional: true
+            - name: MONITOR_URL
+              value: http://monitor-status:9080
+            - name: SCHEMA_REGISTRY
+              value: http://registry:8081
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: data
+            - mountPath: /tmp
+              name: tmp
+      volumes:
+        - name: data
+          persistentVolumeClaim:
+            claimName: dashboard
+        - emptyDir: {}
+          name: tmp
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: registry
+  labels:
+    app: registry
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: registry
+spec:
+  replicas: 2
+  selector: { matchLabels: { app: registry } }
+  template:
+    metadata:
+      labels:
+        app: registry
+        app.kubernetes.io/component: registry
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app: registry
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: registry
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: registry
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - registry
+          ports:
+            - containerPort: 8081
+              name: http
+          readinessProbe:
+            httpGet:
+              path: /schemas/types
+              port: 8081
+            periodSeconds: 5
+            timeoutSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 25m
+              memory: 128Mi
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: SCHEMA_REGISTRY_HOST_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            - name: SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS
+              value: broker-0.broker.$(NAMESPACE).svc:9092,broker-1.broker.$(NAMESPACE).svc:9092,broker-2.broker.$(NAMESPACE).svc:9092
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: settings
+            - mountPath: /tmp
+              name: tmp
+      volumes:
+        - emptyDir: {}
+          name: settings
+        - emptyDir: {}
+          name: tmp
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: broker
+  labels:
+    app: broker
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: broker
+spec:
+  serviceName: broker
+  replicas: 3
+  # A pod that cannot start must not keep the other pods from starting.
+  podManagementPolicy: Parallel
+  # With an explicit partition, a pod that is deleted during an update always gets the new version.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  selector: { matchLabels: { app: broker } }
+  template:
+    metadata:
+      labels:
+        app: broker
+        app.kubernetes.io/component: broker
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 1800
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app: broker
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: broker
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: broker
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - broker
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /health
+              port: 8080
+            initialDelaySeconds: 60
+            periodSeconds: 10
+            timeoutSeconds: 10
+          ports:
+            - containerPort: 9092
+              name: kafka
+            - containerPort: 8080
+              name: http
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: 8080
+            periodSeconds: 5
+            timeoutSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 100m
+              memory: 1Gi
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: POD
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: KAFKA_ADVERTISED_LISTENERS
+              value: PLAINTEXT://$(POD).broker.$(NAMESPACE).svc:9092
+            - name: KAFKA_ZOOKEEPER_CONNECT
+              value: zookeeper-0.zookeeper.$(NAMESPACE).svc:2181,zookeeper-1.zookeeper.$(NAMESPACE).svc:2181,zookeeper-2.zookeeper.$(NAMESPACE).svc:2181
+            - name: KAFKA_BROKER_RACK
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: KAFKA_DEFAULT_REPLICATION_FACTOR
+              value: "3"
+            - name: KAFKA_INTER_BROKER_LISTENER_NAME
+              value: PLAINTEXT
+            - name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP
+              value: PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT
+            - name: KAFKA_LISTENERS
+              value: PLAINTEXT://:9092
+            - name: KAFKA_MIN_INSYNC_REPLICAS
+              value: "2"
+            - name: KAFKA_VIVARIUM_DELETED_TOPIC_RETENTION_MS
+              value: "86400000"
+            - name: KAFKA_ZOOKEEPER_CONNECTION_TIMEOUT_MS
+              value: "180000"
+            - name: VIVARIUM_LOG_LISTEN
+              value: :9181
+            - name: VIVARIUM_MONITOR_SECRET
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: monitoring
+                  optional: true
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: data
+            - mountPath: /tmp
+              name: tmp
+      volumes:
+        - emptyDir: {}
+          name: tmp
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ ReadWriteOnce ]
+        resources: { requests: { storage: 100Gi } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: monitor
+  labels:
+    app: monitor
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: monitor
+spec:
+  serviceName: monitor
+  replicas: 2
+  # A pod that cannot start must not keep the other pods from starting.
+  podManagementPolicy: Parallel
+  # With an explicit partition, a pod that is deleted during an update always gets the new version.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  selector: { matchLabels: { app: monitor } }
+  template:
+    metadata:
+      labels:
+        app: monitor
+        app.kubernetes.io/component: monitor
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app: monitor
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: monitor
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: monitor
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - monitor
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /health
+              port: 9080
+            initialDelaySeconds: 120
+            timeoutSeconds: 10
+          ports:
+            - containerPort: 9080
+              name: status
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: 9080
+            periodSeconds: 5
+            timeoutSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 50m
+              memory: 256Mi
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: BOOTSTRAP_SERVERS
+              value: broker-0.broker.$(NAMESPACE).svc:9092,broker-1.broker.$(NAMESPACE).svc:9092,broker-2.broker.$(NAMESPACE).svc:9092
+            - name: ZOOKEEPER_SERVERS
+              value: zookeeper-0.zookeeper=zookeeper-0.zookeeper.$(NAMESPACE).svc:2181,zookeeper-1.zookeeper=zookeeper-1.zookeeper.$(NAMESPACE).svc:2181,zookeeper-2.zookeeper=zookeeper-2.zookeeper.$(NAMESPACE).svc:2181
+            - name: VIVARIUM_MONITOR_SECRET
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: monitoring
+                  optional: true
+            - name: ZOOKEEPER_LOGS
+              value: zookeeper-0.zookeeper.$(NAMESPACE).svc:9181,zookeeper-1.zookeeper.$(NAMESPACE).svc:9181,zookeeper-2.zookeeper.$(NAMESPACE).svc:9181
+            - name: BROKER_LOGS
+              value: 0=broker-0.broker.$(NAMESPACE).svc:9181,1=broker-1.broker.$(NAMESPACE).svc:9181,2=broker-2.broker.$(NAMESPACE).svc:9181,*={host}:9181
+            - name: BROKER_METRICS
+              value: '*=http://{host}:8080/metrics'
+            - name: MONITOR_PAIR
+              value: monitor-0.monitor.$(NAMESPACE).svc:9183,monitor-1.monitor.$(NAMESPACE).svc:9183
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: data
+            - mountPath: /etc/vivarium
+              name: alerts
+            - mountPath: /tmp
+              name: tmp
+      volumes:
+        - configMap:
+            name: alerts
+          name: alerts
+        - emptyDir: {}
+          name: tmp
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ ReadWriteOnce ]
+        resources: { requests: { storage: 1Gi } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: zookeeper
+  labels:
+    app: zookeeper
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: zookeeper
+spec:
+  serviceName: zookeeper
+  replicas: 3
+  # A pod that cannot start must not keep the other pods from starting.
+  podManagementPolicy: Parallel
+  # With an explicit partition, a pod that is deleted during an update always gets the new version.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  selector: { matchLabels: { app: zookeeper } }
+  template:
+    metadata:
+      labels:
+        app: zookeeper
+        app.kubernetes.io/component: zookeeper
+        app.kubernetes.io/instance: vivarium
+        app.kubernetes.io/name: vivarium
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 300
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app: zookeeper
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: zookeeper
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: zookeeper
+          image: "vivarium:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - zookeeper
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /health
+              port: 8080
+            initialDelaySeconds: 60
+            periodSeconds: 10
+            timeoutSeconds: 10
+          ports:
+            - containerPort: 2181
+              name: client
+            - containerPort: 8080
+              name: http
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: 8080
+            periodSeconds: 5
+            timeoutSeconds: 5
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          resources:
+            requests:
+              cpu: 50m
+              memory: 256Mi
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: ZOO_SERVERS
+              value: server.1=zookeeper-0.zookeeper.$(NAMESPACE).svc:2888:3888;2181 server.2=zookeeper-1.zookeeper.$(NAMESPACE).svc:2888:3888;2181 server.3=zookeeper-2.zookeeper.$(NAMESPACE).svc:2888:3888;2181
+            - name: ZOO_CFG_EXTRA
+              value: quorumListenOnAllIPs=true
+            - name: VIVARIUM_LOG_LISTEN
+              value: :9181
+            - name: VIVARIUM_MONITOR_SECRET
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: monitoring
+                  optional: true
+          volumeMounts:
+            - mountPath: /var/lib/vivarium
+              name: data
+            - mountPath: /tmp
+              name: tmp
+      volumes:
+        - emptyDir: {}
+          name: tmp
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ ReadWriteOnce ]
+        resources: { requests: { storage: 10Gi } }
+---
+# A rolling update stops no ready server while another server of the same StatefulSet is not ready.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: vivarium.update-guard
+  labels:
+    app: update-guard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: update-guard
+spec:
+  failurePolicy: Fail
+  paramKind: { apiVersion: v1, kind: Pod }
+  matchConstraints:
+    resourceRules: [ { apiGroups: [ "" ], apiVersions: [ v1 ], resources: [ pods ], operations: [ DELETE ] } ]
+    objectSelector:
+      matchExpressions: [ { key: app, operator: In, values: [ "zookeeper", "broker" ] } ]
+      matchLabels:
+        app.kubernetes.io/name: vivarium
+  matchConditions:
+    # In some clusters, the controllers share one account. The StatefulSet controller is then recognised by its request,
+    # which lacks the options that kubectl, the kubelet and the garbage collector set.
+    - name: requested-by-the-statefulset-controller
+      expression: |-
+        request.userInfo.username == 'system:serviceaccount:kube-system:statefulset-controller' ||
+        ((request.userInfo.username == 'system:kube-controller-manager' || 'system:masters' in request.userInfo.groups) &&
+          !has(request.options.propagationPolicy) && !has(request.options.preconditions))
+    - name: stops-a-ready-server
+      expression: |-
+        !has(oldObject.metadata.deletionTimestamp) && has(oldObject.status.conditions) &&
+        oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  variables:
+    - name: isPeer
+      expression: |-
+        params.metadata.name != oldObject.metadata.name && params.metadata.labels.app == oldObject.metadata.labels.app
+    - name: isReady
+      expression: |-
+        !has(params.metadata.deletionTimestamp) && has(params.status.conditions) &&
+        params.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  validations:
+    - expression: "!variables.isPeer || variables.isReady"
+      reason: Forbidden
+      messageExpression: |-
+        oldObject.metadata.name + ' keeps running until ' + params.metadata.name + ' is ready. ' +
+        'If that pod needs this update to start, run: kubectl delete pod ' + params.metadata.name
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: vivarium.update-guard
+  labels:
+    app: update-guard
+    app.kubernetes.io/name: vivarium
+    app.kubernetes.io/instance: "vivarium"
+    app.kubernetes.io/component: update-guard
+spec:
+  policyName: vivarium.update-guard
+  validationActions: [ Deny ]
+  # Without a namespace, the parameters come from the namespace of the pod that is being deleted.
+  paramRef:
+    parameterNotFoundAction: Allow
+    selector:
+      matchExpressions:
+        - { key: app, operator: In, values: [ "zookeeper", "broker" ] }
+        - { key: statefulset.kubernetes.io/pod-name, operator: Exists }

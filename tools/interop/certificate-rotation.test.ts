@@ -1,7 +1,5 @@
-// Replaces the CA and all certificates of running deployments, and validates the Kubernetes manifests.
+// Replaces the CA and all certificates of a running cluster.
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { makeCertificate } from '@vivarium/platform/certificates'
@@ -9,11 +7,9 @@ import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { type ClusterProtection, certify } from '../../packages/broker/src/security/protected-cluster.ts'
 import { ownCertificates } from '../../packages/cli/src/commands/up/protection.ts'
 import { until } from '../../packages/test-support/src/until.ts'
-import { program, without } from './peers.ts'
-import { linesOf, pathOf, runProgram } from './programs.ts'
 import { get } from './site/definitions.ts'
 import { type Deployment, deploy } from './site/deploy.ts'
-import { files, monitorSecret } from './site/protection.ts'
+import { files } from './site/protection.ts'
 import { becomeOperator, Site } from './site/site.ts'
 import { kubernetesWorkloads } from './site/workloads.ts'
 
@@ -41,18 +37,15 @@ interface Rotation {
   site: Site
   deployment: Deployment
   old: ClusterProtection
-  paths: typeof files
-  /** The roles whose HTTP port has TLS. */
-  https: readonly Role[]
 }
 
 /** Trusts both CAs, replaces the certificates, and drops the old CA, while requests on new connections go to every process. */
-async function rotate({ site, deployment, old, paths, https }: Rotation): Promise<number> {
+async function rotate({ site, deployment, old }: Rotation): Promise<number> {
   const next = await newAuthority('next')
   const both = old.authority + next.authority
   let tls = { ...ownCertificates(old), ca: both }
   const page = (role: Role, host: string, path: string) =>
-    get(host, ports[role], path, https.includes(role) ? { ...tls, auth: `admin:${old.adminPassword}` } : null)
+    get(host, ports[role], path, { ...tls, auth: `admin:${old.adminPassword}` })
   let rounds = 0
   const useAll = async () => {
     await using cluster = new Cluster({ ...deployment.client, tls })
@@ -75,10 +68,10 @@ async function rotate({ site, deployment, old, paths, https }: Rotation): Promis
     // Every process reloads its files within ten seconds.
     for (const endMs = performance.now() + 20_000; performance.now() < endMs; ) await useAll()
   }
-  await replace(paths.authority, both)
-  await replace(paths.server, next.server.key + next.server.certificate)
+  await replace(files.authority, both)
+  await replace(files.server, next.server.key + next.server.certificate)
   tls = ownCertificates(next)
-  await replace(paths.authority, next.authority)
+  await replace(files.authority, next.authority)
 
   // Only new connections show that the processes also use the new certificates as clients.
   for (const server of [...deployment.all('zookeeper'), ...deployment.all('broker')]) {
@@ -105,50 +98,6 @@ async function rotate({ site, deployment, old, paths, https }: Rotation): Promis
 test('the CA and all certificates are replaced without a restart or a failed request', { skip }, async t => {
   await using site = await Site.start()
   const deployment = await deploy(site, 'kubernetes', { secure: true })
-  const rounds = await rotate({ site, deployment, old: deployment.protection!, paths: files, https: roles })
+  const rounds = await rotate({ site, deployment, old: deployment.protection! })
   t.diagnostic(`${rounds} rounds of requests`)
-})
-
-test('the manifest with TLS is valid, runs, and follows its Secret', {
-  skip: skip || without('kubernetes'),
-}, async () => {
-  await using site = await Site.start()
-  const folder = pathOf('../../deploy/kubernetes')
-  const manifest = linesOf(
-    await runProgram(program('kubernetes', 'client', 'bin', 'kubectl'), ['kustomize', folder]),
-  ).join('\n')
-  const validate = (file: string) =>
-    runProgram(program('kubernetes', 'bin', 'kubernetes-validate'), ['--strict', file])
-  const built = join(site.folder, 'built.yaml')
-  writeFileSync(built, manifest)
-  for (const file of [built, join(folder, 'vivarium.yaml')]) linesOf(await validate(file))
-  writeFileSync(built, manifest.replace('maxSkew', 'maxSkow'))
-  assert.notEqual((await validate(built)).exitCode, 0)
-
-  const old = await newAuthority('old')
-  const paths = {
-    server: '/etc/secrets/vivarium-tls/tls-combined.pem',
-    authority: '/etc/secrets/vivarium-tls/ca.crt',
-  }
-  for (const host of site.hosts) {
-    host.write(paths.server, old.server.key + old.server.certificate)
-    host.write(paths.authority, old.authority)
-  }
-  // With this domain, the external names are those that the site resolves.
-  const deployment = await deploy(site, 'kubernetes', {
-    manifest: manifest.replace('kafka.example.com', 'broker'),
-    start: [],
-  })
-  for (const role of roles) {
-    for (const service of deployment.all(role)) service.env.VIVARIUM_MONITOR_SECRET = monitorSecret
-    await Promise.all(deployment.all(role).map(service => service.start().untilReady()))
-  }
-  await using external = new Cluster({ bootstrapServers: 'broker-0.broker:9094', tls: ownCertificates(old) })
-  await external.refresh([])
-  assert.deepEqual(
-    [...external.brokers.values()].map(({ port, rack }) => `${port} ${rack}`).sort(),
-    [1, 2, 3].map(n => `9094 zone-of-host${n}`),
-  )
-  await external.close()
-  await rotate({ site, deployment, old, paths, https: ['dashboard'] })
 })

@@ -45,7 +45,6 @@ async function published({ client }: Deployment) {
 }
 
 for (const [kind, secure] of [
-  ['compose', false],
   ['kubernetes', true],
   ['systemd', false],
 ] as const)

@@ -137,21 +137,17 @@ const sources = {
     },
   },
   kubernetes: {
-    what: "Kubernetes' schemas and kubectl",
-    fetch: async (into: string) => {
-      await installPython(into, ['kubernetes-validate==1.37.0'])
-      await need('micromamba')
-      await run('micromamba', [
-        'create',
-        '-y',
-        '-p',
-        join(into, 'client'),
-        '-c',
-        'conda-forge',
-        'kubernetes-client',
-      ])
-    },
+    what: 'Kubernetes 1.34 with etcd and CoreDNS',
+    fetch: (into: string) =>
+      installConda(into, [
+        'kubernetes-server=1.34',
+        'kubernetes-node=1.34',
+        'kubernetes-client=1.34',
+        'etcd',
+        'coredns',
+      ]),
   },
+  helm: { what: 'Helm 4.2', fetch: (into: string) => installConda(into, ['kubernetes-helm=4.2']) },
   serialisers: {
     what: "Confluent's serialisers for Python",
     fetch: (into: string) =>
@@ -339,12 +335,38 @@ const sources = {
       await run('tar', ['-xzf', stdout.trim(), '--strip-components=2', 'package/bin/node.exe'], { cwd: into })
     },
   },
-  buildah: {
-    what: 'Buildah, and a minimal Debian as the base of the image',
+  docker: {
+    what: 'Debian 13 with Docker and systemd, and a minimal Debian as the base of the image',
     fetch: async (into: string) => {
-      if (process.getuid?.() !== 0) throw new Error('building an image without a container engine needs root')
-      for (const name of ['buildah', 'debootstrap']) await needPackage(name, () => need(name))
-      await run('debootstrap', ['--variant=minbase', '--include=libatomic1', 'bookworm', into])
+      if (process.getuid?.() !== 0) throw new Error('mapping user ids into a namespace needs root')
+      for (const name of ['mmdebstrap', 'slirp4netns']) await needPackage(name, () => need(name))
+      mkdirSync(into, { recursive: true })
+      const docker = ['docker.io', 'docker-cli', 'docker-buildx', 'docker-compose', 'catatonit']
+      const network = ['containernetworking-plugins', 'iptables', 'iproute2']
+      const tools = ['kcat', 'curl', 'jq', 'openssl', 'procps', 'libatomic1', 'systemd-sysv', 'dbus']
+      await Promise.all([
+        bootstrapDebian(join(into, 'base.tar'), ['libatomic1']),
+        bootstrapDebian(join(into, 'root.tar'), [...docker, ...network, ...tools]),
+      ])
+    },
+  },
+  qemu: {
+    what: "QEMU and Debian's kernel for virtual machines",
+    fetch: async (into: string) => {
+      if (process.arch !== 'x64') throw new Error('the virtual machine runs only on x64')
+      await needPackage('qemu-system-x86', () => need('qemu-system-x86_64'))
+      const { stdout } = await run('apt-cache', ['depends', 'linux-image-cloud-amd64'])
+      const kernel = /Depends: (linux-image-\S+)/.exec(stdout)?.[1]
+      if (kernel === undefined) throw new Error('apt does not know linux-image-cloud-amd64')
+      await unpackPackages(into, [kernel])
+    },
+  },
+  testcontainers: {
+    what: 'Testcontainers 12.2.0 for Node and 1.21.3 for Java',
+    fetch: async (into: string) => {
+      await fetchJars(into, ['org.testcontainers:kafka:1.21.3', 'org.slf4j:slf4j-simple:1.7.36'])
+      const options = ['--prefix', into, '--no-audit', '--no-fund', '--ignore-scripts']
+      await run('npm', ['install', ...options, '@testcontainers/kafka@12.2.0'])
     },
   },
   kcat: { what: 'kcat (librdkafka)', fetch: () => needPackage('kcat', () => need('kcat')) },
@@ -469,6 +491,35 @@ async function unpackPackages(into: string, packages: readonly string[]): Promis
   mkdirSync(into, { recursive: true })
   await run('apt-get', ['download', '-q', ...packages], { cwd: into })
   await run('sh', ['-c', 'for package in ./*.deb; do dpkg -x "$package" . || exit; done'], { cwd: into })
+}
+
+async function installConda(into: string, packages: readonly string[]): Promise<void> {
+  await need('micromamba')
+  await run('micromamba', [
+    'create',
+    '-y',
+    '-q',
+    '-p',
+    into,
+    '--override-channels',
+    '-c',
+    'conda-forge',
+    ...packages,
+  ])
+}
+
+/** Writes the root file system of a minimal Debian 13 with these packages to a tar file. */
+async function bootstrapDebian(tarFile: string, packages: readonly string[]): Promise<void> {
+  const unneeded = ['man', 'locale', 'doc'].map(name => `--dpkgopt=path-exclude=/usr/share/${name}/*`)
+  const options = ['--quiet', '--variant=minbase', '--keyring=/usr/share/keyrings', '--skip=output/dev']
+  await run('mmdebstrap', [
+    ...options,
+    ...unneeded,
+    '--dpkgopt=force-unsafe-io',
+    `--include=${packages}`,
+    'trixie',
+    tarFile,
+  ])
 }
 
 async function installPython(into: string, packages: readonly string[]): Promise<void> {

@@ -1,4 +1,4 @@
-// The test site itself: its faults are real, and every shipped deployment runs on it.
+// The test site itself: its faults are real, and the pods and units that other scenarios use run on it.
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -65,7 +65,7 @@ test('hosts share no files, and suffer the faults that a test chooses', { skip }
   await until(isServing)
 })
 
-for (const kind of ['kubernetes', 'compose', 'systemd'] as const)
+for (const kind of ['kubernetes', 'systemd'] as const)
   for (const secure of [false, true])
     test(`${kind} runs${secure ? ' with TLS, SASL and ACLs' : ''}`, { skip }, async () => {
       await using site = await Site.start()

@@ -39,18 +39,13 @@ export async function defineContainers(
 
 function folderOf(mount: Mount, host: Host, spare: string): string {
   if ('volume' in mount) return `${diskPath}/volumes/${mount.volume}`
-  if ('hostPath' in mount) return mount.hostPath
   for (const [name, text] of Object.entries(mount.files)) host.write(`${spare}/${name}`, text)
   return spare
 }
 
 function probeOf(definitions: Definitions, { role, probe }: ContainerSpec) {
-  // The deployments' own commands know nothing of TLS.
-  if (probe === null || ('command' in probe && definitions.isSecure)) return defaultProbe(definitions, role)
-  return async (service: Service) =>
-    'command' in probe
-      ? (await service.exec(...probe.command)).exitCode === 0
-      : (await definitions.get(service, probe.port, probe.path)).status === 200
+  if (probe === null) return defaultProbe(definitions, role)
+  return async (service: Service) => (await definitions.get(service, probe.port, probe.path)).status === 200
 }
 
 /** Adds settings in the form that the image takes for this role. */

@@ -10,7 +10,7 @@ import { protect, protectedSettings, withProtectedAddresses } from './protection
 import type { Service } from './service.ts'
 import type { Site } from './site.ts'
 import { defineUnits } from './units.ts'
-import { composeWorkloads, kubernetesWorkloads } from './workloads.ts'
+import { kubernetesWorkloads } from './workloads.ts'
 
 export interface DeployOptions {
   /** TLS, SASL and ACLs, as `vivarium up --secure` sets them. */
@@ -21,8 +21,6 @@ export interface DeployOptions {
   readonly settings?: Partial<Record<Role, Readonly<Record<string, unknown>>>>
   /** Kubernetes only: other numbers of pods, by the name of the StatefulSet or Deployment. */
   readonly replicas?: Readonly<Record<string, number>>
-  /** Kubernetes only: another manifest. Its Secret volumes are the folders `/etc/secrets/NAME` of the hosts. */
-  readonly manifest?: string
 }
 
 export interface Deployment {
@@ -45,15 +43,10 @@ const startOrder: readonly Role[] = ['zookeeper', 'broker']
 /** Resolves when the started services are ready. */
 export async function deploy(
   site: Site,
-  kind: 'kubernetes' | 'compose' | 'systemd',
-  { secure = false, start, settings = {}, replicas = {}, manifest }: DeployOptions = {},
+  kind: 'kubernetes' | 'systemd',
+  { secure = false, start, settings = {}, replicas = {} }: DeployOptions = {},
 ): Promise<Deployment> {
-  const workloads =
-    kind === 'systemd'
-      ? []
-      : kind === 'compose'
-        ? composeWorkloads()
-        : kubernetesWorkloads(site.hosts.length, replicas, manifest)
+  const workloads = kind === 'systemd' ? [] : kubernetesWorkloads(site.hosts.length, replicas)
   const names = [...site.hosts.map(({ name }) => name), ...new Set(workloads.flatMap(one => one.names))]
   const { protection = null, clientProperties = null } = secure ? await protect(site, names) : {}
   const access = protection && { ...ownCertificates(protection), auth: `admin:${protection.adminPassword}` }
@@ -81,7 +74,7 @@ export async function deploy(
     all(role)
       .map(({ hostname }) => `${hostname}:${port}`)
       .join(',')
-  const bootstrapServers = addresses('broker', kind === 'compose' ? 19092 : 9092)
+  const bootstrapServers = addresses('broker', 9092)
   return {
     all,
     bootstrapServers,

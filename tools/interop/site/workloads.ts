@@ -1,11 +1,11 @@
-// Reads the pods of the Kubernetes manifest and the services of the Compose file.
-import { readdirSync, readFileSync } from 'node:fs'
+// Reads the pods of the Kubernetes manifest, for tests that need faults of several hosts.
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parse, parseAllDocuments } from 'yaml'
+import { parseAllDocuments } from 'yaml'
 import { root } from '../../release/published.ts'
 
-/** A volume on the host's disk, a folder of the host, or files that the deployment provides. */
-export type Mount = { volume: string } | { hostPath: string } | { files: Record<string, string> }
+/** A volume on the host's disk, or files that the deployment provides. */
+export type Mount = { volume: string } | { files: Record<string, string> }
 
 export interface ContainerSpec {
   readonly name: string
@@ -15,7 +15,7 @@ export interface ContainerSpec {
   readonly env: (facts: { podIP: string; hostIP: string; nodeName: string }) => Record<string, string>
   readonly mounts: Readonly<Record<string, Mount>>
   readonly isReadOnly: boolean
-  readonly probe: { port: number; path: string } | { command: string[] } | null
+  readonly probe: { port: number; path: string } | null
 }
 
 export interface Workload {
@@ -31,15 +31,13 @@ export interface Workload {
 // biome-ignore lint/suspicious/noExplicitAny: deploy.unit.test.ts checks the files' shape
 type Yaml = any
 
+const namespace = 'site'
+
 const read = (path: string) => readFileSync(join(root, 'deploy', path), 'utf8')
 const entryPoint = (): string[] => JSON.parse(/^ENTRYPOINT (.*)$/m.exec(read('docker/Dockerfile'))![1]!)
 
-export function kubernetesWorkloads(
-  hosts: number,
-  replicas: Readonly<Record<string, number>>,
-  manifest = read('kubernetes/vivarium.yaml'),
-): Workload[] {
-  const objects: Yaml[] = parseAllDocuments(manifest).map(one => one.toJS())
+export function kubernetesWorkloads(hosts: number, replicas: Readonly<Record<string, number>>): Workload[] {
+  const objects: Yaml[] = parseAllDocuments(read('kubernetes/vivarium.yaml')).map(one => one.toJS())
   const ofKind = (...kinds: string[]) => objects.filter(({ kind }) => kinds.includes(kind))
   return ofKind('StatefulSet', 'Deployment', 'DaemonSet').flatMap(({ kind, metadata: { name }, spec }) => {
     const { metadata, spec: pod } = spec.template
@@ -52,8 +50,6 @@ export function kubernetesWorkloads(
       )
       const mountOf = (volumeName: string): Mount => {
         const volume = pod.volumes?.find((one: Yaml) => one.name === volumeName)
-        if (volume?.hostPath) return { hostPath: volume.hostPath.path }
-        if (volume?.secret) return { hostPath: `/etc/secrets/${volume.secret.secretName}` }
         if (!volume?.configMap) return { volume: `${volumeName}-${hostname}` }
         return { files: ofKind('ConfigMap').find(map => map.metadata.name === volume.configMap.name).data }
       }
@@ -65,6 +61,7 @@ export function kubernetesWorkloads(
           env: ({ podIP, hostIP, nodeName }) =>
             podVariables(container.env ?? [], {
               'metadata.name': hostname,
+              'metadata.namespace': namespace,
               "metadata.labels['apps.kubernetes.io/pod-index']": String(ordinal),
               "metadata.labels['topology.kubernetes.io/zone']": `zone-of-${nodeName}`,
               'spec.nodeName': nodeName,
@@ -72,14 +69,17 @@ export function kubernetesWorkloads(
               'status.hostIP': hostIP,
             }),
           mounts: Object.fromEntries(
-            (container.volumeMounts ?? []).map((mount: Yaml) => [mount.mountPath, mountOf(mount.name)]),
+            // A volume at /tmp would hide a checkout in that directory.
+            (container.volumeMounts ?? [])
+              .filter((mount: Yaml) => mount.mountPath !== '/tmp')
+              .map((mount: Yaml) => [mount.mountPath, mountOf(mount.name)]),
           ),
           isReadOnly: container.securityContext?.readOnlyRootFilesystem === true,
-          probe: container.readinessProbe?.httpGet ?? container.readinessProbe?.exec ?? null,
+          probe: container.readinessProbe?.httpGet ?? null,
         }),
       )
       const names = [
-        spec.serviceName === undefined ? hostname : `${hostname}.${spec.serviceName}`,
+        spec.serviceName === undefined ? hostname : `${hostname}.${spec.serviceName}.${namespace}.svc`,
         hostname,
         ...services.map(service => service.metadata.name),
       ]
@@ -108,41 +108,4 @@ function podVariables(entries: Yaml[], fields: Readonly<Record<string, string>>)
 
 function unknownField(field: string): never {
   throw new Error(`The test site does not know the field ${field}. Fix: add it to kubernetesWorkloads`)
-}
-
-/** The Compose file is for one machine. Its ports are not published: use the services' names. */
-export function composeWorkloads(): Workload[] {
-  const { services } = parse(read('docker/compose.yaml'), { merge: true })
-  return Object.entries<Yaml>(services).map(([name, service]) => {
-    const mounts: Record<string, Mount> = { '/var/lib/vivarium': { volume: name } }
-    for (const [from, to] of (service.volumes ?? []).map((entry: string) => entry.split(':')))
-      mounts[to] = from.startsWith('.')
-        ? { files: filesIn(join(root, 'deploy', 'docker', from)) }
-        : from.startsWith('/')
-          ? { hostPath: from }
-          : { volume: from }
-    const args: string[] = Array.isArray(service.command) ? service.command : service.command.split(' ')
-    const env = Object.entries(service.environment ?? {}).map(([key, value]) => [
-      key,
-      String(value).replace(/\$\{\w+:-(.*?)\}/g, '$1'),
-    ])
-    const container: ContainerSpec = {
-      name,
-      role: args[0]!,
-      command: [...entryPoint(), ...args],
-      env: () => Object.fromEntries(env),
-      mounts,
-      isReadOnly: service.read_only === true,
-      probe: service.healthcheck ? { command: service.healthcheck.test.slice(1) } : null,
-    }
-    const graceMs =
-      Number.parseInt(service.stop_grace_period, 10) *
-      (service.stop_grace_period.endsWith('m') ? 60_000 : 1000)
-    return { hostname: name, names: [name], ordinal: 0, graceMs, containers: [container] }
-  })
-}
-
-function filesIn(folder: string): Record<string, string> {
-  const files = readdirSync(folder, { withFileTypes: true }).filter(entry => entry.isFile())
-  return Object.fromEntries(files.map(({ name }) => [name, readFileSync(join(folder, name), 'utf8')]))
 }

@@ -1,0 +1,126 @@
+{{/* The name of the listener on port 9092. It must never change, because brokers look each other up by this name. */}}
+{{- define "vivarium.broker.listener" -}}
+{{ eq (include "vivarium.protocol" .) "PLAINTEXT" | ternary "PLAINTEXT" "INTERNAL" }}
+{{- end }}
+
+{{/* The default of min.insync.replicas. It does not rise with the brokers, because existing topics may have a single replica. */}}
+{{- define "vivarium.broker.minIsr" -}}
+{{- $current := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "vivarium.name" (list . "broker")) }}
+{{- $current | dig "metadata" "annotations" "vivarium/min-isr" 2 | min (sub .Values.broker.replicas 1) | max 1 }}
+{{- end }}
+
+{{- define "vivarium.broker.settings" -}}
+{{- $protocol := include "vivarium.protocol" . }}
+{{- $listener := include "vivarium.broker.listener" . }}
+{{- $replicas := min 3 .Values.broker.replicas }}
+{{- $minIsr := include "vivarium.broker.minIsr" . }}
+listeners: {{ $listener }}://:9092{{ if .Values.external.enabled }},EXTERNAL://:9094{{ end }}
+listener.security.protocol.map: {{ $listener }}:{{ $protocol }},EXTERNAL:{{ $protocol }}
+inter.broker.listener.name: {{ $listener }}
+# At the first start, the names of the ZooKeeper servers may take a minute to appear in DNS.
+zookeeper.connection.timeout.ms: 180000
+default.replication.factor: {{ $replicas }}
+min.insync.replicas: {{ $minIsr }}
+{{- if lt $replicas 3 }}
+offsets.topic.replication.factor: {{ $replicas }}
+transaction.state.log.replication.factor: {{ $replicas }}
+transaction.state.log.min.isr: {{ $minIsr }}
+share.coordinator.state.topic.replication.factor: {{ $replicas }}
+share.coordinator.state.topic.min.isr: {{ $minIsr }}
+{{- end }}
+{{- if include "vivarium.tlsSecret" . }}
+{{ include "vivarium.kafkaStores" "" }}
+ssl.client.auth: {{ ternary "none" .Values.tls.clientAuth .Values.sasl.enabled }}
+zookeeper.ssl.client.enable: true
+{{ include "vivarium.kafkaStores" "zookeeper." }}
+{{- end }}
+{{- if .Values.sasl.enabled }}
+# The admin uses PLAIN, because SCRAM credentials can only be created once the brokers work together.
+sasl.enabled.mechanisms: PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
+sasl.mechanism.inter.broker.protocol: PLAIN
+{{- range ternary (list "internal" "external") (list "internal") .Values.external.enabled }}
+listener.name.{{ . }}.plain.sasl.jaas.config: >-
+  org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password={password} user_admin={password};
+{{- end }}
+{{- end }}
+{{- if .Values.sasl.authorization }}
+authorizer.class.name: kafka.security.authorizer.AclAuthorizer
+super.users: User:admin
+{{- end }}
+{{- end }}
+
+{{- define "vivarium.broker.serviceAccount" -}}
+{{ .Values.broker.serviceAccountName | default (include "vivarium.name" (list . "broker")) }}
+{{- end }}
+
+{{- define "vivarium.broker.pod" -}}
+{{- $external := .Values.external }}
+{{- $rack := .Values.broker.rack }}
+{{- $advertised := printf "%s://$(POD).%s:9092" (include "vivarium.broker.listener" .) (include "vivarium.domain" (list . "broker")) }}
+{{- if $external.enabled }}
+  {{- $host := empty $external.domain | ternary "$(NODE_ADDRESS)" "$(POD).$(EXTERNAL_DOMAIN)" }}
+  {{- $port := eq $external.type "NodePort" | ternary (printf "{%d+id}" (int $external.firstNodePort)) "9094" }}
+  {{- $advertised = printf "%s,EXTERNAL://%s:%s" $advertised $host $port }}
+{{- end }}
+{{ include "vivarium.scrapeAnnotations" . }}
+{{- if $rack.nodeLabel }}
+spec:
+  serviceAccountName: {{ include "vivarium.broker.serviceAccount" . | quote }}
+  automountServiceAccountToken: true
+{{- end }}
+container:
+  args: [broker]
+  ports:
+    - { name: kafka, containerPort: 9092 }
+    - { name: http, containerPort: 8080 }
+  {{- include "vivarium.serverProbes" . | nindent 2 }}
+env:
+  - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+  {{- if and $external.enabled $external.domain }}
+  - { name: EXTERNAL_DOMAIN, value: {{ quote $external.domain }} }
+  {{- else if $external.enabled }}
+  - { name: NODE_ADDRESS, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
+  {{- end }}
+  - { name: KAFKA_ADVERTISED_LISTENERS, value: {{ quote $advertised }} }
+  - { name: KAFKA_ZOOKEEPER_CONNECT, value: {{ include "vivarium.zookeeperConnect" . | quote }} }
+  {{- if $rack.nodeLabel }}
+  - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+  - { name: VIVARIUM_RACK_NODE_LABEL, value: {{ quote $rack.nodeLabel }} }
+  {{- else if $rack.podLabel }}
+  - { name: KAFKA_BROKER_RACK, valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ $rack.podLabel }}']" } } }
+  {{- end }}
+  {{- $settings := mergeOverwrite (include "vivarium.broker.settings" . | fromYaml) .Values.broker.config }}
+  {{- include "vivarium.settingsAsEnv" (list "KAFKA_" $settings) | nindent 2 }}
+  {{- if .Values.monitor.enabled }}
+  - { name: VIVARIUM_LOG_LISTEN, value: ":9181" }
+  {{- include "vivarium.monitorSecretEnv" . | nindent 2 }}
+  {{- end }}
+volumeMounts: [{ name: data, mountPath: /var/lib/vivarium }]
+{{- end }}
+
+{{- if include "vivarium.hasServers" . }}
+{{- $broker := list . "broker" }}
+apiVersion: v1
+kind: Service
+metadata: {{- include "vivarium.metadata" $broker | nindent 2 }}
+spec:
+  clusterIP: None
+  # A broker becomes ready only after the other brokers have connected to it.
+  publishNotReadyAddresses: true
+  selector: { app: {{ include "vivarium.name" $broker }} }
+  ports:
+    - { name: kafka, port: 9092 }
+    - { name: http, port: 8080 }
+---
+# Clients make their first connection to this address, which never changes and leads to a ready broker.
+apiVersion: v1
+kind: Service
+metadata: {{- include "vivarium.metadata" (append $broker "bootstrap") | nindent 2 }}
+spec:
+  selector: { app: {{ include "vivarium.name" $broker }} }
+  ports: [{ name: kafka, port: 9092 }]
+---
+{{ include "vivarium.disruptionBudget" $broker }}
+---
+{{ include "vivarium.statefulSet" $broker }}
+{{- end }}

@@ -1,0 +1,60 @@
+{{- /*
+Refuses installations and upgrades that would lose the data in the namespace, or stop halfway. This file renders no resource.
+`lookup` finds nothing under `helm template`, so these checks need `helm install` or `helm upgrade`.
+*/}}
+{{- $namespace := .Release.Namespace }}
+{{- $hasServers := include "vivarium.hasServers" . }}
+{{- $zookeeper := include "vivarium.name" (list . "zookeeper") }}
+{{- $broker := include "vivarium.name" (list . "broker") }}
+{{- $ensembleSize := int .Values.zookeeper.replicas }}
+{{- $brokerCount := int .Values.broker.replicas }}
+
+{{- range (lookup "apps/v1" "StatefulSet" $namespace "").items }}
+  {{- $annotations := .metadata.annotations | default dict }}
+  {{- if and (eq (get $annotations "meta.helm.sh/release-name") $.Release.Name) (eq (get $annotations "vivarium/chart") $.Chart.Name) }}
+    {{- $component := get .metadata.labels "app.kubernetes.io/component" }}
+    {{- if ne .metadata.name (include "vivarium.name" (list $ $component)) }}
+      {{- fail (printf "This upgrade would rename %s, and start servers on empty volumes. Fix: keep plainNames and fullnameOverride as they were" .metadata.name) }}
+    {{- end }}
+    {{- if and (not $hasServers) (ne $component "monitor") }}
+      {{- fail (printf "existingCluster would remove the servers of %s. Fix: install it as another release" .metadata.name) }}
+    {{- end }}
+    {{- $protocol := get $annotations "vivarium/protocol" }}
+    {{- if ne $protocol (include "vivarium.protocol" $) }}
+      {{- fail (printf "The servers use %s, and a rolling update to %s would cut them off from each other. Fix: keep the values tls and sasl, or run helm uninstall and install again; the volumes keep the data" $protocol (include "vivarium.protocol" $)) }}
+    {{- end }}
+    {{- $storage := get $annotations "vivarium/storage" }}
+    {{- if ne $storage (toJson (get $.Values $component).storage) }}
+      {{- fail (printf "%s.storage was %s, and Kubernetes cannot change the volumes of a StatefulSet. Fix: keep the value; or expand the claims, run kubectl delete statefulset %s --cascade=orphan, and upgrade again" $component $storage .metadata.name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- if $hasServers }}
+  {{- $claims := list }}
+  {{- $zookeeperClaims := 0 }}
+  {{- $brokerClaims := 0 }}
+  {{- range (lookup "v1" "PersistentVolumeClaim" $namespace "").items }}
+    {{- $claims = append $claims .metadata.name }}
+    {{- if regexMatch (printf "^data-%s-[0-9]+$" $zookeeper) .metadata.name }}{{ $zookeeperClaims = add1 $zookeeperClaims }}{{ end }}
+    {{- if regexMatch (printf "^data-%s-[0-9]+$" $broker) .metadata.name }}{{ $brokerClaims = add1 $brokerClaims }}{{ end }}
+  {{- end }}
+
+  {{- if and .Release.IsInstall (kindIs "invalid" .Values.plainNames) (has "data-zookeeper-0" $claims) }}
+    {{- fail "This namespace has the volume claims of the plain manifests, and this release would start empty servers beside them. Fix: set plainNames=true to take that cluster over, as docs/guides/kubernetes.md describes, or plainNames=false for a separate cluster" }}
+  {{- end }}
+
+  {{- /* Empty servers that form a majority elect a leader without data, and a smaller ensemble may lack committed writes. */}}
+  {{- $currentSize := lookup "apps/v1" "StatefulSet" $namespace $zookeeper | dig "spec" "replicas" 0 | int }}
+  {{- if and (ne $currentSize $ensembleSize) (or $zookeeperClaims $brokerClaims) (ne (int $zookeeperClaims) $ensembleSize) }}
+    {{- fail (printf "zookeeper.replicas is %d, but the existing cluster has %d volume claims named data-%s-N. Empty or missing ZooKeeper servers could lose its metadata. Fix: keep the size of the ensemble, and restore missing claims; for a new cluster, delete the old claims first" $ensembleSize $zookeeperClaims $zookeeper) }}
+  {{- end }}
+
+  {{- if or .Release.IsInstall (not .Values.broker.drainOnScaleDown) }}
+    {{- $firstRemoved := printf "%s-%d" $broker $brokerCount }}
+    {{- $isRunning := gt (include "vivarium.currentBrokers" . | int) $brokerCount }}
+    {{- if or $isRunning (and .Release.IsInstall (has (print "data-" $firstRemoved) $claims)) }}
+      {{- fail (printf "broker.replicas=%d would leave out %s without draining it. Fix: keep the number of brokers, and lower it in an upgrade with broker.drainOnScaleDown=true. If that broker was drained and removed before, delete its volume claim" $brokerCount $firstRemoved) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,67 @@
+{{- define "vivarium.dashboard.pod" -}}
+{{- $config := deepCopy .Values.dashboard.config }}
+{{- if include "vivarium.tlsSecret" . }}
+  {{- $config = merge $config (dict "tls" (dict "certificate" "/run/vivarium/keystore.pem" "key" "/run/vivarium/keystore.pem")) }}
+{{- end }}
+{{- if .Values.sasl.authorization }}
+  {{- $config = merge $config (dict "superUsers" (list "User:admin")) }}
+{{- end }}
+{{- $registry := .Values.existingCluster.schemaRegistry }}
+{{- if and .Values.registry.enabled (include "vivarium.hasServers" .) }}
+  {{- $registry = printf "http://%s:8081" (include "vivarium.name" (list . "registry")) }}
+{{- end }}
+container:
+  args: [dashboard]
+  ports: [{ name: http, containerPort: 8080 }]
+  # The probes do not depend on the cluster, because the dashboard is needed most while the cluster is down.
+  readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 5 }
+  livenessProbe: { tcpSocket: { port: 8080 }, initialDelaySeconds: 120, failureThreshold: 6 }
+env:
+  {{- include "vivarium.watcherEnv" . | nindent 2 }}
+  {{- if .Values.monitor.enabled }}
+  - { name: MONITOR_URL, value: "http://{{ include "vivarium.name" (list . "monitor-status") }}:9080" }
+  {{- end }}
+  {{- with $registry }}
+  - { name: SCHEMA_REGISTRY, value: {{ include "vivarium.literal" . | quote }} }
+  {{- end }}
+  {{- if .Values.dashboard.readOnly }}
+  - { name: DASHBOARD_READ_ONLY, value: "true" }
+  {{- end }}
+  {{- with $config }}
+  - { name: CONFIG_EXTRA, value: {{ include "vivarium.literal" . | quote }} }
+  {{- end }}
+volumeMounts: [{ name: data, mountPath: /var/lib/vivarium }]
+volumes: [{ name: data, persistentVolumeClaim: { claimName: {{ include "vivarium.name" (list . "dashboard") }} } }]
+{{- end }}
+
+{{- if .Values.dashboard.enabled }}
+{{- $dashboard := list . "dashboard" }}
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "vivarium.metadata" $dashboard | nindent 2 }}
+  {{- with .Values.dashboard.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.dashboard.service.type }}
+  selector: { app: {{ include "vivarium.name" $dashboard }} }
+  ports: [{ name: http, port: 8080 }]
+---
+# This volume holds the token of the dashboard.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  {{- include "vivarium.metadata" $dashboard | nindent 2 }}
+  annotations: { helm.sh/resource-policy: keep }
+spec: {{- include "vivarium.claim" .Values.dashboard.storage | nindent 2 }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{- include "vivarium.metadata" $dashboard | nindent 2 }}
+spec:
+  # The volume can be attached to only one node.
+  strategy: { type: Recreate }
+  selector: { matchLabels: { app: {{ include "vivarium.name" $dashboard }} } }
+  template: {{- include "vivarium.pod" (append $dashboard .Values.dashboard) | nindent 4 }}
+{{- end }}

@@ -1,0 +1,141 @@
+// Runs the chart with TLS, SASL and its optional features on a real Kubernetes cluster, and the plain manifests with TLS.
+import assert from 'node:assert/strict'
+import { after, before, describe, test } from 'node:test'
+import { nodeAddress, startKubernetes } from './engines/kubernetes.ts'
+import { Release } from './engines/release.ts'
+import { prepareEngines, type Sandbox } from './engines/sandbox.ts'
+import { quote } from './site/shell.ts'
+
+const skip = await prepareEngines('kubernetes', 'helm')
+const password = 'a "quoted" \\ $(POD), [password]'
+
+/** Issues a certificate for these alternative names, and stores it in the Secret vivarium-tls. */
+async function issueCertificate(sandbox: Sandbox, names: readonly string[]): Promise<void> {
+  const request = 'openssl req -x509 -newkey rsa:2048 -nodes -days 365'
+  await sandbox.run(`
+    [ -f ca.crt ] || ${request} -subj /CN=authority -keyout ca.key -out ca.crt
+    ${request} -subj /CN=kafka -CA ca.crt -CAkey ca.key -keyout tls.key -out tls.crt \
+      -addext basicConstraints=CA:FALSE -addext ${quote(`subjectAltName=${names}`)}
+    kubectl create secret generic vivarium-tls --from-file ca.crt,tls.crt,tls.key --dry-run=client --output yaml | kubectl apply --filename -`)
+}
+
+describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, () => {
+  const names = [
+    'DNS:*.kafka-zookeeper.secure.svc.cluster.local',
+    'DNS:*.kafka-broker.secure.svc.cluster.local',
+    `IP:${nodeAddress}`,
+  ]
+  const values = {
+    podSecurityContext: { runAsUser: 23456, runAsGroup: 23456, fsGroup: 23456 },
+    tls: { existingSecret: 'vivarium-tls' },
+    sasl: {
+      enabled: true,
+      authorization: true,
+      existingSecret: 'login',
+      users: [{ name: 'billing', secretName: 'login' }],
+    },
+    broker: { rack: { nodeLabel: 'topology.kubernetes.io/zone' } },
+    external: { enabled: true, type: 'NodePort' },
+    // The API server validates the policies, but this cluster's network does not enforce them.
+    networkPolicy: { enabled: true },
+    topics: [{ name: 'orders', partitions: 3, config: { 'retention.ms': 604_800_000 } }],
+    backup: { enabled: true, existingClaim: 'backups' },
+  }
+  let sandbox: Sandbox
+  let release: Release
+  const tool = (line: string) => sandbox.run(`kubectl exec kafka-monitor-0 -- task run ${line}`)
+
+  before(async () => {
+    sandbox = await startKubernetes()
+    release = new Release(sandbox, 'secure', 'kafka')
+    await release.createNamespace()
+    await issueCertificate(sandbox, names)
+    await sandbox.run(`kubectl create secret generic login --from-literal password=${quote(password)}`)
+    await release.helm('install', values)
+  })
+  after(() => sandbox?.[Symbol.asyncDispose]())
+
+  test('a declared user reaches a declared topic through the node ports, once the user has ACLs', async () => {
+    const kcat = `kcat -q -m 60 -b ${nodeAddress}:30094 -t orders -X security.protocol=SASL_SSL -X ssl.ca.location=ca.crt \
+      -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=billing -X sasl.password=${quote(password)}`
+    await assert.rejects(sandbox.run(`echo refused | ${kcat} -P`), /authorization failed/)
+    await tool(
+      'kafka-acls --add --allow-principal User:billing --operation Read --operation Write --topic orders',
+    )
+    for (const partition of [0, 1, 2]) await sandbox.until(`echo ${partition} | ${kcat} -P -p ${partition}`)
+    assert.equal(await sandbox.run(`${kcat} -C -e | sort`), '0\n1\n2')
+  })
+
+  test('brokers take their rack from the node, and the monitor gets the protected logs', async () => {
+    assert.equal((await tool('kafka-broker-api-versions')).match(/rack: zone-a/g)?.length, 3)
+    assert.match(
+      await tool('kafka-console-consumer --topic zookeeper-logs --from-beginning --max-messages 1'),
+      /kafka-zookeeper-/,
+    )
+  })
+
+  test('an upgrade adds partitions, and keeps the generated Secret', async () => {
+    const readSecret = "kubectl get secret kafka-monitoring --output jsonpath='{.data.secret}'"
+    const before = await sandbox.run(readSecret)
+    await release.helm('upgrade', { ...values, topics: [{ name: 'orders', partitions: 5 }] })
+    assert.match(
+      await tool('kafka-topics --describe --topic orders'),
+      /PartitionCount: 5.*retention.ms=604800000/,
+    )
+    assert.equal(await sandbox.run(readSecret), before)
+    assert.match(await sandbox.run('kubectl logs job/kafka-resize'), /No broker has to be drained/)
+  })
+
+  test('the CronJob takes a backup', async () => {
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
+    const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'backups' }, spec }
+    await sandbox.run(
+      'kubectl create --filename -; kubectl create job now --from cronjob/kafka-backup',
+      JSON.stringify(claim),
+    )
+    const outcome = await sandbox.until(
+      "kubectl get job now --output jsonpath='{.status.conditions[*].type}' | grep -oE 'Complete|Failed'",
+    )
+    assert.equal(outcome, 'Complete', await sandbox.run('kubectl logs job/now'))
+  })
+
+  test('the servers and the dashboard present a renewed certificate without a restart', async () => {
+    const restarts = "kubectl get pods --output jsonpath='{..restartCount}'"
+    const before = await sandbox.run(restarts)
+    await issueCertificate(sandbox, names)
+    const serial = await sandbox.run('openssl x509 -in tls.crt -noout -serial')
+    for (const [service, port] of Object.entries({ zookeeper: 2181, bootstrap: 9092, dashboard: 8080 })) {
+      const handshake = `openssl s_client -connect ${release.address(service, port)} -cert tls.crt -key tls.key`
+      await sandbox.until(`openssl x509 -noout -serial <<<"$(${handshake})" | grep ${serial}`)
+    }
+    assert.equal(await sandbox.run(restarts), before)
+  })
+})
+
+test('the plain manifests with mutual TLS serve a client outside their namespace', { skip }, async () => {
+  await using sandbox = await startKubernetes()
+  const release = new Release(sandbox, 'secure', 'vivarium', '')
+  await release.createNamespace()
+  const servers = [
+    '*.zookeeper.secure.svc',
+    '*.zookeeper.secure.svc.cluster.local',
+    '*.broker.secure.svc',
+    'bootstrap.secure.svc',
+  ]
+  await issueCertificate(
+    sandbox,
+    servers.map(name => `DNS:${name}`),
+  )
+  await sandbox.run(`
+    kubectl create secret generic monitoring --from-literal secret=$(openssl rand -hex 32)
+    kubectl apply --kustomize deploy/kubernetes`)
+  await release.untilRolledOut()
+  const tls =
+    '-X security.protocol=SSL -X ssl.ca.location=ca.crt -X ssl.key.location=tls.key -X ssl.certificate.location=tls.crt'
+  await sandbox.until(`${release.consume('zookeeper-logs')} ${tls} | grep zookeeper-2`)
+  const listeners = await sandbox.run('kubectl exec broker-1 -- printenv KAFKA_ADVERTISED_LISTENERS')
+  assert.equal(
+    listeners,
+    'INTERNAL://broker-1.broker.secure.svc:9092,EXTERNAL://broker-1.kafka.example.com:9094',
+  )
+})
