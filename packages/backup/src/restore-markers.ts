@@ -21,8 +21,12 @@ export interface Origin {
   readonly topicId: string
 }
 
-/** The origins of unfinished restores, by the names of their znodes. */
-export type RestoreMarkers = ReadonlyMap<string, Origin>
+interface Marker extends Origin {
+  readonly writtenMs: number
+}
+
+/** The markers of unfinished restores, by the names of their znodes. */
+export type RestoreMarkers = ReadonlyMap<string, Marker>
 
 /** Limit for one multi request, well below the 1 MB that servers accept. */
 const maxRequestBytes = 512 * 1024
@@ -31,12 +35,12 @@ const folderOf = (chroot: string) => `${chroot}/admin/restores`
 export const intentOf = (topic: string): string => `topic:${topic}`
 
 export async function readRestoreMarkers({ zk, chroot }: Connections): Promise<RestoreMarkers> {
-  const markers = new Map<string, Origin>()
+  const markers = new Map<string, Marker>()
   const read = async (name: string) => {
     const znode = await zk.getData(`${folderOf(chroot)}/${name}`).catch(ifMissing)
     if (znode === null) return
     const [backupId = '', topicId = ''] = String(znode.data).split(' ')
-    markers.set(name, { backupId, topicId })
+    markers.set(name, { backupId, topicId, writtenMs: Number(znode.stat.mtime) })
   }
   await zk.retry(async () => {
     await zk.sync()

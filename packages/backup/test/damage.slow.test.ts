@@ -100,3 +100,14 @@ test('a comparison tells the changes since a backup from records that differ', a
   await write(other, 12)
   assert.deepEqual(await compare(other), [0, 0, 0, 't-0: the records at offset 0 differ'])
 })
+
+test('empty responses do not pass for compaction while the broker still has the records', async () => {
+  const source = await filled(1, compacted)
+  const { log } = source.brokers[0]!.broker!.replicas.partition('t', 0)!
+  const slice = log.slice.bind(log)
+  const untilMs = source.world.nowMs + 20_000
+  log.slice = async (offset, maxBytes, upTo) =>
+    maxBytes > 1 && source.world.nowMs < untilMs ? null : slice(offset, maxBytes, upTo)
+  await source.backUp()
+  assert.equal((await (await restored(source, { brokers: 1 })).read('t')).length, 12)
+})

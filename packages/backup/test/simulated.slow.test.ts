@@ -222,3 +222,14 @@ test('brokers export the time of the last backup, and the monitor reads it', asy
   await world.pass(100)
   assert.equal(Math.round(scrape()!), backup.timeMs)
 })
+
+test('a topic that is being reassigned is saved with the replication factor of its target', async () => {
+  const { run, admin, brokers, backUp, world } = await stage({ brokers: 2 })
+  await run(admin.createTopics([{ name: 't', replicas: [[1]] }]))
+  world.machine(brokers[1]!.host).disk.hang()
+  await run(admin.alterPartitionReassignments([{ topic: 't', partition: 0, replicas: [2] }]))
+  brokers[1]!.kill()
+  await world.pass(3_000)
+  assert.equal((await backUp()).backup.topics[0]!.replicationFactor, 1)
+  assert.equal((await run(admin.listPartitionReassignments())).length, 1)
+})

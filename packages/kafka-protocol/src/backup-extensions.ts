@@ -26,7 +26,14 @@ export const pauseCommits = api(
 export const verifySegments = api(
   { key: 20_029, name: 'VerifySegments', versions: [0, 0], flexibleFrom: 0 },
   { topicId: uuid(), partition: int32(), startOffset: int64(), endOffset: int64() },
-  { ...outcome, isDamaged: bool(), startOffset: int64(), endOffset: int64() },
+  {
+    ...outcome,
+    isDamaged: bool(),
+    /** Whether the requested range has any batch, locally or in remote storage. */
+    hasRecords: bool(),
+    startOffset: int64(),
+    endOffset: int64(),
+  },
 )
 
 /** Appends batches with their own offsets to a topic that is closed to producers. Idempotent. */

@@ -47,6 +47,9 @@ interface TargetState {
   readonly brokerCount: number
 }
 
+/** A claim ends with its topic. An intent may have no topic, so it counts as abandoned after this time. */
+const intentLifetimeMs = 7 * 24 * 3_600_000
+
 /** Monitor and dashboard write to these topics as soon as a new cluster runs. */
 const monitoringTopics =
   /^((zookeeper|kafka)-(logs|metrics)|consumer-lag|alerts(-history)?|alert-silences|monitor-dlq|dashboard-audit|vivarium-canary)$/
@@ -102,7 +105,7 @@ export async function withRestorePlan<T>(
 
 /** A scheduled backup may have run since a restore was interrupted, so "the newest" can be another backup by now. */
 function backupToContinue(
-  { reporter }: Connections,
+  { cluster, reporter }: Connections,
   backupIds: readonly string[],
   { topics, markers }: TargetState,
   options: RestoreOptions,
@@ -114,6 +117,8 @@ function backupToContinue(
       ? [...intents, ...topics.keys().flatMap(markersOf)]
       : options.topics.values().flatMap(markersOf),
   ).difference(new Set(options.excludedTopics?.flatMap(markersOf)))
+  for (const intent of intents)
+    if (cluster.clock.wallMs() - markers.get(intent)!.writtenMs > intentLifetimeMs) relevant.delete(intent)
   const started = new Set(Array.from(relevant, marker => markers.get(marker)?.backupId))
   const [id, ...others] = backupIds.filter(id => started.has(id))
   if (id === undefined) return null

@@ -57,9 +57,6 @@ export interface Selection {
 export const isCompacted = ({ retention }: Pick<SavedTopic, 'retention'>): boolean =>
   retention['cleanup.policy']?.includes('compact') ?? false
 
-export const isTiered = ({ configs }: Pick<SavedTopic, 'configs'>): boolean =>
-  /^true$/i.test(configs['remote.storage.enable']?.trim() ?? '')
-
 const unsettled = (problem: string) =>
   new KafkaError(`Cannot take a consistent cut: ${problem}`, { isRetriable: true })
 
@@ -69,6 +66,7 @@ export function takeCut(connections: Connections, selection: Selection): Promise
   return cluster.retry(async () => {
     const timeMs = Math.floor(clock.wallMs())
     const all = await new Admin(cluster).describeTopics()
+    const moves = await new Admin(cluster).listPartitionReassignments()
     const { saved, skipped, backupsInUse } = await selectTopics(cluster, all, selection)
     const tombstones = await readTombstoneRetention(connections, saved)
 
@@ -96,13 +94,16 @@ export function takeCut(connections: Connections, selection: Selection): Promise
       coordinated === undefined ? saved : [...saved, coordinated],
       isAccountedFor,
     )
+    const targetCounts = new Map(
+      moves.map(move => [`${move.topic}-${move.partition}`, move.replicas.length - move.removing.length]),
+    )
     const topics = saved.map(({ name, topicId, configs, retention, partitions }) => ({
       name,
       topicId,
-      replicationFactor: partitions.reduce(
-        (fewest, { replicas }) => Math.min(fewest, replicas.length),
-        Number.POSITIVE_INFINITY,
-      ),
+      // During a reassignment, a partition lists both its old and its new replicas.
+      replicationFactor: partitions
+        .map(({ replicas }, index) => targetCounts.get(`${name}-${index}`) ?? replicas.length)
+        .reduce((fewest, count) => Math.min(fewest, count)),
       configs,
       retention,
       tombstones: tombstones.get(name)!,
@@ -137,7 +138,7 @@ async function selectTopics(
   for (const topic of candidates) {
     const { name, topicId } = topic
     const origin = restores.get(topicId) ?? restores.get(intentOf(name))
-    if (origin !== undefined) backupsInUse.add(origin.backupId)
+    if (restores.has(topicId)) backupsInUse.add(restores.get(topicId)!.backupId)
     if (isExcluded(name)) {
       skipped.push({ name, reason: '--exclude-topic names it' })
       continue

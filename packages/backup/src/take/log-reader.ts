@@ -9,9 +9,10 @@
  *     response                              action
  *     valid batches without a gap           accept them
  *     a bad checksum, or offsets that fall  read from another in-sync replica
- *     a gap, or no records                  have the broker verify its segments, and read them again
+ *     a gap                                 have the broker verify its segments, and read them again
+ *     no records                            have the broker confirm that the range is intact and empty
  *
- * The topic's current cleanup policy plays no part, because it does not tell whether the log was ever compacted.
+ * The topic's current cleanup policy cannot replace these checks: it does not tell whether the log was ever compacted.
  */
 import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { checked } from '@vivarium/kafka-client/internal'
@@ -27,6 +28,7 @@ import type { SavedSegment } from '../repository/format.ts'
 export const fetchBytes = 1024 * 1024
 /** A broker may have to read a segment of a gigabyte before it answers. */
 const verificationTimeoutMs = 120_000
+const corruptSegment = { defect: 'the broker has found a corrupt segment' }
 
 /** Retention, DeleteRecords or a truncation has removed the requested offset from the log. */
 export class OffsetGoneError extends Error {
@@ -35,7 +37,8 @@ export class OffsetGoneError extends Error {
 
 interface Source extends RemotePartition {
   readonly logStartOffset: number
-  readonly isTiered: boolean
+  /** Only used with brokers that cannot verify segments. */
+  readonly isCompacted: boolean
 }
 
 /** Consecutive batches from one response. There are none if the rest of the requested range has no records. */
@@ -115,10 +118,11 @@ export class LogReader {
   ): Promise<Chunk | { defect: string }> {
     const { topic, partition, logStartOffset } = this.#source
     const { startOffset, endOffset } = range
-    for (let isSecondRead = false; ; isSecondRead = true) {
+    for (;;) {
       const leaderEpoch = this.#cluster.leaderEpochOf(topic, partition)
       const bytes = await this.#fetch(replica, leaderEpoch, range, maxBytes)
       if (bytes === null) return { defect: 'the broker cannot read it' }
+      if (bytes.length === 0) return this.#confirmEmpty(replica, range)
       const { batches, defect } = scanBatches(bytes, startOffset, startOffset === logStartOffset)
       const wanted = batches.filter(batch => batch.startOffset < endOffset)
       const chunk = { bytes: bytes.subarray(0, wanted.at(-1)?.endPosition ?? 0), batches: wanted }
@@ -132,14 +136,28 @@ export class LogReader {
         return { defect: `a batch reaches beyond offset ${endOffset}` }
 
       const doubtful = { startOffset, endOffset: wanted.at(-1)?.endOffset ?? endOffset }
-      // An empty response can also mean that the broker has found damage since its last verification.
-      if (this.#isVerified(replica, doubtful) && (bytes.length > 0 || isSecondRead)) return chunk
       // Apache's brokers cannot verify segments, so the checks above have to suffice for them.
-      if (!(await this.#cluster.connection(replica)).versions.has(verifySegments.key)) return chunk
-      if (!(await this.#verify(replica, doubtful)))
-        return { defect: 'the broker has found a corrupt segment' }
+      if (this.#isVerified(replica, doubtful) || !(await this.#canVerify(replica))) return chunk
+      if ((await this.#verify(replica, doubtful)).isDamaged) return corruptSegment
       // The first response is discarded, because the broker may have repaired the segment after sending it.
     }
+  }
+
+  async #confirmEmpty(replica: number, range: OffsetRange): Promise<Chunk | { defect: string }> {
+    const { isDamaged, hasRecords } = (await this.#canVerify(replica))
+      ? await this.#verify(replica, range)
+      : { isDamaged: false, hasRecords: !this.#source.isCompacted }
+    if (isDamaged) return corruptSegment
+    if (hasRecords) throw this.#noRecordsAt(range.startOffset)
+    return { bytes: Buffer.alloc(0), batches: [] }
+  }
+
+  #noRecordsAt(offset: number): KafkaError {
+    return new KafkaError(`${this.#name} returns no records at offset ${offset}`, { isRetriable: true })
+  }
+
+  async #canVerify(replica: number): Promise<boolean> {
+    return (await this.#cluster.connection(replica)).versions.has(verifySegments.key)
   }
 
   #isVerified(replica: number, { startOffset, endOffset }: OffsetRange): boolean {
@@ -147,7 +165,7 @@ export class LogReader {
     return verified !== undefined && verified.startOffset <= startOffset && endOffset <= verified.endOffset
   }
 
-  async #verify(replica: number, range: OffsetRange): Promise<boolean> {
+  async #verify(replica: number, range: OffsetRange): Promise<{ isDamaged: boolean; hasRecords: boolean }> {
     const { topicId, partition } = this.#source
     const options = { lane: laneOf(this.#worker), timeoutMs: verificationTimeoutMs }
     const answer = await this.#cluster.broker(
@@ -156,9 +174,8 @@ export class LogReader {
       { topicId, partition, ...range },
       options,
     )
-    if (checked(answer, `Verifying ${this.#name}`).isDamaged) return false
-    this.#verified.set(replica, answer)
-    return true
+    if (!checked(answer, `Verifying ${this.#name}`).isDamaged) this.#verified.set(replica, answer)
+    return answer
   }
 
   /** Returns null if the broker reports damage. */
@@ -168,7 +185,7 @@ export class LogReader {
     range: OffsetRange,
     maxBytes: number,
   ): Promise<Buffer | null> {
-    const { topic, topicId, partition, isTiered } = this.#source
+    const { topic, topicId, partition } = this.#source
     const fetchOffset = range.startOffset
     const topics = [
       {
@@ -188,14 +205,9 @@ export class LogReader {
       throw new OffsetGoneError(`${this.#name} has no offset ${fetchOffset}`)
     const bytes = (part && checked(part, `Reading ${this.#name}`).records) ?? Buffer.alloc(0)
     if (bytes.length > 0) return bytes
-    // A quota, a lagging high watermark and slow remote storage all cause empty responses that prove nothing.
-    const isConclusive =
-      answer.throttleTimeMs === 0 && (part?.highWatermark ?? 0) >= range.endOffset && !isTiered
-    if (isConclusive) return bytes
-    if (isTiered && (await this.#cluster.connection(replica)).versions.has(verifySegments.key)) {
-      if (!(await this.#verify(replica, { startOffset: fetchOffset, endOffset: fetchOffset + 1 })))
-        return null
-    }
-    throw new KafkaError(`${this.#name} returns no records at offset ${fetchOffset}`, { isRetriable: true })
+    // A quota and a lagging high watermark cause empty responses that say nothing about the log.
+    if (answer.throttleTimeMs > 0 || (part?.highWatermark ?? 0) < range.endOffset)
+      throw this.#noRecordsAt(fetchOffset)
+    return bytes
   }
 }

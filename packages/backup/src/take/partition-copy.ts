@@ -33,7 +33,7 @@ import {
   sizeOf,
 } from '../repository/format.ts'
 import type { Generation } from '../repository/generation.ts'
-import { type CutTopic, isCompacted, isTiered } from './cut.ts'
+import { type CutTopic, isCompacted } from './cut.ts'
 import { fetchBytes, LogReader, OffsetGoneError } from './log-reader.ts'
 import { SegmentChain } from './segment-chain.ts'
 import { SegmentDraft } from './segment-draft.ts'
@@ -103,7 +103,7 @@ export class PartitionCopy {
   async extend(round: Round): Promise<boolean> {
     const { topic, timeMs, worker } = round
     const bounds = topic.partitions[this.#source.partition]!
-    const source = { ...this.#source, logStartOffset: bounds.startOffset, isTiered: isTiered(topic) }
+    const source = { ...this.#source, logStartOffset: bounds.startOffset, isCompacted: isCompacted(topic) }
     const pass = { ...round, ...bounds, reader: new LogReader(this.#connections, source, worker) }
     const retention = { ...topic.tombstones, timeMs }
     try {

@@ -22,7 +22,7 @@ import {
   sizeOf,
 } from '../repository/format.ts'
 import { withLeasedBackup } from '../repository/leases.ts'
-import { isTiered, unsavedTopics } from '../take/cut.ts'
+import { isCompacted, unsavedTopics } from '../take/cut.ts'
 import { LogReader, OffsetGoneError } from '../take/log-reader.ts'
 
 export interface TopicComparison {
@@ -98,7 +98,7 @@ async function compareTopic(
   await forEachPartition(partitionsOf([saved]), async (savedPartition, worker) => {
     const { partition, endOffset } = savedPartition
     const liveEnd = endOffsets.get(partition)
-    const source = { topic, topicId, partition, isTiered: isTiered({ configs }) }
+    const source = { topic, topicId, partition, isCompacted: isCompacted(saved) }
     let mismatch: string | null
     if (liveEnd === undefined) mismatch = 'the cluster has no such partition'
     else if (liveEnd < endOffset)
@@ -147,7 +147,7 @@ async function* savedRecords(
 
 async function* liveRecords(
   connections: Connections,
-  source: { topic: string; topicId: string; partition: number; isTiered: boolean },
+  source: { topic: string; topicId: string; partition: number; isCompacted: boolean },
   { startOffset, endOffset }: OffsetRange,
   worker: number,
 ): AsyncGenerator<DecodedRecord> {

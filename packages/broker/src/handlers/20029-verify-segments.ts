@@ -10,6 +10,9 @@ export default forOwnTools(
   handler(verifySegments, [0, 0], async (request, _context, { replicas, metadata }) => {
     const log = replicas.partition(metadata.topicName(request.topicId) ?? '', request.partition)?.log
     if (log === undefined) return { errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }
+    // Slow remote storage causes empty responses too, and a scrub of the local segments would not explain those.
+    if (request.startOffset < log.localLogStartOffset)
+      return { hasRecords: true, startOffset: request.startOffset, endOffset: request.endOffset }
     const segments = log.segments.filter(
       ({ baseOffset, nextOffset }) =>
         baseOffset < request.endOffset && nextOffset > Math.max(baseOffset, request.startOffset),
@@ -20,6 +23,7 @@ export default forOwnTools(
       if (log.isDamaged) break
       await log.verify(segment)
     }
-    return { isDamaged: log.isDamaged, startOffset, endOffset }
+    const hasRecords = (await log.read(request.startOffset, 1, request.endOffset)).length > 0
+    return { isDamaged: log.isDamaged, hasRecords, startOffset, endOffset }
   }),
 )

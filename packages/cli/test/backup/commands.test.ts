@@ -408,3 +408,15 @@ test('a restore leaves other Kafka clusters in the ensemble alone, and lists the
   for (const path of removed) assert.equal(await zk.exists(path), null, path)
   assert.notEqual(await zk.exists('/shop/a'), null)
 })
+
+test('--keep-within reads m as months with a warning, and min as minutes', async () => {
+  const directory = join(folder, 'ages')
+  await cp(place, directory, { recursive: true })
+  // The dry run judges a backup by its id alone.
+  const yesterday = new Date(Date.now() - 86_400_000).toISOString().replace(/\W/g, '')
+  await writeFile(join(directory, 'backups', `${yesterday}.json.gz`), '')
+  const plan = (age: string) => runCommand('backup', [directory, '--keep-within', age, '--dry-run'])
+  for (const age of ['6m', '4w', '1y']) assert.equal(ok(await plan(age)), 'No backup would be pruned.\n')
+  assert.match((await plan('6m')).stderr, /6m is read as 6mo/)
+  assert.equal(ok(await plan('600min')), `Would prune backup ${yesterday}.\n`)
+})
