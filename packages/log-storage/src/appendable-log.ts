@@ -20,6 +20,23 @@ import { WorkQueue } from './work-queue.ts'
 const minSegmentBytes = 1024 * 1024
 
 /**
+ * The members of a log that only its verifier, its repairer and its compactor may use.
+ * @internal
+ */
+export interface LogInternals {
+  readonly catalogue: LogCatalogue
+  readonly files: LogFiles
+  readonly upkeep: WorkQueue
+  /** Changes when the log is moved to another directory. */
+  readonly context: LogContext
+  readonly isUsable: boolean
+  lacksProducers: boolean
+  roll(baseOffset: number): void
+  noteEpochChange(offset: number): void
+  storeEpochs(): Promise<void>
+}
+
+/**
  * The append path of a log. The catalogue changes synchronously; the files are updated later, in the same order:
  *
  * - the writer writes batches to the active segment and syncs in parallel,
@@ -321,6 +338,31 @@ export class AppendableLog extends ReadableLog {
 
   protected storeSnapshot(offset: number, snapshot: Buffer): Promise<void> {
     return this.context.disk.replaceFile(join(this.folder, `${offsetName(offset)}.snapshot`), snapshot)
+  }
+
+  /** @internal */
+  protected internals(): LogInternals {
+    const log = this
+    return {
+      catalogue: this.catalogue,
+      files: this.files,
+      upkeep: this.upkeep,
+      get context() {
+        return log.context
+      },
+      get isUsable() {
+        return log.isUsable
+      },
+      get lacksProducers() {
+        return log.lacksProducers
+      },
+      set lacksProducers(value) {
+        log.lacksProducers = value
+      },
+      roll: baseOffset => this.roll(baseOffset),
+      noteEpochChange: offset => this.noteEpochChange(offset),
+      storeEpochs: () => this.storeEpochs(),
+    }
   }
 
   protected get isUsable(): boolean {

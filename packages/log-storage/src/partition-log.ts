@@ -1,7 +1,11 @@
 import { basename, dirname, join } from 'node:path'
-import { type Compact, type CompactedGroup, type CompactionBudget, jobOf } from './compaction/compaction.ts'
+import { AppendableLog } from './appendable-log.ts'
+import type { Compact, CompactionBudget } from './compaction/compaction.ts'
 import { earliestHorizonIn } from './compaction/delete-horizons.ts'
-import { RepairableLog, type RepairSources } from './integrity/repairable-log.ts'
+import { LogCompactor } from './compaction/log-compactor.ts'
+import { LogRepairer, type RepairSources } from './integrity/log-repairer.ts'
+import { type Damage, LogVerifier } from './integrity/log-verifier.ts'
+import type { OffsetRange } from './integrity/survey.ts'
 import type { Dirtiness } from './log-catalogue.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogCopy } from './log-copy.ts'
@@ -11,8 +15,8 @@ import { type LogSummary, resumeLog } from './log-summary.ts'
 import { removeSnapshotsAfter, writeUnsyncedSnapshot } from './producer-snapshots.ts'
 import { type RemotePart, remotePartBefore } from './remote/remote-segment.ts'
 import { explainExpiry } from './retention.ts'
-import type { FolderContents } from './segment-files.ts'
-import { trustedUpTo } from './segment-info.ts'
+import type { FolderContents, SegmentFiles } from './segment-files.ts'
+import { type SegmentInfo, trustedUpTo } from './segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
 /** Appends are blocked while the tail of a moved log is copied. The tail is at most this size, or arrived within this time. */
@@ -23,13 +27,17 @@ const lastCopyMs = 1_000
  * One partition's log: opens, truncates, compacts, moves and closes it. A truncation waits for the writer and the maintenance
  * queue, and blocks appends while it runs.
  */
-export class PartitionLog extends RepairableLog {
+export class PartitionLog extends AppendableLog {
   /** Everything before it is in remote storage, according to the broker. Retention keeps later segments on the disk. */
   remoteEndOffset = 0
   /** Compaction has failed. As in Kafka, it is not retried until the next restart. */
   isUncleanable = false
-  /** The running compaction. `ended` never rejects. */
-  #compaction: { abort: AbortController; ended: Promise<unknown> } | null = null
+  /** @internal Whether the leader epoch checkpoint was lost, so that the epochs of damaged batches are guesses. */
+  hasRebuiltEpochs = false
+  readonly #internals = this.internals()
+  readonly #verifier: LogVerifier = new LogVerifier(this, this.#internals)
+  readonly #repairer: LogRepairer = new LogRepairer(this, this.#internals, this.#verifier)
+  readonly #compactor: LogCompactor = new LogCompactor(this, this.#internals, this.#verifier)
   #isMoving = false
 
   /** Opens the log in the directory, or creates one. */
@@ -49,9 +57,10 @@ export class PartitionLog extends RepairableLog {
     }
     const found = await recoverLog(locationOf(context, name.folder, config), options)
     const opened = new PartitionLog(context, name, config, found).#withCheckpoints(known)
-    for (const [info, parts] of found.damaged ?? []) opened.noteDamage(info, { parts, blocksReads: true })
+    for (const [info, parts] of found.damaged ?? [])
+      opened.#verifier.noteDamage(info, { parts, blocksReads: true })
     opened.hasRebuiltEpochs = found.hasRebuiltEpochs ?? false
-    opened.awaitRepairFrom(found.stoppedAt)
+    opened.#repairer.awaitRepairFrom(found.stoppedAt)
     const isEndUnknown = !known.isClean && known.recoveryPoint === null && known.highWatermark === 0
     if (isEndUnknown || opened.logEndOffset < Math.max(known.highWatermark, known.recoveryPoint ?? 0))
       await scrubbing?.onLostRecords(dirname(name.folder))
@@ -135,7 +144,7 @@ export class PartitionLog extends RepairableLog {
       this.files.discard(whole!)
       this.files.add(shortened)
       this.catalogue.truncateTo(shortened.info)
-      await this.reloadProducers()
+      await this.#repairer.reloadProducers()
     })
   }
 
@@ -177,7 +186,7 @@ export class PartitionLog extends RepairableLog {
     this.assertUsable()
     this.isComplete = false
     this.state = state
-    this.#compaction?.abort.abort()
+    this.#compactor.abort()
     const { logStartOffset } = this
     try {
       await this.upkeep.run(async () => {
@@ -236,7 +245,7 @@ export class PartitionLog extends RepairableLog {
     const nowMs = clock.wallMs()
     const expired = this.catalogue.expired(config, highWatermark, nowMs)
     const count = expired.reduce((sum, { segments }) => sum + segments.length, 0)
-    if (count === 0 || !this.mayExpire(expired, () => this.retain())) return
+    if (count === 0 || !this.#verifier.mayExpire(expired, () => this.retain())) return
     for (const expiry of expired)
       log.info(`[Log partition=${this.name}] ${explainExpiry(expiry, config, nowMs)}`)
     if (count === this.segmentCount) this.roll(this.logEndOffset)
@@ -311,79 +320,55 @@ export class PartitionLog extends RepairableLog {
    * a time. It ends early, without an error, if the log is truncated, moved or closed, or if retention removes one of its segments.
    */
   async compact(run: Compact, budget: CompactionBudget, signal: AbortSignal): Promise<void> {
-    const dirtiness = this.dirtiness()
-    const end = dirtiness.cleanable.at(-1)?.nextOffset ?? 0
-    if ((end <= dirtiness.firstDirtyOffset && !dirtiness.isDue) || this.#compaction !== null) return
-    const abort = new AbortController()
-    const { logStartOffset } = this
-    const work = this.#compact(run, budget, dirtiness, AbortSignal.any([signal, abort.signal]))
-    this.#compaction = { abort, ended: work.catch(() => {}) }
-    try {
-      await work
-    } catch (error) {
-      const isOutdated =
-        !this.config.cleanupPolicy.includes('compact') || this.logStartOffset > logStartOffset
-      if (abort.signal.aborted || isOutdated) return
-      if (signal.aborted || !(await this.findsDamage(dirtiness.cleanable))) throw error
-    } finally {
-      this.#compaction = null
-    }
+    await this.#compactor.compact(run, budget, this.dirtiness(), signal)
   }
 
-  async #compact(
-    run: Compact,
-    budget: CompactionBudget,
-    dirtiness: Dirtiness,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { cleanable } = dirtiness
-    const replace = async ({ baseOffsets, isUnchanged, deleteHorizonMs, expiredTo }: CompactedGroup) => {
-      if (!this.config.cleanupPolicy.includes('compact'))
-        throw new Error(`${this.name} is no longer compacted`)
-      const merged = cleanable.filter(({ baseOffset }) => baseOffsets.includes(baseOffset))
-      const swap = async () =>
-        isUnchanged
-          ? merged[0]!
-          : this.upkeep.run(async () =>
-              signal.aborted
-                ? null
-                : this.files.replace(this.catalogue, merged, this.config.fileDeleteDelayMs),
-            )
-      const result = await (expiredTo === undefined ? swap() : this.expiredTombstones.remove(expiredTo, swap))
-      signal.throwIfAborted()
-      // Later segments must keep their tombstones as long as an earlier one has older values of those keys.
-      if (result === null) throw new Error(`segments of ${this.name} were removed during its compaction`)
-      result.deleteHorizonMs = deleteHorizonMs ?? null
-    }
-    // Afterwards, missing records would look like compacted ones.
-    if (await this.findsDamage(cleanable.filter(info => this.unverified.has(info)))) return
-    await this.context.saveRecoveryPoints()
-    const aborted = await this.abortedTransactions(cleanable[0]!.baseOffset, cleanable.at(-1)!.nextOffset)
-    const state = { aborted, producers: this.producers.active(), nowMs: this.context.clock.wallMs() }
-    const job = {
-      ...budget,
-      ...state,
-      ...jobOf(dirtiness, this.config),
-      folder: this.folder,
-      keepsExpired: this.expiredTombstones.areNeeded(),
-    }
-    const cleanedTo = await run(job, replace, signal)
-    signal.throwIfAborted()
-    // Without an entry in this checkpoint, the next startup would assume that tombstones have expired.
-    if (this.cleanedTo === 0) await this.context.saveExpiredOffsets?.()
-    this.cleanedTo = cleanedTo
-    await this.context.saveCleanedOffsets()
+  // ---- verification and repair; `integrity/log-verifier.ts` describes these members ----------------------
+
+  /** @internal */
+  get damage(): ReadonlyMap<SegmentInfo, Damage> {
+    return this.#verifier.damage
   }
 
-  async #stopCompaction(): Promise<void> {
-    this.#compaction?.abort.abort()
-    await this.#compaction?.ended
+  /** @internal */
+  get isDamaged(): boolean {
+    return this.#verifier.isDamaged
+  }
+
+  /** @internal */
+  get isBeingRepaired(): boolean {
+    return this.#verifier.isBeingRepaired
+  }
+
+  /** @internal */
+  verify(info: SegmentInfo, throttle?: (sizeBytes: number) => Promise<void>) {
+    return this.#verifier.verify(info, throttle)
+  }
+
+  /** @internal */
+  findsDamage(segments: readonly SegmentInfo[]): Promise<boolean> {
+    return this.#verifier.findsDamage(segments)
+  }
+
+  /** @internal */
+  spotCheck(offset: number, maxBytes: number): Promise<number> {
+    return this.#verifier.spotCheck(offset, maxBytes)
+  }
+
+  /** @internal */
+  readVerified(wanted: OffsetRange) {
+    return this.#verifier.readVerified(wanted)
+  }
+
+  /** @internal */
+  protected override sliceOf(files: SegmentFiles, offset: number, maxBytes: number, upTo: number) {
+    return this.#verifier.sliceOf(files, offset, maxBytes, upTo)
   }
 
   /** @internal Resolves to the number of segments that are whole again. Only one repair may run at a time. */
   async repair(sources: RepairSources): Promise<number> {
-    await this.#stopCompaction()
-    return this.#isMoving ? 0 : this.repairSegments(sources)
+    await this.#compactor.stop()
+    return this.#isMoving ? 0 : this.#repairer.repairSegments(sources)
   }
 
   // ---- moving --------------------------------------------------------------------------------------------------------------
@@ -400,7 +385,7 @@ export class PartitionLog extends RepairableLog {
   ): Promise<void> {
     this.#isMoving = true
     try {
-      await this.#stopCompaction()
+      await this.#compactor.stop()
       while (!(await this.#copyClosedSegments(copy)));
       let problem: unknown = null
       await this.#withoutAppends(async () => {
@@ -491,7 +476,7 @@ export class PartitionLog extends RepairableLog {
   async abandon(): Promise<void> {
     this.state = 'closed'
     this.writer.stop()
-    await this.#stopCompaction()
+    await this.#compactor.stop()
     await this.writer.idle()
     await this.upkeep.idle()
     await this.files.close()

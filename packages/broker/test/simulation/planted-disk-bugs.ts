@@ -31,7 +31,7 @@ export const repairBugs: Readonly<Record<string, PlantedBug>> = {
     wrong: 'position = sizeBytes',
   },
   'repairs a segment without its aborted transactions': {
-    file: 'log-storage/src/integrity/repairable-log.ts',
+    file: 'log-storage/src/integrity/log-repairer.ts',
     right: 'if (aborted !== null) files.noteAborted(aborted)',
     wrong: '',
   },

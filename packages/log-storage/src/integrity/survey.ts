@@ -86,7 +86,7 @@ export class Survey {
     if (held.position > this.#last.end) this.#extend('damaged', held.offset, held.position)
     const followsGap = held.offset > this.#last.nextOffset
     if (followsGap && !isConfirmed) return
-    this.hasGaps ||= followsGap
+    if (followsGap) this.hasGaps = true
     this.#extend(held.kind, held.nextOffset, held.end)
   }
 

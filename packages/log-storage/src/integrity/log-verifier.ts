@@ -1,6 +1,20 @@
+/**
+ * Finds the damage in one log, and keeps readers away from it.
+ *
+ * Brokers send batches to readers without checking them, so damage can stay unnoticed for months. The verifier
+ * reads a segment when the scrubber asks, when a read looks odd, and before compaction or retention would hide the
+ * evidence. It divides the segment into intact and flawed parts (`survey.ts`), and compares the indexes with the
+ * batches (`index-audit.ts`). It changes no record: that is the job of `log-repairer.ts`.
+ *
+ * Invariants:
+ * - A reader gets the intact parts of a damaged segment, but never moves on past missing records.
+ * - While a transaction index or the producer state is unknown, the log serves nothing, because readers could get
+ *   aborted records.
+ * - Damage belongs to a segment object, and is forgotten when that segment is replaced or removed.
+ */
 import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
 import { background } from '@vivarium/platform'
-import { AppendableLog } from '../appendable-log.ts'
+import type { AppendableLog, LogInternals } from '../appendable-log.ts'
 import { readSnapshot } from '../producer-snapshots.ts'
 import { ProducerState } from '../producer-state.ts'
 import type { LogSlice } from '../readable-log.ts'
@@ -22,64 +36,85 @@ export interface Damage {
   lost?: readonly OffsetRange[]
 }
 
-/** Finds the damage in a log, and keeps readers away from it. */
-export class VerifiedLog extends AppendableLog {
-  /** @internal Whether the leader epoch checkpoint was lost, so that the epochs of damaged batches are guesses. */
-  hasRebuiltEpochs = false
+// The members of a log and of its parts that the verifier uses.
+type Log = Pick<
+  AppendableLog,
+  | 'cleanedTo'
+  | 'config'
+  | 'failure'
+  | 'isOpen'
+  | 'leaderEpochs'
+  | 'name'
+  | 'readableOffset'
+  | 'reserve'
+  | 'segments'
+  | 'written'
+>
+type Internals = Pick<LogInternals, 'catalogue' | 'context' | 'files' | 'lacksProducers' | 'upkeep'>
+
+export class LogVerifier {
+  readonly #log: Log
+  readonly #internals: Internals
   readonly #damage = new Map<SegmentInfo, Damage>()
-  /** @internal Segments whose gaps or epochs are odd, but no sign of damage. */
-  protected readonly excused = new WeakSet<SegmentInfo>()
-  /** @internal Segments from before this run that have not been verified. */
-  protected readonly unverified = new WeakSet(this.segments)
+  /** Segments whose gaps or epochs are odd, but no sign of damage. */
+  readonly excused = new WeakSet<SegmentInfo>()
+  /** Segments from before this run that have not been verified. */
+  readonly unverified: WeakSet<SegmentInfo>
   /** For segments without a snapshot: the producer state at the end of the previous segment's survey. */
   readonly #audited = new WeakMap<SegmentInfo, ProducerState>()
   /** The last survey on request, because a replica that is being repaired asks for one part after another. */
   #surveyed: { info: SegmentInfo; parts: Promise<readonly SegmentPart[]>; isPending: boolean } | null = null
 
-  /** @internal */
+  constructor(log: Log, internals: Internals) {
+    this.#log = log
+    this.#internals = internals
+    this.unverified = new WeakSet(log.segments)
+  }
+
   get damage(): Map<SegmentInfo, Damage> {
-    for (const info of this.#damage.keys()) if (this.files.get(info) === undefined) this.#damage.delete(info)
+    for (const info of this.#damage.keys())
+      if (this.#internals.files.get(info) === undefined) this.#damage.delete(info)
     return this.#damage
   }
 
-  /** @internal */
   get isDamaged(): boolean {
-    return this.lacksProducers || (this.#damage.size > 0 && this.damage.size > 0)
+    return this.#internals.lacksProducers || (this.#damage.size > 0 && this.damage.size > 0)
   }
 
-  /** @internal Whether it has damage that another replica may still repair. */
+  /** Whether it has damage that another replica may still repair. */
   get isBeingRepaired(): boolean {
     return this.damage.values().some(({ lost }) => lost === undefined)
   }
 
-  /** @internal */
-  protected noteDamage(info: SegmentInfo, damage: Damage): void {
+  noteDamage(info: SegmentInfo, damage: Damage): void {
     if (!this.isDamaged)
-      this.context.log.warn(`${this.files.get(info)!.path('log')} or a file that describes it seems damaged`)
+      this.#internals.context.log.warn(
+        `${this.#internals.files.get(info)!.path('log')} or a file that describes it seems damaged`,
+      )
     this.#damage.set(info, { ...this.#damage.get(info), ...damage })
-    this.context.scrubbing?.damaged.add(this)
+    this.#internals.context.scrubbing?.damaged.add(this.#log)
   }
 
-  /** @internal */
-  protected isCompacted({ baseOffset }: SegmentInfo): boolean {
-    return this.config.cleanupPolicy.includes('compact') || baseOffset < this.cleanedTo
+  isCompacted({ baseOffset }: SegmentInfo): boolean {
+    return this.#log.config.cleanupPolicy.includes('compact') || baseOffset < this.#log.cleanedTo
   }
 
   #filesOf(offset: number): SegmentFiles | undefined {
-    return offset < this.readableOffset
-      ? this.files.get(this.segments[this.catalogue.indexOf(offset)]!)
+    return offset < this.#log.readableOffset
+      ? this.#internals.files.get(this.#log.segments[this.#internals.catalogue.indexOf(offset)]!)
       : undefined
   }
 
-  /** @internal Reads a segment and its indexes, and notes any damage. Resolves to its parts; to none if it is gone. */
+  /** Reads a segment and its indexes, and notes any damage. Resolves to its parts; to none if it is gone. */
   async verify(
     info: SegmentInfo,
     throttle?: (sizeBytes: number) => Promise<void>,
   ): Promise<readonly SegmentPart[]> {
-    await this.upkeep.idle()
-    const files = this.files.get(info)
-    const isGone = () => this.files.get(info) === undefined || !this.isOpen || this.failure !== null
-    if (isGone() || (files === this.files.active && info.sizeBytes === 0)) return []
+    await this.#internals.upkeep.idle()
+    const files = this.#internals.files.get(info)
+    const isGone = () =>
+      this.#internals.files.get(info) === undefined || !this.#log.isOpen || this.#log.failure !== null
+    if (isGone() || (files === this.#internals.files.active && info.sizeBytes === 0)) return []
     try {
       const { isSound, ...damage } = await this.#survey(files!, async sizeBytes => {
         await throttle?.(sizeBytes)
@@ -98,20 +133,20 @@ export class VerifiedLog extends AppendableLog {
   async #survey(files: SegmentFiles, afterChunk: (sizeBytes: number) => Promise<void>) {
     const { info } = files
     const { baseOffset, nextOffset, sizeBytes, largestTimestampMs } = info
-    const { location } = this.files
+    const { location } = this.#internals.files
     const isExcused = this.excused.has(info)
     const isCompacted = isExcused || this.isCompacted(info)
     const [indexes] = await Promise.all([
       Promise.all(files.raw.indexes.map(index => index.readAll())),
-      this.written(),
+      this.#log.written(),
     ])
     const found = await location.disk.stat(files.path('log'))
     await afterChunk(0)
     if (found === null) await (await location.disk.open(files.path('log'), 'append-or-create')).close()
     const isComplete = (found?.sizeBytes ?? 0) >= sizeBytes
-    const producers = isExcused || baseOffset < this.cleanedTo ? null : await this.#producersAt(info)
+    const producers = isExcused || baseOffset < this.#log.cleanedTo ? null : await this.#producersAt(info)
     const audit = new IndexAudit(baseOffset, indexes, producers)
-    const epochOf = (offset: number) => (isExcused ? -1 : this.leaderEpochs.epochOf(offset))
+    const epochOf = (offset: number) => (isExcused ? -1 : this.#log.leaderEpochs.epochOf(offset))
     const provenOffset = await indexedEnd(location.disk, files)
     const survey = new Survey({
       offset: baseOffset,
@@ -133,7 +168,7 @@ export class VerifiedLog extends AppendableLog {
     const areIndexesRight =
       audit.arePositionsRight && !blocksReads && audit.largestTimestampMs === largestTimestampMs
     const after = await readSnapshot(location, nextOffset)
-    const next = this.segments[this.catalogue.indexOf(nextOffset)]
+    const next = this.#log.segments[this.#internals.catalogue.indexOf(nextOffset)]
     if (isIntact && producers !== null && after === 'missing' && next?.baseOffset === nextOffset)
       this.#audited.set(next, producers)
     return { parts, blocksReads, isSound: isComplete && isIntact && areIndexesRight && after !== 'corrupt' }
@@ -143,26 +178,27 @@ export class VerifiedLog extends AppendableLog {
   async #producersAt(info: SegmentInfo): Promise<ProducerState | null> {
     const audited = info.baseOffset === 0 ? new ProducerState() : this.#audited.get(info)
     this.#audited.delete(info)
-    const found = audited ?? (await readSnapshot(this.files.location, info.baseOffset))
+    const found = audited ?? (await readSnapshot(this.#internals.files.location, info.baseOffset))
     return typeof found === 'string' ? null : found
   }
 
-  /** @internal Verifies segments at full speed, if somebody would repair them. */
+  /** Verifies segments at full speed, if somebody would repair them. */
   async findsDamage(segments: readonly SegmentInfo[]): Promise<boolean> {
-    for (const info of this.context.scrubbing === undefined ? [] : segments) await this.#verifyNow(info)
+    for (const info of this.#internals.context.scrubbing === undefined ? [] : segments)
+      await this.#verifyNow(info)
     return this.isDamaged
   }
 
-  /** @internal A damaged time index could make new records look expired. So segments whose files are younger are verified, before a `retry`. */
-  protected mayExpire(expired: readonly Expiry[], retry: () => void): boolean {
+  /** A damaged time index could make new records look expired. So segments whose files are younger are verified, before a `retry`. */
+  mayExpire(expired: readonly Expiry[], retry: () => void): boolean {
     const old = expired.find(({ reason }) => reason === 'retention.ms')?.segments ?? []
-    if (this.context.scrubbing === undefined || this.reserve?.isFull) return true
+    if (this.#internals.context.scrubbing === undefined || this.#log.reserve?.isFull) return true
     const odd = old.filter(
       info => this.unverified.has(info) && Math.abs(info.changedMs - info.newestMs) > maxSkewMs,
     )
     if (odd.length > 0)
       background(this.findsDamage(odd).then(retry), error =>
-        this.context.log.error(`Cannot verify ${this.name}`, error),
+        this.#internals.context.log.error(`Cannot verify ${this.#log.name}`, error),
       )
     return odd.length === 0 && !(old.length > 0 && this.isBeingRepaired)
   }
@@ -177,14 +213,14 @@ export class VerifiedLog extends AppendableLog {
     })
   }
 
-  /** @internal Reads from `offset` as a consumer would, and verifies the whole segment if anything is odd. Resolves to the bytes read. */
+  /** Reads from `offset` as a consumer would, and verifies the whole segment if anything is odd. Resolves to the bytes read. */
   async spotCheck(offset: number, maxBytes: number): Promise<number> {
     const files = this.#filesOf(offset)
-    if (files === undefined || this.#damage.has(files.info) || !this.isOpen) return 0
+    if (files === undefined || this.#damage.has(files.info) || !this.#log.isOpen) return 0
     const isExcused = this.excused.has(files.info)
     const mayHaveGaps = isExcused || this.isCompacted(files.info)
     try {
-      const slice = await files.slice(offset, maxBytes, this.readableOffset)
+      const slice = await files.slice(offset, maxBytes, this.#log.readableOffset)
       if (slice === null && mayHaveGaps) return 0
       const batch = new BatchCursor(
         (await slice?.read(Buffer.allocUnsafe).finally(slice.release)) ?? Buffer.alloc(0),
@@ -193,7 +229,7 @@ export class VerifiedLog extends AppendableLog {
         batch.validate()
         const isInOrder = batch.lastOffset >= next && batch.lastOffset < files.info.nextOffset
         if (!isInOrder || (batch.baseOffset > next && !mayHaveGaps)) break
-        if (!isExcused && !fitsEpoch(batch, this.leaderEpochs.epochOf(batch.baseOffset))) break
+        if (!isExcused && !fitsEpoch(batch, this.#log.leaderEpochs.epochOf(batch.baseOffset))) break
         if (batch.position === batch.end) return batch.end
       }
     } catch {
@@ -203,29 +239,33 @@ export class VerifiedLog extends AppendableLog {
     return maxBytes
   }
 
-  /** @internal Sends batches unchecked, but never moves on to the next segment past missing records. */
-  protected override async sliceOf(
+  /** Sends batches unchecked, but never moves on to the next segment past missing records. */
+  async sliceOf(
     files: SegmentFiles,
     offset: number,
     maxBytes: number,
     upTo: number,
   ): Promise<LogSlice | null | 'damaged'> {
     const { info } = files
-    const reads = this.context.scrubbing?.reads
+    const reads = this.#internals.context.scrubbing?.reads
     if (reads === undefined) return files.slice(offset, maxBytes, upTo)
-    if (offset < (reads.get(this) ?? Number.POSITIVE_INFINITY)) reads.set(this, offset)
-    if (this.isDamaged && (this.lacksProducers || this.#damage.values().some(one => one.blocksReads)))
+    if (offset < (reads.get(this.#log) ?? Number.POSITIVE_INFINITY)) reads.set(this.#log, offset)
+    if (
+      this.isDamaged &&
+      (this.#internals.lacksProducers || this.#damage.values().some(damage => damage.blocksReads))
+    )
       return 'damaged'
     if (!this.#damage.has(info)) {
       try {
         const slice = await files.slice(offset, maxBytes, upTo)
         if (slice !== null || this.isCompacted(info) || this.excused.has(info)) return slice
-        if (offset >= info.nextOffset || info.nextOffset > Math.min(upTo, this.readableOffset)) return null
+        if (offset >= info.nextOffset || info.nextOffset > Math.min(upTo, this.#log.readableOffset))
+          return null
       } catch {
         // The verification finds the cause, or fails with it.
       }
       await this.#verifyNow(info)
-      if (this.files.get(info) === undefined) return 'damaged'
+      if (this.#internals.files.get(info) === undefined) return 'damaged'
       if (!this.#damage.has(info)) return files.slice(offset, maxBytes, upTo)
     }
     for (const part of this.#damage.get(info)!.parts) {
@@ -233,7 +273,7 @@ export class VerifiedLog extends AppendableLog {
       const found = isFlawed(part)
         ? null
         : await this.readPart(files, part, { offset, nextOffset: upTo }, maxBytes)
-      if (found === null || this.files.get(info) === undefined) return 'damaged'
+      if (found === null || this.#internals.files.get(info) === undefined) return 'damaged'
       if (found.records.length === 0) continue
       await files.hold()
       return files.raw.batches.heldSlice(part.position + found.start, found.records.length, found.nextOffset)
@@ -241,21 +281,21 @@ export class VerifiedLog extends AppendableLog {
     return (this.#damage.get(info)?.parts.at(-1)?.nextOffset ?? 0) < info.nextOffset ? 'damaged' : null
   }
 
-  /** @internal Resolves to null if the part has been damaged since its survey. */
-  protected async readPart(files: SegmentFiles, part: SegmentPart, wanted: OffsetRange, maxBytes?: number) {
+  /** Resolves to null if the part has been damaged since its survey. */
+  async readPart(files: SegmentFiles, part: SegmentPart, wanted: OffsetRange, maxBytes?: number) {
     const range = { offset: wanted.offset, nextOffset: Math.min(wanted.nextOffset, part.nextOffset) }
     const found = batchesWithin(await readAt(files, part.position, part.end), range, maxBytes)
     if (found === null) await this.#verifyNow(files.info)
     return found
   }
 
-  /** @internal Returns all batches up to `nextOffset` for another replica's repair; null if this log lacks them, too. */
+  /** Returns all batches up to `nextOffset` for another replica's repair; null if this log lacks them, too. */
   async readVerified(
     wanted: OffsetRange,
   ): Promise<{ records: Buffer | null; nextOffset: number; isDoubtful?: boolean }> {
     const { offset } = wanted
     const files = this.#filesOf(offset)
-    const { baseOffset } = this.segments[0]!
+    const { baseOffset } = this.#log.segments[0]!
     if (files === undefined)
       return { records: null, nextOffset: offset < baseOffset ? baseOffset : wanted.nextOffset }
     const { info } = files
@@ -263,7 +303,7 @@ export class VerifiedLog extends AppendableLog {
     if (offset >= info.nextOffset)
       return {
         records: Buffer.alloc(0),
-        nextOffset: this.segments[this.catalogue.indexOf(offset) + 1]!.baseOffset,
+        nextOffset: this.#log.segments[this.#internals.catalogue.indexOf(offset) + 1]!.baseOffset,
       }
     const holds = ({ nextOffset }: SegmentPart) => nextOffset > offset
     const known =
@@ -271,8 +311,8 @@ export class VerifiedLog extends AppendableLog {
       (this.#surveyed?.info === info ? await this.#surveyed.parts.catch(() => []) : [])
     const part = known.find(holds) ?? (await this.#verifyNow(info)).find(holds)
     if (part !== undefined && !isReadable(part)) return { records: null, nextOffset: part.nextOffset }
-    const found = part && this.files.get(info) && (await this.readPart(files, part, wanted))
-    if (!found) throw new Error(`${this.name} has changed during the read`)
+    const found = part && this.#internals.files.get(info) && (await this.readPart(files, part, wanted))
+    if (!found) throw new Error(`${this.#log.name} has changed during the read`)
     return { ...found, isDoubtful: part.kind === 'doubtful' }
   }
 }

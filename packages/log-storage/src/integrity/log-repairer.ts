@@ -1,14 +1,29 @@
+/**
+ * Rewrites the damaged segments of one log from their intact batches and from other copies.
+ *
+ * Truncating at the first bad batch would discard the good batches after it, which may be the last copy. Instead,
+ * the repairer keeps every intact part, and asks its sources only for the missing offsets. It writes a new segment
+ * with new indexes, and swaps that in as compaction does.
+ *
+ * Invariants:
+ * - A copied batch is used only if its leader epoch matches this log's epoch at that offset, or if the source
+ *   knows that the batch is committed. Any other batch may belong to a truncated history.
+ * - The old segment is replaced only after the new segment is synced, so a crash leaves one of the two.
+ * - Damaged offsets that no source has stay damaged until an operator skips them. They never look like a gap that
+ *   compaction has left.
+ */
 import { BatchCursor, batchHeaderBytes } from '@vivarium/kafka-protocol'
 import type { AbortedTransaction } from '../aborted-transactions.ts'
+import type { AppendableLog, LogInternals } from '../appendable-log.ts'
 import { emptyBatch } from '../batch-rewrite.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
 import { loadProducers, readSnapshot, removeSnapshotsAfter, storeSnapshot } from '../producer-snapshots.ts'
 import { ProducerState } from '../producer-state.ts'
 import { SegmentFiles } from '../segment-files.ts'
 import { SegmentInfo } from '../segment-info.ts'
+import { batchesWithin, type Damage, isReadable, type LogVerifier } from './log-verifier.ts'
 import { readAt } from './raw-segment.ts'
 import { fitsEpoch, isFlawed, type OffsetRange, type SegmentPart } from './survey.ts'
-import { batchesWithin, type Damage, isReadable, VerifiedLog } from './verified-log.ts'
 
 export interface RepairSources {
   /**
@@ -35,42 +50,92 @@ interface Piece extends OffsetRange {
 const noRecords = Buffer.alloc(0)
 const keptPieceBytes = 1024 * 1024
 
-/** Rewrites damaged segments from their intact batches and from other copies, and swaps them in as compaction does. */
-export class RepairableLog extends VerifiedLog {
+// The members of a log and of its parts that the repairer uses.
+type Log = Pick<
+  AppendableLog,
+  | 'cleanedTo'
+  | 'config'
+  | 'expiredTombstones'
+  | 'highWatermark'
+  | 'isOpen'
+  | 'leaderEpochs'
+  | 'logEndOffset'
+  | 'logStartOffset'
+  | 'name'
+  | 'producers'
+  | 'reserve'
+  | 'segments'
+>
+type Internals = Pick<
+  LogInternals,
+  | 'catalogue'
+  | 'context'
+  | 'files'
+  | 'isUsable'
+  | 'lacksProducers'
+  | 'noteEpochChange'
+  | 'roll'
+  | 'storeEpochs'
+  | 'upkeep'
+>
+type Verifier = Pick<
+  LogVerifier,
+  'damage' | 'excused' | 'findsDamage' | 'isCompacted' | 'noteDamage' | 'readPart' | 'verify'
+>
+
+export class LogRepairer {
+  readonly #log: Log
+  readonly #internals: Internals
+  readonly #verifier: Verifier
   /** The producer state after the last rewritten segment, which spares the next one a replay. */
   #replayed: { nextOffset: number; producers: ProducerState } | null = null
 
-  /** @internal Restores the producer state from the files. If a damaged segment is in the way, the log waits for its repair. */
-  protected async reloadProducers(): Promise<void> {
-    const { location } = this.files
-    const snapshots = await removeSnapshotsAfter(location, this.logEndOffset)
-    const options = { log: this.context.log, rebuilt: [], snapshots, damaged: this.damage }
-    this.awaitRepairFrom((await loadProducers(location, this.producers, this.files.all(), options)).stoppedAt)
+  constructor(log: Log, internals: Internals, verifier: Verifier) {
+    this.#log = log
+    this.#internals = internals
+    this.#verifier = verifier
   }
 
-  /** @internal The transaction indexes and snapshots of all later segments depend on the producer state, too. */
-  protected awaitRepairFrom(first: SegmentInfo | undefined): void {
-    const isRepairable = first !== undefined && this.context.scrubbing !== undefined
-    for (const info of isRepairable ? this.segments.slice(this.segments.indexOf(first)) : [])
-      if (info.sizeBytes > 0 && !this.damage.has(info))
-        this.noteDamage(info, { parts: [], blocksReads: true })
-    this.lacksProducers = isRepairable
+  /** Restores the producer state from the files. If a damaged segment is in the way, the log waits for its repair. */
+  async reloadProducers(): Promise<void> {
+    const { location } = this.#internals.files
+    const snapshots = await removeSnapshotsAfter(location, this.#log.logEndOffset)
+    const options = {
+      log: this.#internals.context.log,
+      rebuilt: [],
+      snapshots,
+      damaged: this.#verifier.damage,
+    }
+    this.awaitRepairFrom(
+      (await loadProducers(location, this.#log.producers, this.#internals.files.all(), options)).stoppedAt,
+    )
   }
 
-  /** @internal Resolves to the number of segments that are whole again. */
-  protected async repairSegments(sources: RepairSources): Promise<number> {
+  /** The transaction indexes and snapshots of all later segments depend on the producer state, too. */
+  awaitRepairFrom(first: SegmentInfo | undefined): void {
+    const isRepairable = first !== undefined && this.#internals.context.scrubbing !== undefined
+    for (const info of isRepairable ? this.#log.segments.slice(this.#log.segments.indexOf(first)) : [])
+      if (info.sizeBytes > 0 && !this.#verifier.damage.has(info))
+        this.#verifier.noteDamage(info, { parts: [], blocksReads: true })
+    this.#internals.lacksProducers = isRepairable
+  }
+
+  /** Resolves to the number of segments that are whole again. */
+  async repairSegments(sources: RepairSources): Promise<number> {
     let repaired = 0
     this.#replayed = null
-    for (const info of this.segments) {
-      if (!this.damage.has(info) || !this.isUsable) continue
-      if (info === this.catalogue.active) this.roll(this.logEndOffset)
-      await this.upkeep.idle()
-      if (this.damage.get(info)?.parts.at(-1)?.nextOffset !== info.nextOffset) await this.verify(info)
-      const damage = this.damage.get(info)
-      if (damage !== undefined && (await this.#repair(this.files.get(info)!, damage, sources))) repaired++
+    for (const info of this.#log.segments) {
+      if (!this.#verifier.damage.has(info) || !this.#internals.isUsable) continue
+      if (info === this.#internals.catalogue.active) this.#internals.roll(this.#log.logEndOffset)
+      await this.#internals.upkeep.idle()
+      if (this.#verifier.damage.get(info)?.parts.at(-1)?.nextOffset !== info.nextOffset)
+        await this.#verifier.verify(info)
+      const damage = this.#verifier.damage.get(info)
+      if (damage !== undefined && (await this.#repair(this.#internals.files.get(info)!, damage, sources)))
+        repaired++
     }
-    if (this.lacksProducers && this.damage.size === 0 && this.isUsable)
-      await this.upkeep.run(() => this.reloadProducers())
+    if (this.#internals.lacksProducers && this.#verifier.damage.size === 0 && this.#internals.isUsable)
+      await this.#internals.upkeep.run(() => this.reloadProducers())
     return repaired
   }
 
@@ -92,36 +157,44 @@ export class RepairableLog extends VerifiedLog {
     if (isIncomplete && !sources.haveAllResponded && !sources.isOverdue) return false
     if (lost.length > 0) damage.lost = lost
     if (lost.length > 0 && copiedBytes === 0 && !damage.blocksReads) return false
-    if ((this.reserve?.freeBytes ?? Number.POSITIVE_INFINITY) < files.info.sizeBytes + copiedBytes)
+    if ((this.#log.reserve?.freeBytes ?? Number.POSITIVE_INFINITY) < files.info.sizeBytes + copiedBytes)
       throw new Error('its disk has no space for a copy of the segment')
     const damaged = flawed.filter(({ kind }) => kind === 'damaged')
     const info = await this.#rewrite(files, damage.parts, sources)
     if (info === null) return false
-    const left = (await this.verify(info)).filter(isFlawed)
-    if (lost.length > 0 && left.length > 0) this.damage.get(info)!.lost = lost
+    const left = (await this.#verifier.verify(info)).filter(isFlawed)
+    if (lost.length > 0 && left.length > 0) this.#verifier.damage.get(info)!.lost = lost
     if (left.some(({ kind }) => kind === 'damaged')) return false
-    if (left.length > 0) this.excused.add(info)
-    this.damage.delete(info)
+    if (left.length > 0) this.#verifier.excused.add(info)
+    this.#verifier.damage.delete(info)
     const ranges = flawed
       .slice(0, 10)
       .map(({ offset, nextOffset }) => `offsets ${offset} to ${nextOffset - 1}, `)
-    this.context.log.info(`Repaired segment ${info.baseOffset} of ${this.name}: ${ranges.join('')}indexes`)
+    this.#internals.context.log.info(
+      `Repaired segment ${info.baseOffset} of ${this.#log.name}: ${ranges.join('')}indexes`,
+    )
     const damagedBytes = damaged.reduce((sum, { position, end }) => sum + end - position, 0)
-    if (damaged.length > 0 && copiedBytes !== damagedBytes && this.config.cleanupPolicy.includes('compact'))
+    if (
+      damaged.length > 0 &&
+      copiedBytes !== damagedBytes &&
+      this.#log.config.cleanupPolicy.includes('compact')
+    )
       await this.#copyAllAgain()
     return true
   }
 
   /** The source has compacted its log differently. A mix of both could have a value without the tombstone or marker that cancels it. */
   async #copyAllAgain(): Promise<void> {
-    await this.expiredTombstones.raiseTo(Math.min(this.catalogue.active.baseOffset, this.highWatermark))
-    this.cleanedTo = 0
-    await this.context.saveCleanedOffsets()
-    for (const info of this.segments.slice(0, -1)) {
-      const parts = (await this.verify(info)).map(
+    await this.#log.expiredTombstones.raiseTo(
+      Math.min(this.#internals.catalogue.active.baseOffset, this.#log.highWatermark),
+    )
+    this.#log.cleanedTo = 0
+    await this.#internals.context.saveCleanedOffsets()
+    for (const info of this.#log.segments.slice(0, -1)) {
+      const parts = (await this.#verifier.verify(info)).map(
         (part): SegmentPart => (isFlawed(part) ? part : { ...part, kind: 'doubtful' }),
       )
-      if (parts.length > 0) this.noteDamage(info, { parts, blocksReads: false })
+      if (parts.length > 0) this.#verifier.noteDamage(info, { parts, blocksReads: false })
     }
   }
 
@@ -151,15 +224,16 @@ export class RepairableLog extends VerifiedLog {
       const found = copy.records && batchesWithin(copy.records, { offset, nextOffset })
       if (found && found.nextOffset > offset) {
         const piece: Piece = { origin: 'copy', offset, nextOffset: found.nextOffset, records: found.records }
-        if (matches(piece, at => this.leaderEpochs.epochOf(at))) return piece
+        if (matches(piece, at => this.#log.leaderEpochs.epochOf(at))) return piece
         if (copy.isCommitted && matches(piece, () => -1)) committed ??= piece
       }
       if (nextOffset > offset) range.nextOffset = Math.min(range.nextOffset, nextOffset)
     }
     if (committed !== undefined && (sources.haveAllResponded || sources.isOverdue)) return committed
-    if (this.files.get(files.info) === undefined || !this.isOpen) throw new Error('the segment is gone')
+    if (this.#internals.files.get(files.info) === undefined || !this.#log.isOpen)
+      throw new Error('the segment is gone')
     if (isReadable(part)) {
-      const found = await this.readPart(files, part, { offset, nextOffset: part.nextOffset })
+      const found = await this.#verifier.readPart(files, part, { offset, nextOffset: part.nextOffset })
       if (found === null) throw new Error('more of it has been damaged')
       return { origin: 'local', offset, nextOffset: part.nextOffset, records: found.records }
     }
@@ -168,16 +242,17 @@ export class RepairableLog extends VerifiedLog {
       return {
         origin: 'skipped',
         ...range,
-        records: emptyBatch(offset, range.nextOffset, this.leaderEpochs.epochOf(offset)),
+        records: emptyBatch(offset, range.nextOffset, this.#log.leaderEpochs.epochOf(offset)),
       }
-    const isGap = range.nextOffset <= this.logStartOffset || (part.kind === 'doubtful' && haveAllResponded)
+    const isGap =
+      range.nextOffset <= this.#log.logStartOffset || (part.kind === 'doubtful' && haveAllResponded)
     return { origin: isGap ? 'gap' : 'lost', ...range, records: noRecords }
   }
 
   /** Saves the damaged bytes for inspection, at their positions in a sparse file. */
   async #keep(files: SegmentFiles, parts: readonly SegmentPart[]): Promise<void> {
     if (parts.length === 0) return
-    const { disk, clock } = this.context
+    const { disk, clock } = this.#internals.context
     const kept = await disk.open(files.path(`${clock.wallMs()}.damaged`), 'append-or-create')
     try {
       for (const { position, end } of parts)
@@ -196,14 +271,16 @@ export class RepairableLog extends VerifiedLog {
     sources: RepairSources,
   ): Promise<SegmentInfo | null> {
     const { baseOffset, nextOffset } = old.info
-    const { location } = this.files
+    const { location } = this.#internals.files
     const producers = await this.#producersBefore(old.info)
     if (producers === null) return null
     const epochs = new LeaderEpochs()
     const files = new SegmentFiles({ ...location, suffix: '.cleaned' }, new SegmentInfo(baseOffset, 0), {
       isNew: true,
     })
-    let isWhole = this.damage.keys().every(other => other.baseOffset >= baseOffset || !this.lacksProducers)
+    let isWhole = this.#verifier.damage
+      .keys()
+      .every(other => other.baseOffset >= baseOffset || !this.#internals.lacksProducers)
     await files.delete()
     try {
       for await (const piece of this.#pieces(old, parts, sources)) {
@@ -215,7 +292,7 @@ export class RepairableLog extends VerifiedLog {
         }
         await files.write([piece.records], piece.records.length, piece.nextOffset)
         if (piece.origin !== 'local' && piece.origin !== 'copy') await this.#noteMissing(piece, old, files)
-        isWhole &&= piece.origin !== 'lost'
+        if (piece.origin === 'lost') isWhole = false
       }
       await this.#keep(
         old,
@@ -229,19 +306,21 @@ export class RepairableLog extends VerifiedLog {
     } finally {
       await files.close()
     }
-    return this.upkeep.run(async () => {
-      const info = this.isOpen ? await this.files.replace(this.catalogue, [old.info], 0) : null
+    return this.#internals.upkeep.run(async () => {
+      const info = this.#log.isOpen
+        ? await this.#internals.files.replace(this.#internals.catalogue, [old.info], 0)
+        : null
       if (info === null) return null
       // Readers wait until the new segment is verified.
-      this.damage.set(info, { parts: [], blocksReads: false })
+      this.#verifier.damage.set(info, { parts: [], blocksReads: false })
       if (!isWhole) return info
       this.#replayed = { nextOffset, producers }
       if (typeof (await readSnapshot(location, nextOffset)) === 'string')
         await storeSnapshot(location, nextOffset, producers)
-      this.leaderEpochs.correct(epochs.entries, nextOffset)
-      this.leaderEpochs.truncateFromStart(this.logStartOffset)
-      this.noteEpochChange(this.logEndOffset)
-      await this.storeEpochs()
+      this.#log.leaderEpochs.correct(epochs.entries, nextOffset)
+      this.#log.leaderEpochs.truncateFromStart(this.#log.logStartOffset)
+      this.#internals.noteEpochChange(this.#log.logEndOffset)
+      await this.#internals.storeEpochs()
       return info
     })
   }
@@ -253,11 +332,12 @@ export class RepairableLog extends VerifiedLog {
   ): Promise<void> {
     // Aborted records stay hidden, although their marker is gone.
     const aborted: AbortedTransaction[] = []
-    if (!this.damage.get(old.info)?.blocksReads) await old.collectAborted(offset, nextOffset, aborted)
-    for (const one of aborted) if (one.lastOffset < nextOffset) files.noteAborted(one)
+    if (!this.#verifier.damage.get(old.info)?.blocksReads)
+      await old.collectAborted(offset, nextOffset, aborted)
+    for (const transaction of aborted) if (transaction.lastOffset < nextOffset) files.noteAborted(transaction)
     if (origin !== 'lost')
-      return this.context.log.warn(
-        `Skipping offsets ${offset} to ${nextOffset - 1} of ${this.name}: no replica has them`,
+      return this.#internals.context.log.warn(
+        `Skipping offsets ${offset} to ${nextOffset - 1} of ${this.#log.name}: no replica has them`,
       )
     // Zeros keep the loss from looking like a gap that compaction has left.
     files.info.sizeBytes += batchHeaderBytes
@@ -269,20 +349,24 @@ export class RepairableLog extends VerifiedLog {
     const replayed = this.#replayed
     this.#replayed = null
     if (replayed?.nextOffset === info.baseOffset) return replayed.producers
-    const earlier = this.segments.slice(0, this.segments.indexOf(info))
+    const earlier = this.#log.segments.slice(0, this.#log.segments.indexOf(info))
     // Compaction may have removed the markers of the transactions that are open in a snapshot.
-    const snapshots = this.isCompacted(info) ? [] : [...earlier, info].map(({ baseOffset }) => baseOffset)
+    const snapshots = this.#verifier.isCompacted(info)
+      ? []
+      : [...earlier, info].map(({ baseOffset }) => baseOffset)
     const producers = new ProducerState()
-    const replay = { log: this.context.log, rebuilt: [], snapshots }
+    const replay = { log: this.#internals.context.log, rebuilt: [], snapshots }
     const { from } = await loadProducers(
-      this.files.location,
+      this.#internals.files.location,
       producers,
-      earlier.map(one => this.files.get(one)!),
+      earlier.map(segment => this.#internals.files.get(segment)!),
       replay,
     )
     const used = earlier.filter(({ nextOffset }) => nextOffset > from)
-    await this.findsDamage(used.filter(one => !this.damage.has(one)))
-    return used.some(one => this.damage.has(one) && this.damage.get(one)!.lost === undefined)
+    await this.#verifier.findsDamage(used.filter(segment => !this.#verifier.damage.has(segment)))
+    return used.some(
+      segment => this.#verifier.damage.has(segment) && this.#verifier.damage.get(segment)!.lost === undefined,
+    )
       ? null
       : producers
   }

@@ -1,0 +1,128 @@
+import type { AppendableLog, LogInternals } from '../appendable-log.ts'
+import type { LogVerifier } from '../integrity/log-verifier.ts'
+import type { Dirtiness } from '../log-catalogue.ts'
+import { type Compact, type CompactedGroup, type CompactionBudget, jobOf } from './compaction.ts'
+
+// The members of a log and of its parts that the compactor uses.
+type Log = Pick<
+  AppendableLog,
+  | 'abortedTransactions'
+  | 'cleanedTo'
+  | 'config'
+  | 'expiredTombstones'
+  | 'folder'
+  | 'logStartOffset'
+  | 'name'
+  | 'producers'
+>
+type Internals = Pick<LogInternals, 'catalogue' | 'context' | 'files' | 'upkeep'>
+type Verifier = Pick<LogVerifier, 'findsDamage' | 'unverified'>
+
+/** Runs the compactions of one log, one at a time: describes each job, and swaps in the segments that it writes. */
+export class LogCompactor {
+  readonly #log: Log
+  readonly #internals: Internals
+  readonly #verifier: Verifier
+  /** The running compaction. `ended` never rejects. */
+  #compaction: { abort: AbortController; ended: Promise<unknown> } | null = null
+
+  constructor(log: Log, internals: Internals, verifier: Verifier) {
+    this.#log = log
+    this.#internals = internals
+    this.#verifier = verifier
+  }
+
+  async compact(
+    run: Compact,
+    budget: CompactionBudget,
+    dirtiness: Dirtiness,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const end = dirtiness.cleanable.at(-1)?.nextOffset ?? 0
+    if ((end <= dirtiness.firstDirtyOffset && !dirtiness.isDue) || this.#compaction !== null) return
+    const abort = new AbortController()
+    const { logStartOffset } = this.#log
+    const work = this.#compact(run, budget, dirtiness, AbortSignal.any([signal, abort.signal]))
+    this.#compaction = { abort, ended: work.catch(() => {}) }
+    try {
+      await work
+    } catch (error) {
+      const isOutdated =
+        !this.#log.config.cleanupPolicy.includes('compact') || this.#log.logStartOffset > logStartOffset
+      if (abort.signal.aborted || isOutdated) return
+      if (signal.aborted || !(await this.#verifier.findsDamage(dirtiness.cleanable))) throw error
+    } finally {
+      this.#compaction = null
+    }
+  }
+
+  async #compact(
+    run: Compact,
+    budget: CompactionBudget,
+    dirtiness: Dirtiness,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { cleanable } = dirtiness
+    const replace = async ({ baseOffsets, isUnchanged, deleteHorizonMs, expiredTo }: CompactedGroup) => {
+      if (!this.#log.config.cleanupPolicy.includes('compact'))
+        throw new Error(`${this.#log.name} is no longer compacted`)
+      const merged = cleanable.filter(({ baseOffset }) => baseOffsets.includes(baseOffset))
+      const swap = async () =>
+        isUnchanged
+          ? merged[0]!
+          : this.#internals.upkeep.run(async () =>
+              signal.aborted
+                ? null
+                : this.#internals.files.replace(
+                    this.#internals.catalogue,
+                    merged,
+                    this.#log.config.fileDeleteDelayMs,
+                  ),
+            )
+      const result = await (expiredTo === undefined
+        ? swap()
+        : this.#log.expiredTombstones.remove(expiredTo, swap))
+      signal.throwIfAborted()
+      // Later segments must keep their tombstones as long as an earlier one has older values of those keys.
+      if (result === null) throw new Error(`segments of ${this.#log.name} were removed during its compaction`)
+      result.deleteHorizonMs = deleteHorizonMs ?? null
+    }
+    // Afterwards, missing records would look like compacted ones.
+    if (await this.#verifier.findsDamage(cleanable.filter(info => this.#verifier.unverified.has(info))))
+      return
+    await this.#internals.context.saveRecoveryPoints()
+    const aborted = await this.#log.abortedTransactions(
+      cleanable[0]!.baseOffset,
+      cleanable.at(-1)!.nextOffset,
+    )
+    const state = {
+      aborted,
+      producers: this.#log.producers.active(),
+      nowMs: this.#internals.context.clock.wallMs(),
+    }
+    const job = {
+      ...budget,
+      ...state,
+      ...jobOf(dirtiness, this.#log.config),
+      folder: this.#log.folder,
+      keepsExpired: this.#log.expiredTombstones.areNeeded(),
+    }
+    const cleanedTo = await run(job, replace, signal)
+    signal.throwIfAborted()
+    // Without an entry in this checkpoint, the next startup would assume that tombstones have expired.
+    if (this.#log.cleanedTo === 0) await this.#internals.context.saveExpiredOffsets?.()
+    this.#log.cleanedTo = cleanedTo
+    await this.#internals.context.saveCleanedOffsets()
+  }
+
+  /** Makes the running compaction end soon, without replacing any further segment. */
+  abort(): void {
+    this.#compaction?.abort.abort()
+  }
+
+  /** Resolves when no compaction is running. */
+  async stop(): Promise<void> {
+    this.abort()
+    await this.#compaction?.ended
+  }
+}
