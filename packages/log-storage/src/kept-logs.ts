@@ -56,6 +56,15 @@ export class KeptLogs {
     return this.#folders.get(kept)
   }
 
+  /** Whether a log is in this directory. Forgets the log if an operator has deleted its folder. */
+  async exists(kept: KeptLog): Promise<boolean> {
+    const folder = this.#folders.get(kept)
+    if (folder === undefined) return false
+    if ((await this.#world.disk.stat(folder)) !== null) return true
+    this.#unregister(kept)
+    return false
+  }
+
   /** Registers a stray folder at startup. Returns false if it has no valid state file. */
   async load(folder: string): Promise<boolean> {
     for (const reason of reasons) {
@@ -103,7 +112,7 @@ export class KeptLogs {
   mark(kept: KeptLog, flag: 'isSuperseded' | 'isOnlyCopy'): Promise<void> {
     return this.#mutex.run(async () => {
       const folder = this.#folders.get(kept)
-      if (folder !== undefined) await this.#store(Object.assign(kept, { [flag]: true }), folder)
+      if (await this.exists(kept)) await this.#store(Object.assign(kept, { [flag]: true }), folder!)
     })
   }
 
@@ -150,7 +159,7 @@ export class KeptLogs {
     return this.#mutex.run(async () => {
       const folder = this.#folders.get(kept)
       // The log stays listed until it is gone, so that a second removal waits for the first.
-      if (folder !== undefined) await move(folder).finally(() => this.#unregister(kept))
+      if (await this.exists(kept)) await move(folder!).finally(() => this.#unregister(kept))
     })
   }
 }

@@ -94,7 +94,8 @@ export class ReplicaLogs {
       .sort((a, b) => a.log.keptMs - b.log.keptMs)
     const newest = this.#isBeingAdded(role) ? undefined : candidates.pop()
     for (const { directory, log } of candidates) await directory.kept.mark(log, 'isSuperseded')
-    return newest === undefined ? null : newest.directory.revive(newest.log)
+    if (newest === undefined || !(await newest.directory.kept.exists(newest.log))) return null
+    return newest.directory.revive(newest.log)
   }
 
   #isBeingAdded({ state }: ReplicaRole): boolean {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { dirname } from 'node:path/posix'
 import { test } from 'node:test'
 import { purge } from '@vivarium/kafka-client/internal'
 import { quicklyCompacted, type Scene, scene, sweepMs } from './scene.ts'
@@ -120,4 +121,13 @@ test('the only copy stays if a restored ZooKeeper has forgotten an undelete, and
   await loseZnodes(site, restore)
   assert.deepEqual(await site.kept(), [])
   assert.equal(site.filesWith(1, 'precious').length, 1)
+})
+
+test('a replica returns to a broker on which an operator has deleted the old log by hand', async () => {
+  const site = await afterDrain()
+  await site.boot(3)
+  await site.run(site.server(3).broker!.disk.removeTree(dirname(site.filesWith(3, 'secret')[0]!)))
+  await site.undrain(3)
+  await site.reassign([3])
+  assert.deepEqual(await site.read(), ['erased=secret', 'kept=1'])
 })

@@ -137,3 +137,18 @@ for (const [circumstance, meanwhile] of Object.entries({
     assert.deepEqual(await site.read(), ['commit=1', 'after-commit=1', 'after-abort=1', 'later=1'])
   })
 }
+
+test('a log with the kept.json of release 0.1 is undeleted', async () => {
+  const site = await scene(1)
+  await site.create([1])
+  await site.write({ a: '1' })
+  const { topicId } = site.logOn(1)
+  await site.delete()
+  const [path] = site.filesWith(1, '"keptMs"')
+  const state = `{"version":1,"topic":"t","topicId":"${topicId}","partition":0,"sizeBytes":70,"keptMs":1,"isClean":true,"recoveryPoint":1,"logStartOffset":0,"logEndOffset":1,"highWatermark":1,"cleanedTo":0}`
+  await site.run(site.server(1).broker!.disk.replaceFile(path!, state))
+  await site.kill(1)
+  await site.boot(1)
+  await site.undelete()
+  assert.deepEqual(await site.read(), ['a=1'])
+})
