@@ -337,7 +337,7 @@ export class KafkaBroker implements Broker {
     await this.security.tokens?.start(() => this.controller.isActive)
     await this.#openTieredStorage()
     await this.replicas.open(failed)
-    await this.keptTopics.transactions.start()
+    await this.keptTopics.prepare()
     this.replicas.start()
     this.groups.start()
     this.shareStates.start()

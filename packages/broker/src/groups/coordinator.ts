@@ -27,7 +27,7 @@ import { assignorName } from './consumer/assignors.ts'
 import { type GroupHost, LiveGroup } from './consumer/live-group.ts'
 import { topicsFor } from './consumer/topics.ts'
 import type { Change } from './decisions.ts'
-import { dropDeletedOffsets } from './deleted-offsets.ts'
+import { dropDeletedOffsets, saveMissedOffsets } from './deleted-offsets.ts'
 import { Group } from './group.ts'
 import { GroupKinds } from './group-kinds.ts'
 import { type AnyGroup, GroupsOfPartition } from './groups-of-partition.ts'
@@ -200,6 +200,7 @@ export class GroupCoordinator {
     const nowMs = this.#broker.clock.monotonicMs()
     for (const group of groups.values()) group.resume(nowMs)
     this.#forgetDeleted(coordinated)
+    saveMissedOffsets(coordinated.state, this.#broker.keptTopics, this.#log)
     if (groups.size > 0)
       this.#log.info(`Loaded ${groups.size} groups from ${offsetsTopic}-${coordinated.index}`)
   }

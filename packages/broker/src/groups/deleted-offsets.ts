@@ -1,5 +1,6 @@
 import { background, type Log } from '@vivarium/platform'
 import { splitPartition, type TopicPartition } from '../coordination/topic-partitions.ts'
+import type { KeptOffsets } from '../metadata/kept-topic-znode.ts'
 import type { KeptTopics } from '../undelete/kept-topics.ts'
 import type { GroupsOfPartition } from './groups-of-partition.ts'
 
@@ -36,12 +37,47 @@ async function dropOffsetsOfGroup(
   if (!keptTopics.isEnabled) return void (await writeTombstones(gone))
   try {
     for (const [topicId, list] of Map.groupBy(gone, ({ topic }) => deletedIds.get(topic)!)) {
-      const kept = list.map(({ partition, offset, metadata }) => ({ partition, offset, metadata }))
-      await keptTopics.store.keepOffsets(topicId, { version: 1, groupId, offsets: kept })
+      await keptTopics.store.keepOffsets(topicId, keptOffsetsOf(groupId, list))
     }
   } finally {
     await writeTombstones(
       gone.filter(({ key }) => !offsets.of(groupId).has(key) && !offsets.isUnstable(groupId, key)),
     )
+  }
+}
+
+/**
+ * Call when an offsets partition has been loaded. If a topic was deleted while that partition had no coordinator,
+ * nobody has saved the topic's offsets, and they would be lost with the next topic of the same name. This saves the
+ * offsets that were committed before the deletion of a kept topic. It drops none of them, because their timestamps
+ * come from the clocks of other brokers.
+ */
+export function saveMissedOffsets({ offsets }: GroupsOfPartition, keptTopics: KeptTopics, log: Log): void {
+  if (!keptTopics.isEnabled) return
+  const { deletions, store } = keptTopics
+  const saveGroup = (groupId: string) => {
+    const commits = Array.from(offsets.of(groupId), ([key, commit]) => ({
+      ...splitPartition(key),
+      ...commit,
+    }))
+    const byTopicId = Map.groupBy(
+      commits,
+      ({ topic, commitTimestampMs }) => deletions.since(topic, commitTimestampMs)[0]?.topicId,
+    )
+    return [...byTopicId].flatMap(([topicId, list]) =>
+      topicId === undefined ? [] : store.keepOffsets(topicId, keptOffsetsOf(groupId, list)),
+    )
+  }
+  const saved = deletions
+    .catchUp()
+    .then(() => Promise.all(deletions.isEmpty ? [] : [...offsets.groupIds()].flatMap(saveGroup)))
+  background(saved, error => log.error('Could not save the offsets of deleted topics', error))
+}
+
+function keptOffsetsOf(groupId: string, commits: KeptOffsets['offsets']): KeptOffsets {
+  return {
+    version: 1,
+    groupId,
+    offsets: commits.map(({ partition, offset, metadata }) => ({ partition, offset, metadata })),
   }
 }

@@ -22,6 +22,7 @@ import type { KeptTopic } from '../metadata/kept-topic-znode.ts'
 import { retentionMsOf, type UndeleteHost } from './host.ts'
 import { isPurged, KeptTopicStore } from './kept-topic-store.ts'
 import { KeptTransactions } from './kept-transactions.ts'
+import { KnownDeletions } from './known-deletions.ts'
 import { NameReservations } from './name-reservations.ts'
 import { restoredZnodes } from './restored-znodes.ts'
 import { StrayLogs } from './stray-logs.ts'
@@ -31,6 +32,7 @@ const sweepIntervalMs = 30_000
 export class KeptTopics {
   readonly store: KeptTopicStore
   readonly strayLogs: StrayLogs
+  readonly deletions: KnownDeletions
   readonly transactions: KeptTransactions
   readonly reservations: NameReservations
   readonly #broker: UndeleteHost
@@ -44,7 +46,8 @@ export class KeptTopics {
     this.#log = broker.log.named('kafka.server.KeptTopics')
     this.store = new KeptTopicStore(broker.zookeeper, this.#log)
     this.strayLogs = new StrayLogs(broker, this.store, this.#log)
-    this.transactions = new KeptTransactions(broker, this.store, this.#log)
+    this.deletions = new KnownDeletions(broker, this.store, this.#log)
+    this.transactions = new KeptTransactions(broker, this.store, this.deletions, this.#log)
     this.reservations = new NameReservations(broker)
   }
 
@@ -59,6 +62,12 @@ export class KeptTopics {
 
   get #isUnused(): boolean {
     return !this.isEnabled && this.strayLogs.all.length === 0
+  }
+
+  /** Call before the broker registers, and so before it gets metadata or roles. */
+  async prepare(): Promise<void> {
+    if (this.isEnabled) this.deletions.start()
+    await this.transactions.start()
   }
 
   start(): void {
@@ -98,7 +107,7 @@ export class KeptTopics {
   #remember(listing: readonly KeptTopic[]): KeptTopic[] {
     const topics = listing.filter(topic => !isPurged(topic))
     this.#names = new Map(topics.map(({ topicId, name }) => [topicId, name]))
-    this.transactions.noteListing(topics)
+    this.deletions.noteListing(topics)
     return topics
   }
 
@@ -134,7 +143,12 @@ export class KeptTopics {
     // The controller's request to delete the replicas may still be setting their logs aside.
     await this.#broker.replicas.control.idle()
     const logs = this.strayLogs.all.filter(log => log.topicId === topicId)
-    const hasOpenLog = this.#broker.replicas.directories().some(directory => directory.failure === null && [...directory.partitions()].some(log => log.topicId === topicId))
+    const hasOpenLog = this.#broker.replicas
+      .directories()
+      .some(
+        directory =>
+          directory.failure === null && [...directory.partitions()].some(log => log.topicId === topicId),
+      )
     // A broker of release 0.1 purges a topic without leaving a proof.
     if (!isProven && (await this.isNeeded(topicId, logs[0]?.topic))) return errorCode.TOPIC_ALREADY_EXISTS
     for (const log of logs) await this.strayLogs.erase(log, 'its topic has been purged')

@@ -17,7 +17,6 @@
  *   with higher epochs. So step 3 can be repeated by any number of leaders.
  */
 import { background, type Log } from '@vivarium/platform'
-import { getOrInsert } from '@vivarium/platform/internal/base'
 import { topicsOf } from '../coordination/topic-partitions.ts'
 import {
   type KeptTopic,
@@ -33,34 +32,23 @@ import { markerBatch } from '../transactions/marker-batch.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { retentionMsOf, type UndeleteHost } from './host.ts'
 import type { KeptTopicStore } from './kept-topic-store.ts'
+import type { Deletion, KnownDeletions } from './known-deletions.ts'
 
-/** Allows for different clocks, and for the time that the news of a deletion or an undelete takes to reach a broker. */
+/** Allows for different clocks, and for the time that the news of a deletion takes to reach a coordinator. */
 const marginMs = 60_000
-
-/** The deletion of a topic that may be kept. */
-interface Deletion {
-  readonly topic: string
-  readonly topicId: string
-  readonly deletedMs: number
-  /** When this broker last had evidence of the deletion, on the monotonic clock. */
-  readonly seenMs: number
-  /** The transactions whose outcomes need not be saved any more. */
-  readonly handled: WeakSet<Transaction>
-}
 
 export class KeptTransactions {
   readonly #broker: UndeleteHost
   readonly #store: KeptTopicStore
   readonly #log: Log
-  /** By topic name and topic id. With this cache, the transactions on other topics never wait for ZooKeeper. */
-  readonly #deletions = new Map<string, Map<string, Deletion>>()
-  /** The broker epoch in which the kept topics were listed. A broker misses deletions while it is not registered. */
-  #listedEpoch: number | null = null
-  #listing: Promise<void> | null = null
+  readonly #deletions: KnownDeletions
+  /** For each ending transaction, the deletions for which its outcome need not be saved any more. */
+  readonly #handled = new WeakMap<Transaction, Deletion[]>()
   /** The saved outcomes of undeleted topics, by topic id and producer id. */
   readonly #outcomes = new Map<string, Map<number, KeptTransaction[]>>()
 
-  constructor(broker: UndeleteHost, store: KeptTopicStore, log: Log) {
+  constructor(broker: UndeleteHost, store: KeptTopicStore, deletions: KnownDeletions, log: Log) {
+    this.#deletions = deletions
     this.#broker = broker
     this.#store = store
     this.#log = log
@@ -68,82 +56,36 @@ export class KeptTransactions {
 
   /** Call before the broker registers. */
   async start(): Promise<void> {
-    const { zookeeper, metadata } = this.#broker
+    const { zookeeper } = this.#broker
     for (const path of await childPaths(zookeeper, keptTransactionsPath))
       await this.load(path.slice(keptTransactionsPath.length + 1))
-    if (retentionMsOf(this.#broker) > 0) metadata.onUpdate(() => this.#metadataUpdated())
   }
 
   // ---- the coordinator's side ----
 
-  #metadataUpdated(): void {
-    const { metadata, clock } = this.#broker
-    for (const [topic, topicId] of metadata.deletedIds) this.#noteDeletion(topic, topicId, clock.wallMs())
-    background(this.#listOncePerEpoch(), error => this.#log.warn('Could not list the kept topics', error))
-  }
-
-  async #listOncePerEpoch(): Promise<void> {
-    const { epoch } = this.#broker
-    if (this.#listedEpoch === epoch) return
-    this.#listing ??= this.#store
-      .list()
-      .then(topics => {
-        this.noteListing(topics)
-        this.#listedEpoch = epoch
-      })
-      .finally(() => {
-        this.#listing = null
-      })
-    await this.#listing
-  }
-
-  /** Call with all kept topics from time to time, so that the other deletions are forgotten. */
-  noteListing(topics: readonly KeptTopic[]): void {
-    for (const { name, topicId, deletedMs } of topics) this.#noteDeletion(name, topicId, deletedMs)
-    const oldestMs = this.#broker.clock.monotonicMs() - marginMs
-    for (const [name, deletions] of this.#deletions) {
-      for (const { topicId, seenMs } of deletions.values()) if (seenMs < oldestMs) deletions.delete(topicId)
-      if (deletions.size === 0) this.#deletions.delete(name)
-    }
-  }
-
-  #noteDeletion(topic: string, topicId: string, deletedMs: number): void {
-    const deletions = getOrInsert(this.#deletions, topic, () => new Map())
-    deletions.set(topicId, {
-      topic,
-      topicId,
-      deletedMs: Math.max(deletedMs, deletions.get(topicId)?.deletedMs ?? 0),
-      seenMs: this.#broker.clock.monotonicMs(),
-      handled: new WeakSet(),
-    })
-  }
-
   /** Whether `save` must succeed before the markers of this ended transaction are sent. */
   mustSave(transaction: Transaction): boolean {
     if (retentionMsOf(this.#broker) === 0) return false
-    return this.#listedEpoch !== this.#broker.epoch || this.#unhandledDeletions(transaction).length > 0
+    return !this.#deletions.isCurrent || this.#unhandledDeletions(transaction).length > 0
   }
 
   #unhandledDeletions(transaction: Transaction): Deletion[] {
-    if (this.#deletions.size === 0) return []
+    if (this.#deletions.isEmpty) return []
     return topicsOf(transaction.partitions)
-      .flatMap(({ name }) => [...(this.#deletions.get(name)?.values() ?? [])])
+      .flatMap(({ name }) => this.#deletions.since(name, transaction.startedMs - marginMs))
       .filter(({ topic, topicId }) => this.#broker.metadata.topic(topic)?.topicId !== topicId)
-      .filter(
-        ({ deletedMs, handled }) =>
-          transaction.startedMs <= deletedMs + marginMs && !handled.has(transaction),
-      )
+      .filter(deletion => !this.#handled.get(transaction)?.includes(deletion))
   }
 
   /** Saves the outcome for each kept topic to which the transaction may have written. Rejects if it must be retried. */
   async save(transaction: Transaction): Promise<void> {
-    await this.#listOncePerEpoch()
+    await this.#deletions.catchUp()
     for (const deletion of this.#unhandledDeletions(transaction)) {
       const kept = await this.#store.find(deletion.topicId)
       if (kept !== null) await this.#saveOutcome(kept, transaction)
       else if (await this.#store.isInUse(deletion.topic, deletion.topicId))
         throw new Error(`the undeleted topic ${deletion.topic} is not in this broker's metadata yet`)
-      deletion.handled.add(transaction)
+      this.#handled.set(transaction, [...(this.#handled.get(transaction) ?? []), deletion])
     }
   }
 

@@ -152,3 +152,21 @@ test('a log with the kept.json of release 0.1 is undeleted', async () => {
   await site.undelete()
   assert.deepEqual(await site.read(), ['a=1'])
 })
+
+test('offsets return although their coordinator was down during the deletion, and the name was reused', async () => {
+  const site = await scene(2, { 'offsets.topic.replication.factor': 1 })
+  const offsets = [{ ...firstPartition, offset: 1, metadata: '' }]
+  const { id: coordinator } = await site.run(
+    site.cluster.retry(() => site.cluster.coordinatorOf('group', 'g')),
+  )
+  const other = coordinator === 1 ? 2 : 1
+  await site.create([other])
+  await site.write({ a: '1' })
+  await site.run(site.admin.alterConsumerGroupOffsets('g', offsets))
+  await site.kill(coordinator)
+  await site.delete()
+  await site.create([other])
+  await site.boot(coordinator)
+  await site.undelete()
+  assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), offsets)
+})

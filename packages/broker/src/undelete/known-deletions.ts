@@ -1,0 +1,99 @@
+import { background, type Log } from '@vivarium/platform'
+import { getOrInsert } from '@vivarium/platform/internal/base'
+import type { KeptTopic } from '../metadata/kept-topic-znode.ts'
+import type { UndeleteHost } from './host.ts'
+import type { KeptTopicStore } from './kept-topic-store.ts'
+
+/** A topic that is no longer listed is remembered this long, because an undelete reaches ZooKeeper before the metadata. */
+const rememberedMs = 60_000
+
+/** The deletion of a topic that may be kept. */
+export interface Deletion {
+  readonly topic: string
+  readonly topicId: string
+  readonly deletedMs: number
+  /** When this broker last had evidence of the deletion, on the monotonic clock. */
+  readonly seenMs: number
+}
+
+/**
+ * The topics that may be kept, according to metadata updates and listings. Coordinators look here first, so that
+ * their work on all other topics never waits for ZooKeeper.
+ */
+export class KnownDeletions {
+  readonly #broker: UndeleteHost
+  readonly #store: KeptTopicStore
+  readonly #log: Log
+  /** By topic name and topic id. */
+  readonly #deletions = new Map<string, Map<string, Deletion>>()
+  /** The broker epoch in which the kept topics were listed. A broker misses deletions while it is not registered. */
+  #listedEpoch: number | null = null
+  #listing: Promise<void> | null = null
+
+  constructor(broker: UndeleteHost, store: KeptTopicStore, log: Log) {
+    this.#broker = broker
+    this.#store = store
+    this.#log = log
+  }
+
+  start(): void {
+    this.#broker.metadata.onUpdate(() => this.#metadataUpdated())
+  }
+
+  /** Whether all kept topics are known. If not, call `catchUp`. */
+  get isCurrent(): boolean {
+    return this.#listedEpoch === this.#broker.epoch
+  }
+
+  get isEmpty(): boolean {
+    return this.#deletions.size === 0
+  }
+
+  /** The deletions of topics with this name at or after a wall-clock time, oldest first. */
+  since(topic: string, timeMs: number): Deletion[] {
+    const deletions = [...(this.#deletions.get(topic)?.values() ?? [])]
+    return deletions.filter(({ deletedMs }) => deletedMs >= timeMs).sort((a, b) => a.deletedMs - b.deletedMs)
+  }
+
+  #metadataUpdated(): void {
+    const { metadata, clock } = this.#broker
+    for (const [topic, topicId] of metadata.deletedIds) this.#noteDeletion(topic, topicId, clock.wallMs())
+    background(this.catchUp(), error => this.#log.warn('Could not list the kept topics', error))
+  }
+
+  /** Lists the kept topics, unless that has been done since this broker registered. */
+  async catchUp(): Promise<void> {
+    const { epoch } = this.#broker
+    if (this.#listedEpoch === epoch) return
+    this.#listing ??= this.#store
+      .list()
+      .then(topics => {
+        this.noteListing(topics)
+        this.#listedEpoch = epoch
+      })
+      .finally(() => {
+        this.#listing = null
+      })
+    await this.#listing
+  }
+
+  /** Call with all kept topics from time to time, so that the other deletions are forgotten. */
+  noteListing(topics: readonly KeptTopic[]): void {
+    for (const { name, topicId, deletedMs } of topics) this.#noteDeletion(name, topicId, deletedMs)
+    const oldestMs = this.#broker.clock.monotonicMs() - rememberedMs
+    for (const [name, deletions] of this.#deletions) {
+      for (const { topicId, seenMs } of deletions.values()) if (seenMs < oldestMs) deletions.delete(topicId)
+      if (deletions.size === 0) this.#deletions.delete(name)
+    }
+  }
+
+  #noteDeletion(topic: string, topicId: string, deletedMs: number): void {
+    const deletions = getOrInsert(this.#deletions, topic, () => new Map())
+    deletions.set(topicId, {
+      topic,
+      topicId,
+      deletedMs: Math.max(deletedMs, deletions.get(topicId)?.deletedMs ?? 0),
+      seenMs: this.#broker.clock.monotonicMs(),
+    })
+  }
+}
