@@ -1,16 +1,17 @@
 import {
   type Connections,
-  planRestore,
+  compareWithCluster,
   repositoryAccess,
   restoreBackup,
   takeBackup,
   verifyBackup,
+  withRestorePlan,
 } from '@vivarium/backup/internal'
 import { SimulatedStore } from '../../../../test-support/src/simulation/remote-store.ts'
 import { connectionsOf } from './backup-connections.ts'
 import { type BackupModel, beginBackupModel } from './backup-model.ts'
 import { type CommandOptions, command } from './commands.ts'
-import { createForeignZnodes, recoverFromDisaster } from './disaster-recovery.ts'
+import { createZnodesToBackUp, recoverFromDisaster } from './disaster-recovery.ts'
 import type { Operation, Scene } from './scene.ts'
 import type { TopicModel } from './topic-model.ts'
 import { alterConfigs, deleteTopic } from './topic-operations.ts'
@@ -35,6 +36,7 @@ export class Backups {
   readonly #taken = new Map<BackupModel, ReadonlyMap<string, Buffer>>()
   readonly #restores: Restore[] = []
   readonly #keepLast: number
+  #hasBucketFailed = false
 
   constructor(scene: Scene) {
     this.#scene = scene
@@ -43,40 +45,39 @@ export class Backups {
   }
 
   readonly operations: Readonly<Record<string, Operation>> = {
-    'back up': () => this.#backUp(this.#randomInterruption()),
+    'back up': () => this.backUp(this.#randomInterruption()),
     verify: () => this.#verify(),
     restore: () => this.#beginRestore(),
     'erase personal data between two backups': async scene => {
       const keepTombstones = (ms: number) =>
         alterConfigs(scene, 'profiles', { 'delete.retention.ms': String(ms) })
       await keepTombstones(3_600_000)
-      await this.#backUp()
+      await this.backUp()
       await keepTombstones(100)
       await scene.pause(2_000, 5_000)
       await keepTombstones(3_600_000)
-      await this.#backUp()
+      await this.backUp()
     },
     'disturb the bucket': async scene => {
       this.#bucket.faults = { isDown: false, errorRate: scene.chance.pick([0, 0.05]), latencyMs: [2, 200] }
+      if (this.#bucket.faults.errorRate > 0) this.#hasBucketFailed = true
       await scene.pause(500, 3_000)
       this.#bucket.heal()
     },
   }
 
   async setUp(): Promise<void> {
-    await this.#command('create znodes', { mustSucceed: true }, ({ zk }) => createForeignZnodes(zk))
+    await this.#command('create znodes', { mustSucceed: true }, ({ zk }) => createZnodesToBackUp(zk))
   }
 
-  /** Repeats the interrupted restores and takes a last backup. In a healthy cluster, both must succeed. */
-  async finish(): Promise<void> {
+  /** Repeats the interrupted restores. In a healthy cluster, they must succeed. */
+  async finishRestores(): Promise<void> {
     for (const restore of this.#restores.filter(({ isComplete }) => !isComplete)) {
       const topic = this.#scene.topicNamed(restore.name)
-      // If the backup has been pruned, the operator can only delete the half-restored topic.
       if ((await this.#storedIds()).includes(restore.backup.id))
         await this.#restore(restore, { mustSucceed: true })
-      else if (topic !== null) await deleteTopic(this.#scene, topic)
+      else if (topic !== null) await this.#abandon(restore, topic)
     }
-    await this.#backUp({ mustSucceed: true })
   }
 
   /** Restores every backup that has succeeded. For a pruned backup, the bucket is taken as it was before. */
@@ -93,7 +94,7 @@ export class Backups {
     }
   }
 
-  async #backUp(options: CommandOptions = {}): Promise<void> {
+  async backUp(options: CommandOptions = {}): Promise<void> {
     if (this.#taken.size >= maxBackups && !options.mustSucceed) return
     const modelOf = beginBackupModel(this.#scene)
     await this.#command('back up', options, async connections => {
@@ -107,15 +108,22 @@ export class Backups {
 
   /** Picks a successful backup, which may have been pruned. Takes the first backup if there is none. */
   async #pickBackup(): Promise<BackupModel | undefined> {
-    if (this.#taken.size === 0) await this.#backUp()
+    if (this.#taken.size === 0) await this.backUp()
     return this.#scene.pick([...this.#taken.keys()].slice(-2))
   }
 
   async #verify(): Promise<void> {
     const backup = await this.#pickBackup()
     if (backup === undefined) return
-    await this.#command('verify', { subject: backup.id, ...this.#randomInterruption() }, connections =>
-      verifyBackup(repositoryAccess(connections), backup.id),
+    await this.#command(
+      'verify',
+      { subject: backup.id, ...this.#randomInterruption() },
+      async connections => {
+        const verified = await verifyBackup(repositoryAccess(connections), backup.id)
+        // The cluster loses and changes no record, so every mismatch is a false alarm or a wrong backup.
+        for (const { mismatches } of await compareWithCluster(connections, verified))
+          for (const mismatch of mismatches) this.#scene.report(`verify ${backup.id}: ${mismatch}`)
+      },
     )
   }
 
@@ -128,24 +136,50 @@ export class Backups {
     const restore = { backup, source, name: `restored${this.#restores.length + 1}`, isComplete: false }
     this.#restores.push(restore)
     scene.restoreSources.set(restore.name, source)
-    await this.#restore(restore, this.#randomInterruption())
+    // Most of a restore's time goes into its plan, so the interruption counts from the creation of the topic.
+    const killAfter = async () => {
+      await scene.waitFor(
+        30_000,
+        () => restore.isComplete || scene.fleet.topicIdOf(restore.name) !== null,
+        20,
+      )
+      await scene.pause(0, 250)
+    }
+    await this.#restore(
+      restore,
+      scene.chance.happens(0.4) ? { killAfter: killAfter() } : this.#randomInterruption(),
+    )
     // A scheduled backup may run before the operator repeats the restore.
-    if (!restore.isComplete) await this.#backUp()
+    if (!restore.isComplete) await this.backUp()
   }
 
   async #restore(restore: Restore, options: CommandOptions): Promise<void> {
     const { backup, source, name } = restore
-    const wanted = { backupId: backup.id, topics: new Map([[source.name, name]]), replicationFactor: 3 }
+    // While the topic is closed, a repetition must find its backup by itself, even if there are newer backups.
+    const backupId = this.#isClosed(name) ? null : backup.id
+    const wanted = { backupId, topics: new Map([[source.name, name]]), replicationFactor: 3 }
     const result = await this.#command(
       'restore',
       { subject: `${source} of ${backup.id} to ${name}`, ...options },
-      async connections => restoreBackup(connections, await planRestore(connections, wanted)),
+      connections => withRestorePlan(connections, wanted, plan => restoreBackup(connections, plan)),
     )
     const topic = this.#scene.topicNamed(restore.name)
     if (!result.isOk || topic === null) return
     restore.isComplete = true
     topic.isBeingRestored = false
     topic.hasProducers = true
+  }
+
+  /** Deletes a topic whose backup has been pruned. That may happen only if the bucket has refused the lease. */
+  async #abandon({ backup }: Restore, topic: TopicModel): Promise<void> {
+    if (this.#isClosed(topic.name) && !this.#hasBucketFailed)
+      this.#scene.report(`backup ${backup.id} was pruned while ${topic} was being restored from it`)
+    await deleteTopic(this.#scene, topic)
+  }
+
+  /** Whether a restore has closed a topic to producers. */
+  #isClosed(name: string): boolean {
+    return this.#scene.fleet.controller?.broker?.configs.topicTexts(name).get('max.message.bytes') === '0'
   }
 
   async #storedIds(): Promise<string[]> {
@@ -157,7 +191,7 @@ export class Backups {
 
   #randomInterruption(): CommandOptions {
     const { chance } = this.#scene
-    return { killAfterMs: chance.happens(0.4) ? chance.between(1, 1_500) : undefined }
+    return { killAfter: chance.happens(0.3) ? this.#scene.pause(1, 1_500) : undefined }
   }
 
   async #command<T>(name: string, options: CommandOptions, work: (connections: Connections) => Promise<T>) {

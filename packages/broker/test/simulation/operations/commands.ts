@@ -29,8 +29,8 @@ export interface CommandOptions {
   subject?: unknown
   /** Whether a failure violates the model, because nothing stands in the command's way. */
   mustSucceed?: boolean
-  /** The time after which the process of the command is killed. */
-  killAfterMs?: number | undefined
+  /** The process of the command is killed when this promise resolves. */
+  killAfter?: Promise<void> | undefined
   /** The cluster to connect to, instead of the cluster under test. */
   target?: SimulatedCluster
 }
@@ -42,7 +42,7 @@ export interface CommandOptions {
 export async function command<T>(
   scene: Scene,
   name: string,
-  { subject = '', mustSucceed = false, killAfterMs, target = scene.fleet.inService }: CommandOptions,
+  { subject = '', mustSucceed = false, killAfter, target = scene.fleet.inService }: CommandOptions,
   work: (tool: Tool) => Promise<T>,
 ): Promise<Result<T>> {
   const { world } = scene
@@ -66,7 +66,7 @@ export async function command<T>(
   scene.note(`${title} …`)
   const result = await new Promise<Result<T>>(resolve => {
     clock.after(commandTimeoutMs, () => scene.report(`${title} hangs`))
-    if (killAfterMs !== undefined) clock.after(killAfterMs, () => resolve({ isOk: false, reason: 'killed' }))
+    void killAfter?.then(() => resolve({ isOk: false, reason: 'killed' }))
     work({ cluster, admin: new Admin(cluster), access, target }).then(
       value => resolve({ isOk: true, value }),
       (error: Error) => {

@@ -10,6 +10,7 @@ import type { Scene } from './scene.ts'
 import { checkCommittedOffset } from './topic-operations.ts'
 
 const applicationZnode = '/application'
+const aclOfOrders = '/kafka-acl/Topic/orders'
 const neighbourTopic = '/neighbour/brokers/topics/theirs'
 
 /** The znodes of an application, and of another Kafka cluster under a chroot of the same ensemble. */
@@ -34,7 +35,16 @@ const singleBroker = {
   'log.retention.check.interval.ms': 3_600_000,
 }
 
-export async function createForeignZnodes(zk: SnapshotClient, except: readonly string[] = []): Promise<void> {
+export async function createZnodesToBackUp(zk: SnapshotClient): Promise<void> {
+  await createForeignZnodes(zk)
+  for (const parent of ['/kafka-acl', '/kafka-acl/Topic']) {
+    if ((await zk.exists(parent)) === null) await zk.create(parent)
+  }
+  const acl = { principal: 'User:shop', permissionType: 'Allow', operation: 'Read', host: '*' }
+  await zk.create(aclOfOrders, JSON.stringify({ version: 1, acls: [acl] }))
+}
+
+async function createForeignZnodes(zk: SnapshotClient, except: readonly string[] = []): Promise<void> {
   for (const [path, data] of Object.entries(foreignZnodes)) {
     if (!except.includes(path)) await zk.create(path, data)
   }
@@ -49,7 +59,8 @@ export async function recoverFromDisaster(
   const target = replaceCluster(scene)
   const failures = unprovokedFailures(target)
   const host = target.brokers[0]!
-  target.ensemble.members[0]!.boot()
+  const zookeeper = target.ensemble.members[0]!
+  zookeeper.boot()
   host.boot()
   await scene.waitFor(10_000, () => host.isServing)
 
@@ -58,6 +69,11 @@ export async function recoverFromDisaster(
     const { zk } = connections
     // The neighbour has survived, and has deleted its topic since the backup.
     await createForeignZnodes(zk, [applicationZnode, neighbourTopic])
+    tool.access.clock.every(5, () => {
+      const hasRecords = (host.broker?.replicas.partition('orders', 0)?.log.logEndOffset ?? 0) > 0
+      if (hasRecords && zookeeper.server!.database.tree.named(aclOfOrders) === undefined)
+        scene.report('restored records of orders are readable before the ACLs of the topic exist')
+    })
     const configs = { 'remote.storage.enable': 'false' }
     await restoreBackup(connections, await planRestore(connections, { backupId: backup.id, configs }))
     if ((await zk.exists(applicationZnode)) === null)

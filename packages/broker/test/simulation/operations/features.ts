@@ -24,6 +24,9 @@ export function featuresOf(seed: number) {
     isSynced: chance.happens(0.3),
     /** Whether the retention of deleted topics is so short that it ends during the run. */
     expiresKeptTopics: chance.happens(0.15),
+    hasManyGroups: chance.happens(0.015),
+    /** Whether a leader's log is corrupt when the last backup reads it. */
+    hasFlippedBit: chance.happens(0.4),
   }
 }
 

@@ -4,6 +4,7 @@ import {
   SimulatedBroker,
   type SimulatedCluster,
 } from '../../../../test-support/src/simulation/cluster.ts'
+import { configFor, serverLine } from '../../../../test-support/src/simulation/ensemble.ts'
 import { SimulatedStore } from '../../../../test-support/src/simulation/remote-store.ts'
 import { paths, readTopic } from '../../../src/metadata/zookeeper-layout.ts'
 import { unprovokedFailures } from '../failures.ts'
@@ -13,6 +14,8 @@ import { settingsOf } from './settings.ts'
 const initialBrokers = 4
 const spareBrokers = 2
 const racks = 3
+/** A tenth of the default, so that a request that grows with the users' data fails sooner. */
+const maxZooKeeperRequestBytes = 100_000
 
 /** A spare broker has never run, a stopped broker will return, and a lost broker will not. */
 type Duty = 'spare' | 'in service' | 'stopped' | 'lost'
@@ -41,6 +44,9 @@ export class Fleet {
             new SimulatedBroker(id, world, { ...settings, 'broker.rack': `rack-${id % racks}` }),
         )
       : templates
+    ensemble.members[0]!.configure(
+      configFor(1, [serverLine(1)], { 'jute.maxbuffer': maxZooKeeperRequestBytes }),
+    )
     this.cluster = { world, ensemble, brokers }
     this.remoteStore = features.hasTiers ? new SimulatedStore(world) : null
     this.failures = unprovokedFailures(this.cluster)

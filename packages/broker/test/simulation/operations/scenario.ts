@@ -22,6 +22,7 @@ import { start } from '../../../../test-support/src/simulation/cluster.ts'
 import type { Outcome } from '../scenario.ts'
 import { Auditor } from './auditor.ts'
 import { Backups } from './backups.ts'
+import { flipBitOnLeader } from './bit-flip.ts'
 import { brokerOperations } from './broker-operations.ts'
 import { causeFaults } from './disturbances.ts'
 import { featuresOf, hasRequiredFeatures } from './features.ts'
@@ -32,6 +33,7 @@ import {
   checkRebalanceIsNotSilent,
   removeObstacles,
 } from './final-checks.ts'
+import { deleteTopicWithManyGroups } from './many-groups.ts'
 import { type Operation, Scene } from './scene.ts'
 import { setUpSmallDisks, watchDisks } from './small-disks.ts'
 import { activeTopicNames, commitOffset, createTopic, topicOperations } from './topic-operations.ts'
@@ -80,12 +82,16 @@ async function run(scene: Scene): Promise<void> {
 
   await scene.run('the rebalance has ended or is waiting', checkRebalanceIsNotSilent(scene))
   await scene.run('the cluster is healthy', removeObstacles(scene))
-  if (backups !== null) await scene.run('the restores and a last backup are complete', backups.finish())
+  if (backups !== null) await scene.run('the interrupted restores are complete', backups.finishRestores())
 
   await scene.run('the live topics are checked', checkLiveTopics(scene, writer, auditor))
   await scene.run('the deleted topics are checked', checkDeletedTopics(scene, writer, auditor))
   await scene.run('the purged topics are erased', checkErasure(scene))
-  if (backups !== null) await scene.run('all backups are restored', backups.restoreAll())
+  if (backups === null) return
+
+  if (features.hasFlippedBit) await scene.run('a bit has flipped', flipBitOnLeader(scene, writer))
+  await scene.run('the last backup is complete', backups.backUp({ mustSucceed: true }))
+  await scene.run('all backups are restored', backups.restoreAll())
 }
 
 async function setUp(scene: Scene, writer: Writer): Promise<void> {
@@ -95,6 +101,7 @@ async function setUp(scene: Scene, writer: Writer): Promise<void> {
     await commitOffset(scene, topic)
   }
   if (scene.features.hasSmallDisks) await setUpSmallDisks(scene, writer)
+  else if (scene.features.hasManyGroups) await deleteTopicWithManyGroups(scene)
 }
 
 /** Chooses a random subset of the operations that the features of the seed allow. */
