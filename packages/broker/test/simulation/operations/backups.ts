@@ -74,7 +74,9 @@ export class Backups {
   async finishRestores(): Promise<void> {
     for (const restore of this.#restores.filter(({ isComplete }) => !isComplete)) {
       const topic = this.#scene.topicNamed(restore.name)
-      if ((await this.#storedIds()).includes(restore.backup.id))
+      // A restore may be killed after it has opened its topic. The audit then demands the whole topic.
+      if (topic !== null && !this.#isClosed(topic.name)) topic.isBeingRestored = false
+      else if ((await this.#storedIds()).includes(restore.backup.id))
         await this.#restore(restore, { mustSucceed: true })
       else if (topic !== null) await this.#abandon(restore, topic)
     }
@@ -172,7 +174,7 @@ export class Backups {
 
   /** Deletes a topic whose backup has been pruned. That may happen only if the bucket has refused the lease. */
   async #abandon({ backup }: Restore, topic: TopicModel): Promise<void> {
-    if (this.#isClosed(topic.name) && !this.#hasBucketFailed)
+    if (!this.#hasBucketFailed)
       this.#scene.report(`backup ${backup.id} was pruned while ${topic} was being restored from it`)
     await deleteTopic(this.#scene, topic)
   }
