@@ -254,6 +254,10 @@ export interface BrokersRecord {
   underMinIsr: Trouble
   /** Partitions with records whose high watermark has not advanced for ten seconds. Missing in records of earlier releases. */
   stalled?: Trouble
+  /** Number of partitions whose ISR still lists a follower that is down, so that writes with acks=all wait. Missing if it is 0. */
+  awaitingIsrShrink?: number
+  /** How often the canary's partitions were checked since the monitor started, and how often a record was overdue. */
+  canary?: { checks: number; failures: number }
   /** Set if no broker has provided metadata. The partitions are then evaluated with the last known metadata, if there is any. */
   error?: string
   /** Partitions whose preferred replica is up but is not the leader. */
@@ -346,6 +350,10 @@ export interface GroupRecord {
   stuck?: { topic: string; partition: number; offset: number }[]
   /** For how long the group or a member has committed nothing although records wait, if that is unusual for it. */
   stalledMs?: number
+  /** The direction of the lag in the last minutes, and the rates behind it. Missing until the group has committed a few times. */
+  trend?: { direction: 'growing' | 'steady' | 'shrinking'; writtenPerSecond: number; readPerSecond: number }
+  /** The lag in each topic that the group reads, for the 20 topics with the highest lag. Missing in records of earlier releases. */
+  topicLags?: { topic: string; lag: number }[]
   /** Up to 20 of the topics in which it has lag. */
   lagging?: string[]
   /** Topics in which it has committed offsets, but to which no member subscribes. They do not count for lag or verdict. */

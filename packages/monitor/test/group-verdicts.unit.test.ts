@@ -207,3 +207,45 @@ test('one long gap between commits does not make the next one usual', () => {
     ['new', 'keeping-up', 'stuck', 'keeping-up', 'stuck'],
   )
 })
+
+/** Returns a function that adds a sample of a group with one partition. */
+function samplerOf(history: GroupHistory) {
+  return (second: number, members: number, committed: number, end: number) =>
+    history.add({ ts: second * 1000, members, partitions: new Map([['t 0', { committed, start: 0, end }]]) })
+}
+
+test('a stuck group stays stuck after its consumer has exited, until its offset advances', () => {
+  const sample = samplerOf(new GroupHistory())
+  for (let second = 0; second < 400; second += 5) sample(second, 1, 7, 100)
+  for (let second = 400; second < 1_000; second += 5) assert.equal(sample(second, 0, 7, 100).verdict, 'stuck')
+  assert.equal(sample(1_000, 1, 8, 100).verdict, 'keeping-up')
+  const afterMonitorRestart = samplerOf(new GroupHistory(new Map([['t 0', 7]])))
+  assert.equal(afterMonitorRestart(0, 0, 7, 100).verdict, 'stuck')
+})
+
+/** Returns the second in which each direction of the lag was first reported. 100 records arrive per second. */
+function directions(lagAt: (second: number) => number, burstAt = Number.POSITIVE_INFINITY) {
+  const history = new GroupHistory()
+  const firstSeen: Record<string, number> = {}
+  for (let second = 0; second <= 600; second += 5) {
+    const end = 10_000 + second * 100 + (second >= burstAt ? 5_000 : 0)
+    samplerOf(history)(second, 1, end - lagAt(second), end)
+    if (history.trend !== undefined) firstSeen[history.trend.direction] ??= second
+  }
+  return firstSeen
+}
+
+test('the trend shows a growing lag, and its reversal, within half a minute', () => {
+  const { growing, shrinking } = directions(second => 50 * Math.max(0, 200 - Math.abs(second - 300)))
+  assert.deepEqual([growing, shrinking], [120, 325])
+})
+
+test('the trend shows a consumer that is ten percent too slow within about a minute', () => {
+  assert.equal(directions(second => 100 + second * 10).growing, 70)
+})
+
+test('neither the timing of commits nor a single burst of records counts as a growing lag', () => {
+  assert.deepEqual(Object.keys(directions(second => 1 + ((second * 4) % 500))), ['steady'])
+  const afterBurst = (second: number) => (second < 100 ? 10 : Math.max(10, 5_000 - (second - 100) * 40))
+  assert.deepEqual(Object.keys(directions(afterBurst, 100)), ['steady', 'shrinking'])
+})

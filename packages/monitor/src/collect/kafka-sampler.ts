@@ -114,6 +114,7 @@ export class KafkaSampler {
     const record = {
       ...(scraped ?? { ...this.#last!, ts: clock.wallMs() }),
       ...(this.#quorum.status && { quorum: this.#quorum.status }),
+      ...(this.canary && { canary: this.canary.availability.check(clock.monotonicMs()) }),
       ...(this.#lags && { lag: this.#lags.values().reduce((sum, lag) => sum + lag, 0) }),
     }
     // The quorum is sampled on its own schedule.

@@ -1,6 +1,7 @@
-import type { GroupVerdict } from '../records.ts'
+import type { GroupRecord, GroupVerdict } from '../records.ts'
 import { Absences } from './absences.ts'
 import { Arrivals } from './arrivals.ts'
+import { LagTrend } from './lag-trend.ts'
 import { Progress } from './progress.ts'
 
 /** One sample of a group: its committed offsets and the end offsets of the partitions. */
@@ -53,10 +54,18 @@ export class GroupHistory {
   readonly #absences = new Absences()
   /** The committed offsets that do not advance, by partition. */
   #stuck: ReadonlyMap<string, number>
+  /** Whether the previous verdict was `stuck`. */
+  #wasStuck: boolean
+  readonly #trend = new LagTrend()
 
   /** `stuck`: what an earlier run of the monitor has found. It holds until those offsets advance. */
   constructor(stuck: ReadonlyMap<string, number> = new Map()) {
     this.#stuck = stuck
+    this.#wasStuck = stuck.size > 0
+  }
+
+  get trend(): GroupRecord['trend'] {
+    return this.#trend.current
   }
 
   /** The partitions on which the group is stuck. */
@@ -89,12 +98,8 @@ export class GroupHistory {
     let oldestMs = 0
     const known = new Map<string, PartitionHistory>()
     for (const [key, partition] of partitions) {
-      // Retention may have deleted records that the group never read: these do not count as lag.
-      const unread = Math.min(
-        partition.end,
-        Math.max(partition.committed, partition.start, partition.next ?? 0),
-      )
-      const waiting = partition.end - unread
+      const waiting = lagIn(partition)
+      const unread = partition.end - waiting
       const before = this.#committed.get(key)
       const isCommit = before !== undefined && before !== partition.committed
       const history = this.#partitions.get(key) ?? {
@@ -108,8 +113,10 @@ export class GroupHistory {
       known.set(key, history)
       lag += waiting
       written += partition.end
-      hasMoved ||= isCommit
+      if (isCommit) hasMoved = true
     }
+    // The offsets of an additional partition would look like a burst of records.
+    if (known.size !== this.#partitions.size) this.#trend.clear()
     this.#partitions = known
     this.#committed = new Map([...partitions].map(([key, { committed }]) => [key, committed]))
     if (sample.members > 0) this.#commitsWithoutMembers = 0
@@ -118,7 +125,11 @@ export class GroupHistory {
     this.#absences.add(ts, sample.members > 0)
     this.#group.add({ ts, waiting: lag, written }, hasMoved)
     this.#stuck = new Map(this.#findStuck(sample).map(key => [key, partitions.get(key)!.committed]))
-    return { verdict: this.#judge(sample, lag), lag, oldestMs: Math.round(oldestMs) }
+    const isBetweenCommits = !hasMoved && lag > 0 && this.#group.stalledMs(judgedAfterMs) === 0
+    if (!isBetweenCommits) this.#trend.add({ ts, waiting: lag, written })
+    const verdict = this.#judge(sample, lag)
+    this.#wasStuck = verdict === 'stuck'
+    return { verdict, lag, oldestMs: Math.round(oldestMs) }
   }
 
   #findStuck({ ts, partitions, assignments = [] }: GroupSample): string[] {
@@ -138,6 +149,8 @@ export class GroupHistory {
 
   #judge({ ts, members }: GroupSample, lag: number): GroupVerdict {
     if (lag === 0) return 'keeping-up'
+    // The problem does not end when the stuck consumer exits. It ends when the committed offsets advance.
+    if (this.#wasStuck && this.#stuck.size > 0) return 'stuck'
     if (members === 0 && this.#absences.isUsual(ts)) return 'keeping-up'
     const isUsed = members > 0 || (this.#commitsWithoutMembers > 0 && !this.#group.isStuck)
     if (!isUsed) return 'empty'
@@ -146,6 +159,11 @@ export class GroupHistory {
     const all = [this.#group, ...[...this.#partitions.values()].map(({ progress }) => progress)]
     return all.some(progress => progress.isFallingBehind) ? 'falling-behind' : 'keeping-up'
   }
+}
+
+/** Returns the lag in a partition. Records that retention has deleted before the group read them do not count. */
+export function lagIn({ committed, start, end, next = 0 }: PartitionProgress): number {
+  return Math.max(0, end - Math.max(committed, start, next))
 }
 
 function arrivalsSince({ earlier = [] }: PartitionProgress, unread: number): Arrivals {

@@ -28,20 +28,30 @@ function partitionsIn(
 /** A rule that is evaluated per broker, also while it is down. */
 const brokersThat = thresholdRules('broker', brokersIn)
 
+interface GroupDeclaration extends Declaration {
+  summarize: (group: GroupRecord) => string
+  /** Verdicts that mean that the problem has become worse. They keep a firing alert open, but do not start an alert. */
+  worseVerdicts?: readonly GroupRecord['verdict'][]
+}
+
 function groupsThat(
   verdict: GroupRecord['verdict'],
-  { summarize, ...rest }: Declaration & { summarize: (group: GroupRecord) => string },
+  { summarize, worseVerdicts = [], ...rest }: GroupDeclaration,
 ): Rule {
   return rule({
     ...rest,
     thresholds: { records: 0 },
     find: ({ groups }, { records }) =>
       Object.values(groups)
-        .filter(group => group.lag > records && group.verdict === verdict)
+        .filter(
+          group =>
+            group.lag > records && (group.verdict === verdict || worseVerdicts.includes(group.verdict)),
+        )
         .map(group => ({
           labels: { group: group.group },
           summary: `Group ${group.group} ${summarize(group)}`,
           value: group.lag,
+          isExcused: group.verdict !== verdict,
         })),
   })
 }
@@ -54,7 +64,7 @@ export const kafkaRules: readonly Rule[] = [
     forSeconds: 5,
     thresholds: { restartSeconds },
     advice:
-      "Check the broker's log, and start it again unless its supervisor does. If it still runs, its machine is frozen or cut off, or a disk hangs: see its `/health` and the kernel log. Partitions with other in-sync replicas keep working.",
+      "Check the broker's log, and start it again unless its supervisor does. If it still runs, its machine is frozen or cut off, or a disk hangs: see the kernel log. Partitions with other in-sync replicas keep working.",
     find: (view, limits) =>
       brokersIn(view)
         .filter(({ isUp, name }) => !isUp && !isRestarting(view, name, limits.restartSeconds))
@@ -210,8 +220,8 @@ export const kafkaRules: readonly Rule[] = [
     when: 'a group with a lag of more than `records` records has a member without a commit for 5 minutes, or a partition without one for 10, and for 3 times their usual gap; until 3 gaps are known, for at least 6 minutes',
     severity: 'critical',
     forSeconds: 30,
-    summarize: ({ lag, stuck: [first] = [] }) =>
-      `is stuck${first === undefined ? '' : ` at offset ${first.offset} of ${first.topic}-${first.partition}`} with a lag of ${lag}`,
+    summarize: ({ lag, members, stuck: [first] = [] }) =>
+      `${members === 0 ? 'has lost its members, and is still' : 'is'} stuck${first === undefined ? '' : ` at offset ${first.offset} of ${first.topic}-${first.partition}`} with a lag of ${lag}`,
     advice: 'A member has partitions but commits nothing. Look for a poison record that it keeps failing on.',
   }),
   groupsThat('falling-behind', {
@@ -220,6 +230,7 @@ export const kafkaRules: readonly Rule[] = [
     severity: 'warning',
     // The verdict itself takes minutes.
     forSeconds: 60,
+    worseVerdicts: ['stuck', 'empty'],
     summarize: ({ lag }) => `is falling behind, with a lag of ${lag}`,
     advice: 'Add members (up to the number of partitions), or make each record cheaper to process.',
   }),
@@ -234,15 +245,20 @@ export const kafkaRules: readonly Rule[] = [
     advice: 'Harmless while the group catches up; the Groups page shows whether it does.',
     find: ({ groups }, { records, minutes }) =>
       Object.values(groups)
-        .filter(({ members, lag }) => members > 0 && lag > 0)
+        .filter(
+          ({ members, lag, verdict }) =>
+            lag > 0 && (members > 0 || verdict === 'empty' || verdict === 'stuck'),
+        )
         .filter(({ lag, oldestMs = 0 }) => lag > records || oldestMs > minutes * 60_000)
-        .map(({ group, lag, oldestMs = 0 }) => {
+        .map(({ group, members, lag, oldestMs = 0 }) => {
           const age = Math.round(oldestMs / 60_000)
           const wait = age < 2 ? '' : `, the oldest of which has waited for ${age} minutes`
           return {
             labels: { group },
             summary: `Group ${group} has a lag of ${lag} records${wait}`,
             value: lag,
+            // The alert must not resolve because the consumers have exited.
+            isExcused: members === 0,
           }
         }),
   }),

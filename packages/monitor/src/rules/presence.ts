@@ -1,5 +1,6 @@
 import type { BrokerStatus, LogRecord, MetricsRecord } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
+import { shutdownMessage, startMessage } from './lifecycle-messages.ts'
 import type { Suspension } from './suspension.ts'
 
 interface Absence {
@@ -42,12 +43,6 @@ const stoppingMs = 5 * 60_000
 const startingMs = 12_000
 /** Grace period while several servers, or several brokers, are down. */
 const concurrentDownGraceMs = 4_000
-/**
- * Shutdown messages of Vivarium's ZooKeeper servers and of all brokers. Apache's ZooKeeper servers log nothing when they stop.
- */
-const stopping =
-  /^Stopping: SIG|^shutting down: shutdown$|\[(Kafka|Broker)Server id=\d+\] (shutting down|Transition from STARTED to SHUTTING_DOWN)/
-const started = /\[KafkaServer id=\d+\] started|\[BrokerServer id=\d+\] Transition from STARTING to STARTED/
 /** A broker that crashes stays in the metadata for longer than this after a probe has failed, with KRaft too. */
 const deregistrationMs = 4_500
 
@@ -61,12 +56,12 @@ export function noteLogEntry(presence: Presence, { server, message, ts }: LogRec
   if (!message.includes('Server id=') && !/^(?:Stopping|shutting down)/.test(message)) return false
   const absence = presence.away[server]
   // The restart is over, even if no probe sees the broker before it crashes.
-  if (started.test(message)) {
+  if (startMessage.test(message)) {
     delete presence.stops[server]
     if (absence !== undefined && absence.sinceMs < ts)
       presence.away[server] = { sinceMs: ts, isRestart: false, isStarting: true }
   }
-  if (!stopping.test(message)) return false
+  if (!shutdownMessage.test(message)) return false
   presence.stops[server] = ts
   // The log is read a moment after the probe has failed. A much older entry belongs to an earlier process.
   if (absence !== undefined && absence.sinceMs - ts < stoppingMs) absence.isRestart = true

@@ -127,7 +127,7 @@ export class BrokerScraper implements AsyncDisposable {
       stalled: this.#stalled.at(nowMs),
       silentTopics: trouble(this.#silent.map(name => ({ name }))),
     }
-    const { error: _, quorum: _quorum, lag: _lag, ...earlier } = this.#last ?? {}
+    const { error: _, quorum: _quorum, lag: _lag, canary: _canary, ...earlier } = this.#last ?? {}
     this.#last = {
       ...judged,
       // Without any metadata, the findings of the earlier run still stand.

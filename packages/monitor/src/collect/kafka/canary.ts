@@ -1,5 +1,6 @@
 import { Admin, Cluster, type ClusterOptions, KafkaError, Producer, readTopics } from '@vivarium/kafka-client'
 import { type Clock, sleep } from '@vivarium/platform'
+import { Availability } from './availability.ts'
 
 const topic = 'vivarium-canary'
 const everyMs = 5_000
@@ -10,6 +11,7 @@ const configs = { 'retention.ms': '3600000', 'segment.ms': '3600000', 'min.insyn
 export class Canary {
   /** Why nothing can be measured. */
   problem: string | null = null
+  readonly availability: Availability = new Availability()
   readonly #cluster: Cluster
   readonly #clock: Clock
   /** The latest record of each partition. Its value tells it from those of another monitor. */
@@ -44,6 +46,7 @@ export class Canary {
         await this.#measure(await this.#prepare(), AbortSignal.any([signal, done.signal]))
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error
+        this.availability.noteAttempt(this.#clock.monotonicMs())
         this.problem = `The canary cannot use the topic ${topic}: ${error.message}`
       } finally {
         done.abort()
@@ -77,6 +80,7 @@ export class Canary {
       for (; !signal.aborted; await sleep(this.#clock, everyMs, signal)) {
         const [found] = await this.#cluster.refresh([topic])
         if (found === undefined || this.#cluster.brokers.keys().some(id => !ids.includes(id))) return
+        this.availability.noteAttempt(this.#clock.monotonicMs(), found.partitions.length)
         for (const [partition, { leader }] of found.partitions.entries()) {
           const last = this.#probes.get(partition)
           if (last?.tookMs === null) {
@@ -100,6 +104,7 @@ export class Canary {
         if (probe?.value !== String(value)) continue
         probe.tookMs ??= this.#clock.monotonicMs() - probe.sentMs
         this.#lastMs.set(partition, probe.tookMs)
+        this.availability.noteArrival(partition)
         this.problem = null
       }
   }

@@ -2,7 +2,7 @@ import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-c
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { Clock } from '@vivarium/platform'
 import type { Attempts, GroupRecord } from '../../records.ts'
-import { GroupHistory, type PartitionProgress } from '../../rules/group-history.ts'
+import { GroupHistory, lagIn, type PartitionProgress } from '../../rules/group-history.ts'
 import { type PageTls, type ReadPage, readPage } from '../read-page.ts'
 import { type GroupOffsets, readGroups, readOffsets, subscribedTopics } from './group-offsets.ts'
 import { countsJobs, jobCounts, jobsQuery } from './job-counts.ts'
@@ -195,9 +195,20 @@ export class GroupScraper {
     const stalledMs = members.length === 0 ? 0 : watched.history.stalledMs(assignments)
     const behind = positions.filter(one => one.offset < partitions.get(partitionKey(one))!.end)
     const lagging = [...new Set([...stuck, ...behind].map(({ topic }) => topic))].slice(0, maxLaggingNamed)
+    const { trend } = watched.history
     return {
-      ...{ ts, cluster: this.#name, group: groupId, state, members: members.length },
-      ...{ lag, oldestMs, written, rebalances: watched.rebalances.add(state, members), verdict },
+      ts,
+      cluster: this.#name,
+      group: groupId,
+      state,
+      members: members.length,
+      lag,
+      oldestMs,
+      written,
+      rebalances: watched.rebalances.add(state, members),
+      verdict,
+      topicLags: topicLagsOf(positions, partitions),
+      ...(trend !== undefined && { trend }),
       ...(verdict === 'stuck' && { stuck }),
       ...(stalledMs > 0 && { stalledMs }),
       ...(lag > 0 && { lagging }),
@@ -229,6 +240,18 @@ export class GroupScraper {
       )
     return new Map([...unique.keys()].map(key => [key, endsOf(key)]))
   }
+}
+
+function topicLagsOf(
+  positions: readonly PartitionOffset[],
+  progress: ReadonlyMap<string, PartitionProgress>,
+) {
+  const lags = new Map<string, number>()
+  for (const position of positions)
+    lags.set(position.topic, (lags.get(position.topic) ?? 0) + lagIn(progress.get(partitionKey(position))!))
+  return Array.from(lags, ([topic, lag]) => ({ topic, lag }))
+    .sort((a, b) => b.lag - a.lag)
+    .slice(0, maxLaggingNamed)
 }
 
 function watch({ stuck = [], unsubscribed = [] }: Partial<GroupRecord> = {}): Watched {

@@ -18,7 +18,13 @@ const stalledAfterMs = 10_000
 
 type Health = Pick<
   BrokersRecord,
-  'offline' | 'underReplicated' | 'underMinIsr' | 'notPreferred' | 'singleCopy' | 'needAll'
+  | 'offline'
+  | 'underReplicated'
+  | 'underMinIsr'
+  | 'notPreferred'
+  | 'singleCopy'
+  | 'needAll'
+  | 'awaitingIsrShrink'
 >
 
 /**
@@ -35,7 +41,9 @@ export function healthOf(
   const led = partitions.filter(({ leader }) => up.has(leader))
   const spreadable = brokers.length >= enoughForReplicas ? partitions : []
   const lagging = partitions.filter(partition => inSync(partition) < partition.replicas.length)
+  const awaitingIsrShrink = led.filter(partition => inSync(partition) < partition.isr.length).length
   return {
+    ...(awaitingIsrShrink > 0 && { awaitingIsrShrink }),
     offline: trouble(partitions.filter(({ leader }) => !up.has(leader))),
     underReplicated: trouble(lagging),
     underMinIsr: trouble(lagging.filter(partition => inSync(partition) < minIsrOf(partition.topic))),

@@ -18,7 +18,8 @@ export function parseResponses({
   if (notServing.test(srvr) || notServing.test(mntr)) return { role: 'looking', values: {} }
   const version = /^Zookeeper version: ([^,\n-]+)/m.exec(srvr)?.[1]
   const zxid = /^Zxid: (\S+)/m.exec(srvr)?.[1] ?? ''
-  const values = readMntr(mntr)
+  // By default, Apache's servers allow only `srvr`.
+  const values = notAllowed.test(mntr) ? readSrvr(srvr) : readMntr(mntr)
   const mode = /^Mode: (\S+)/m.exec(srvr)?.[1] ?? /^zk_server_state\t(\S+)$/m.exec(mntr)?.[1]
   const role = servingRoles.find(one => one === mode)
   if (/^0x[0-9a-f]{1,16}$/i.test(zxid)) {
@@ -60,6 +61,25 @@ export function readMntr(text: string): Record<string, number> {
       if (summary[1] === 'min' || summary[1] === 'p50' || summary[1] === 'p999') continue
     }
     values[name] = value
+  }
+  return values
+}
+
+/** The lines of a `srvr` response, by the names that `mntr` has for the same values. */
+const srvrLines = {
+  avg_latency: /^Latency min\/avg\/max: [\d.]+\/([\d.]+)\//m,
+  packets_received: /^Received: (\d+)/m,
+  packets_sent: /^Sent: (\d+)/m,
+  num_alive_connections: /^Connections: (\d+)/m,
+  outstanding_requests: /^Outstanding: (\d+)/m,
+  znode_count: /^Node count: (\d+)/m,
+}
+
+function readSrvr(text: string): Record<string, number> {
+  const values: Record<string, number> = {}
+  for (const [name, line] of Object.entries(srvrLines)) {
+    const value = Number(line.exec(text)?.[1])
+    if (Number.isFinite(value)) values[name] = value
   }
   return values
 }
