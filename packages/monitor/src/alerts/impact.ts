@@ -4,48 +4,87 @@ import { depthOf, explains, isCause, isRoot } from './causes.ts'
 
 type Alert = Pick<AlertRecord, 'rule' | 'labels' | 'value' | 'firedAt' | 'fingerprint' | 'annotations'>
 
+/** Chooses between the present and the past form of a verb. */
+type Tense = (present: string, past: string) => string
+const presentTense: Tense = present => present
+const pastTense: Tense = (_, past) => past
+
 /** `share` is like `12 of 60 partitions`. Returns null if this alert of the rule has no impact. */
-type Describe = (alert: Alert, share: string) => string | null
+type Describe = (verb: Tense, share: string, alert: Condition) => string | null
 
-const records = ({ value }: Alert) => (value === 1 ? '1 record is' : `${value ?? 'some'} records are`)
+/** The parts of an alert that determine its impact. */
+type Condition = Pick<Alert, 'rule' | 'labels' | 'value' | 'firedAt'>
 
-/** Clients fail now. The worst comes first. */
+function waitingRecords(verb: Tense, { value }: Condition): string {
+  if (value === 1) return `1 record ${verb('is', 'was')} waiting`
+  return `${value ?? 'some'} records ${verb('are', 'were')} waiting`
+}
+
+const kafkaDown = (verb: Tense) =>
+  `Kafka ${verb('is', 'was')} down: nothing ${verb('can', 'could')} be read or written`
+const noController = (verb: Tense) => `Kafka ${verb('cannot', 'could not')} elect leaders or create topics`
+
+/** The rules whose alerts mean that clients fail. The worst comes first. */
 const outages: Readonly<Record<string, Describe>> = {
-  BrokersUnreachable: () => 'Kafka is down: nothing can be read or written',
-  UnderMinIsr: (_, share) => `Writes with acks=all fail on ${share}`,
-  OfflinePartitions: (_, share) => `Reads and writes fail on ${share}`,
-  WritesStalled: (_, share) => `Writes with acks=all time out on ${share}`,
-  NoLeader: () => 'ZooKeeper has no quorum: its clients fail, and brokers that use it cannot elect leaders',
-  NoController: () => 'Kafka cannot elect leaders or create topics',
-  ControllerQuorumLost: () => 'Kafka cannot elect leaders or create topics',
+  BrokersUnreachable: kafkaDown,
+  UnderMinIsr: (verb, share) => `Writes with acks=all ${verb('fail', 'failed')} on ${share}`,
+  OfflinePartitions: (verb, share) => `Reads and writes ${verb('fail', 'failed')} on ${share}`,
+  WritesStalled: (verb, share) => `Writes with acks=all ${verb('time', 'timed')} out on ${share}`,
+  NoLeader: verb =>
+    verb(
+      'ZooKeeper has no quorum: its clients fail, and brokers that use it cannot elect leaders',
+      'ZooKeeper had no leader, and did not serve its clients',
+    ),
+  NoController: noController,
+  ControllerQuorumLost: noController,
 }
 
-/** Every failover raises the latency for a while, so it is an impact only once its alert fires. */
-const onceFiring = (text: string) => (alert: Alert) => (alert.firedAt === null ? null : text)
-const slowZooKeeper = onceFiring('Writes to ZooKeeper are slow')
+/** Every failover raises the latency for a while, so latency is an impact only once its alert fires. */
+function slow(requests: string): Describe {
+  return (verb, _, { firedAt }) => (firedAt === null ? null : `${requests} ${verb('are', 'were')} slow`)
+}
+
 const lesser: Readonly<Record<string, Describe>> = {
-  CertificateExpiresSoon: ({ value, labels }) =>
-    (value ?? 0) < 0 ? `New connections to ${labels.broker ?? labels.server} fail` : null,
-  ConsumerStuck: alert => `Group ${alert.labels.group} makes no progress: ${records(alert)} waiting`,
-  GroupEmpty: alert => `Nobody consumes for group ${alert.labels.group}: ${records(alert)} waiting`,
-  WritesFail: () => 'Some writes fail',
-  ReadsFail: () => 'Some reads fail',
-  SlowWrites: onceFiring('Writes to Kafka are slow'),
-  SlowReads: onceFiring('Reads from Kafka are slow'),
-  FsyncSlow: slowZooKeeper,
-  DiskSlow: slowZooKeeper,
-  LatencyHigh: slowZooKeeper,
-  UnderReplicated: (_, share) => `Reads and writes continue, with a replica missing on ${share}`,
-  QuorumAtRisk: () => 'ZooKeeper still serves, but one more failure stops it',
+  CertificateExpiresSoon: (verb, _, { value, labels }) =>
+    (value ?? 0) < 0
+      ? `New connections to ${labels.broker ?? labels.server} ${verb('fail', 'failed')}`
+      : null,
+  ConsumerStuck: (verb, _, alert) =>
+    `Group ${alert.labels.group} ${verb('makes', 'made')} no progress: ${waitingRecords(verb, alert)}`,
+  GroupEmpty: (verb, _, alert) =>
+    `Nobody ${verb('consumes', 'consumed')} for group ${alert.labels.group}: ${waitingRecords(verb, alert)}`,
+  WritesFail: verb => `Some writes ${verb('fail', 'failed')}`,
+  ReadsFail: verb => `Some reads ${verb('fail', 'failed')}`,
+  SlowWrites: slow('Writes to Kafka'),
+  SlowReads: slow('Reads from Kafka'),
+  FsyncSlow: slow('Writes to ZooKeeper'),
+  DiskSlow: slow('Writes to ZooKeeper'),
+  LatencyHigh: slow('Writes to ZooKeeper'),
+  UnderReplicated: (verb, share) =>
+    `Reads and writes ${verb('continue', 'continued')}, with a replica missing on ${share}`,
+  QuorumAtRisk: verb =>
+    `ZooKeeper still ${verb('serves', 'served')}, but one more failure ${verb('stops', 'would have stopped')} it`,
 }
 
-function describe(table: typeof outages, alerts: readonly Alert[], partitions: number): string | null {
+export interface Impact {
+  text: string
+  /** The rule whose alert has this impact. */
+  rule: string
+  /** Whether requests of clients fail. */
+  isOutage: boolean
+}
+
+function describe(
+  table: typeof outages,
+  alerts: readonly Condition[],
+  partitions: number,
+  verb: Tense,
+): Impact | null {
   for (const [rule, words] of Object.entries(table)) {
-    for (const alert of alerts
-      .filter(one => one.rule === rule)
-      .sort((a, b) => (b.value ?? 0) - (a.value ?? 0))) {
-      const text = words(alert, shareOf(alert.value, partitions))
-      if (text !== null) return text
+    const ofRule = alerts.filter(alert => alert.rule === rule).sort((a, b) => (b.value ?? 0) - (a.value ?? 0))
+    for (const alert of ofRule) {
+      const text = words(verb, shareOf(alert.value, partitions), alert)
+      if (text !== null) return { text, rule, isOutage: table === outages }
     }
   }
   return null
@@ -58,14 +97,29 @@ function shareOf(count: number | null, total: number): string {
 }
 
 /** How clients fail while these alerts are pending or firing; null if they do not. `partitions`: the number of all. */
-export function outageOf(alerts: readonly Alert[], partitions: number): string | null {
-  const count = (rule: string) => Math.max(0, ...alerts.map(one => (one.rule === rule && one.value) || 0))
+export function outageOf(alerts: readonly Condition[], partitions: number): string | null {
+  const impact = impactOf(alerts, partitions)
+  return impact?.isOutage ? impact.text : null
+}
+
+/** Describes the worst impact that these alerts have on clients. Returns null if no impact is known. */
+export function impactOf(
+  alerts: readonly Condition[],
+  partitions: number,
+  tense: 'present' | 'past' = 'present',
+): Impact | null {
+  const verb = tense === 'present' ? presentTense : pastTense
+  const count = (rule: string) =>
+    Math.max(0, ...alerts.filter(alert => alert.rule === rule).map(({ value }) => value ?? 0))
   const offline = count('OfflinePartitions')
-  if (offline > 0 && offline === partitions) return 'Kafka is down: nothing can be read or written'
+  if (offline > 0 && offline === partitions)
+    return { text: kafkaDown(verb), rule: 'OfflinePartitions', isOutage: true }
   const isWider = count('UnderMinIsr') > offline
   const worst = isWider || offline === 0 ? alerts : alerts.filter(({ rule }) => rule !== 'UnderMinIsr')
-  const text = describe(outages, worst, partitions)
-  return isWider && offline > 0 ? `${text}; ${offline} cannot be read` : text
+  const outage = describe(outages, worst, partitions, verb)
+  if (outage === null) return describe(lesser, alerts, partitions, verb)
+  if (isWider && offline > 0) outage.text += `; ${offline} ${verb('cannot', 'could not')} be read`
+  return outage
 }
 
 /** Whether an alert can be the cause or the impact of another. Few are, however many alerts there are. */
@@ -91,11 +145,16 @@ export function diagnose<T extends Alert>(alert: T, open: readonly T[], partitio
   // A full disk explains a crash, which explains the alert.
   const deeper = all.filter(one => related.includes(one) || related.some(other => explains(one, other)))
   const causes = deeper.filter(one => !isExplained(one)).sort((a, b) => depthOf(a) - depthOf(b))
+  // The brokers that are down may have been controllers, too. The lost quorum is still a cause in its own right,
+  // because it is the reason why their partitions get no new leaders.
+  const lostQuorum = all.find(({ rule }) => rule === 'ControllerQuorumLost')
+  if (lostQuorum && !causes.includes(lostQuorum) && causes.some(cause => explains(cause, lostQuorum)))
+    causes.push(lostQuorum)
   const effects = all.filter(
     one => !causes.includes(one) && (one === alert || causes.some(cause => explains(cause, one))),
   )
   const involved = [...causes, ...effects]
-  return { impact: outageOf(involved, partitions) ?? describe(lesser, involved, partitions), causes, effects }
+  return { impact: impactOf(involved, partitions)?.text ?? null, causes, effects }
 }
 
 const socketErrors = [
