@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Admin, Cluster } from '@vivarium/kafka-client'
@@ -65,6 +66,25 @@ test('an ensemble alone gets the whole pipeline, from a file that the command ha
   })
   await until(async () => (await new Admin(store).listTopics()).includes('zookeeper-metrics'))
   await assert.rejects(startWatching(parts, [file]), /is in use/)
+})
+
+test('links in alerts use the public URL or the name of the machine, and the webhook’s format can be chosen', async () => {
+  await using parts = new AsyncDisposableStack()
+  const cluster = parts.use(await startCluster({ brokers: 0 }))
+  const { folder, own } = await ownOptions(parts)
+  const file = join(folder, 'watch.json')
+  const args = ['--zookeeper', cluster.zookeeperConnect, ...own, '--write-config', file, '--host', '0.0.0.0']
+  const settingsWith = async (...more: string[]) => {
+    await assert.rejects(startWatching(parts, [...args, ...more]), /Wrote /)
+    return JSON.parse(readFileSync(file, 'utf8'))
+  }
+  const url = `http://127.0.0.1:${await freePort()}/`
+  const { forMonitor } = await settingsWith('--webhook', url, '--webhook-format', 'slack')
+  assert.equal(forMonitor.dashboardUrl, `http://${hostname()}:${own.at(-1)}`)
+  assert.deepEqual(forMonitor.receivers, [{ url, form: 'slack', minimum: 'warning' }])
+  const publicUrl = 'https://ops.invalid/kafka'
+  const proxied = await settingsWith('--public-url', publicUrl)
+  assert.deepEqual([proxied.forMonitor.dashboardUrl, proxied.forDashboard.publicUrl], [publicUrl, publicUrl])
 })
 
 test('a user who may see only some topics gets those, and is told the ACLs for the rest', async () => {

@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import { takesDuration } from '../../tool/conventions.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Given } from '../../tool/tool.ts'
+import { webhookOption } from '../../webhook.ts'
 import type { UpOptions } from './plan/planned.ts'
 import { dataDirectoryOf, dataOption } from './running-cluster.ts'
 
@@ -40,10 +41,7 @@ export const upSpec = {
       argument: '<url>',
       about: 'URL at which users open the dashboard, if a reverse proxy is in front of it.',
     },
-    webhook: {
-      argument: '<url>',
-      about: 'Webhook URL that receives alerts, in Alertmanager’s format (version 4).',
-    },
+    webhook: webhookOption,
     'schema-registry': {
       argument: '<url>',
       about: 'External schema registry for the dashboard, instead of the built-in one.',

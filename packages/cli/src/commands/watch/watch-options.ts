@@ -1,4 +1,5 @@
 import { clusterOptions, zooKeeperOptions } from '../../kafka-tools/client-properties.ts'
+import { webhookOption } from '../../webhook.ts'
 
 export const watchSpec = {
   name: 'vivarium watch',
@@ -15,9 +16,11 @@ export const watchSpec = {
     },
     ...zooKeeperOptions,
     'schema-registry': { argument: '<url>', about: 'Schema registry with which records are decoded.' },
-    webhook: {
-      argument: '<url>',
-      about: 'Webhook URL that receives alerts, in Alertmanager’s format (version 4).',
+    webhook: webhookOption,
+    'webhook-format': {
+      argument: '<format>',
+      about: 'Format of the webhook: alertmanager, alertmanager-api or slack.',
+      default: 'slack for a URL of Slack, otherwise alertmanager',
     },
     'metrics-port': { argument: '<port>', about: 'Port of the JMX exporter on each broker.' },
     'log-port': {
@@ -40,6 +43,11 @@ export const watchSpec = {
     },
     host: { argument: '<address>', about: 'Address of the dashboard.', default: '127.0.0.1' },
     port: { argument: '<port>', about: 'Port of the dashboard.', default: '8080, or the next free one' },
+    'public-url': {
+      argument: '<url>',
+      about: 'URL at which users open the dashboard. The links in alerts begin with it.',
+      default: 'from --host and --port; with 0.0.0.0, from the name of this machine',
+    },
     'write-config': { argument: '<file>', about: 'Write the settings to this file, and start nothing.' },
   },
   examples: [

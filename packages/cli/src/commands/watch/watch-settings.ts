@@ -1,5 +1,6 @@
 // Makes the one settings file of monitor and dashboard from the command line, and from what the cluster says about itself.
 import { existsSync, readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import { KafkaError } from '@vivarium/kafka-client'
 import { clientSecurity } from '@vivarium/monitor/internal/settings'
@@ -13,6 +14,7 @@ import { UsageError } from '../../tool/options.ts'
 import { profileNamed } from '../../tool/profiles.ts'
 import { type Given, ToolError } from '../../tool/tool.ts'
 import { kafkaSettings, zooKeeperSettings } from '../../watched-access.ts'
+import { receiverAt } from '../../webhook.ts'
 import { sparePort } from '../up/ports.ts'
 import { type Coverage, coverageOf } from './coverage.ts'
 import { discoverEnsemble, isOwnMachine } from './discover-ensemble.ts'
@@ -33,6 +35,7 @@ export interface Target {
 /** The cluster does not respond. */
 export class UnreachableError extends ToolError {}
 
+const webhookFormats = ['alertmanager', 'alertmanager-api', 'slack']
 const loopback = '127.0.0.1'
 
 export async function targetOf(options: Options): Promise<Target> {
@@ -84,7 +87,8 @@ export async function discoverSettings(
   target: Target,
   io: CommandIo,
 ): Promise<{ settings: object; coverage: Coverage }> {
-  const [webhook, schemaRegistry] = [options.url('webhook'), options.url('schema-registry')]
+  const webhook = webhookOf(options)
+  const schemaRegistry = options.url('schema-registry')
   const metricsPort = options.integer('metrics-port', { min: 1, max: 65_535 })
   const [serverLogPort, brokerLogPort = serverLogPort] = logPortsOf(options)
   const properties = await clientProperties(target.commandConfig)
@@ -136,7 +140,7 @@ export async function discoverSettings(
         logAddress: at(host, brokerLogPort),
       })),
       canary: options.has('canary'),
-      receivers: webhook === null ? [] : [{ url: webhook, minimum: 'warning' }],
+      receivers: webhook === null ? [] : [{ ...webhook, minimum: 'warning' }],
       ...own.forMonitor,
     },
     forDashboard: { schemaRegistry: schemaRegistry ?? undefined, ...own.forDashboard },
@@ -151,12 +155,23 @@ export async function discoverSettings(
   return { settings, coverage: coverageOf({ kafka, ensemble, hiddenEnsemble, has }) }
 }
 
+function webhookOf(options: Options): { url: string; form?: string } | null {
+  const url = options.url('webhook')
+  const form = options.filled('webhook-format')
+  if (form === null) return url === null ? null : receiverAt(url)
+  if (url === null) throw new UsageError('--webhook-format needs --webhook')
+  if (!webhookFormats.includes(form))
+    throw new UsageError(`--webhook-format takes one of ${webhookFormats.join(', ')}, not ${form}`)
+  return { url, form }
+}
+
 /** The settings that concern this machine. */
 async function ownSettings(options: Options, dataDirectory: string) {
   const host = options.filled('host') ?? loopback
   const port = options.integer('port', { min: 1, max: 65_535 }) ?? (await sparePort(host, 8080, []))
   const monitorPort = await sparePort(loopback, port + 1_000, [])
   const storePort = await sparePort(loopback, monitorPort + 1_000, [])
+  const publicUrl = options.url('public-url') ?? undefined
   const usersFile = join(dataDirectory, 'people.json')
   return {
     store: { bootstrapServers: [`${loopback}:${storePort}`], directory: join(dataDirectory, 'store') },
@@ -164,11 +179,13 @@ async function ownSettings(options: Options, dataDirectory: string) {
       stateDirectory: join(dataDirectory, 'monitor'),
       alertsFile: join(dataDirectory, 'alerts.json'),
       http: { host: loopback, port: monitorPort },
-      dashboardUrl: `http://${formatAddress({ host: isWildcard(host) ? 'localhost' : host, port })}`,
+      dashboardUrl:
+        publicUrl ?? `http://${formatAddress({ host: isWildcard(host) ? hostname() : host, port })}`,
     },
     forDashboard: {
       host,
       port,
+      publicUrl,
       monitor: `http://${loopback}:${monitorPort}`,
       readOnly: !options.has('allow-changes'),
       allowsSilences: true,

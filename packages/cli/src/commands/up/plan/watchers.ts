@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { adminSecurity, superUsers } from '@vivarium/broker/protected-cluster'
 import { formatAddress } from '@vivarium/platform'
+import { receiverAt } from '../../../webhook.ts'
 import { ownCertificates } from '../protection.ts'
 import {
   metricsPortDistance,
@@ -48,7 +49,7 @@ export function planMonitor(options: UpOptions, watched: Watched, alertsFile: st
         }),
       },
     }),
-    ...(options.webhook !== null && { receivers: [{ url: options.webhook }] }),
+    ...(options.webhook !== null && { receivers: [receiverAt(options.webhook)] }),
   }
   return planSingle('monitor', null, { file: 'monitor.json', text: json(settings) }, at)
 }
