@@ -218,11 +218,37 @@ test('only the broker of a single node loads the ZooKeeper server', () => {
   assert.deepEqual(importing, ['packages/broker/src/combined/embedded-zookeeper.ts'])
 })
 
-test('the dashboard imports only types from the monitor', () => {
-  for (const path of sources.filter(p => packageOf(p) === 'dashboard')) {
-    const values = textOf.get(path)!.match(/^import (?!type\b).*'@vivarium\/monitor'/m)
-    assert.equal(values, null, `${path}: ${values?.[0]}`)
-  }
+/** The monitor's entry points for code that the dashboard shares. The web page may bundle only the pure entry points. */
+const pureMonitorEntries = ['/internal', '/silencing']
+const sharedMonitorEntries = [
+  ...pureMonitorEntries,
+  '/settings',
+  '/internal/settings',
+  '/internal/client',
+  '/internal/system-topics',
+]
+
+function forbiddenMonitorImports(path: string, imported: readonly string[]): string[] {
+  const allowed = /\/src\/(web|api)\//.test(path) ? pureMonitorEntries : sharedMonitorEntries
+  return imported.filter(name => {
+    const subpath = /^@vivarium\/monitor($|\/.*)/.exec(name)?.[1]
+    return subpath !== undefined && !allowed.includes(subpath)
+  })
+}
+
+test('the dashboard imports values only from the entry points that the monitor shares with it', () => {
+  for (const path of sources.filter(p => packageOf(p) === 'dashboard'))
+    assert.deepEqual(forbiddenMonitorImports(path, importsOf(path, { withTypes: false })), [], path)
+})
+
+test('the check of the dashboard’s imports rejects the monitor itself, other subpaths, and server code in the page', () => {
+  const neverAllowed = ['@vivarium/monitor', '@vivarium/monitor/main', '@vivarium/monitor/internal/analysis']
+  assert.deepEqual(forbiddenMonitorImports('packages/dashboard/src/main.ts', neverAllowed), neverAllowed)
+  const ofServer = importsOf('packages/dashboard/src/server/dashboard.ts', { withTypes: false })
+  assert.deepEqual(forbiddenMonitorImports('packages/dashboard/src/web/app.tsx', ofServer), [
+    '@vivarium/monitor/internal/client',
+    '@vivarium/monitor/internal/settings',
+  ])
 })
 
 test('the dashboard imports only the reassignment planner from the broker', () => {
