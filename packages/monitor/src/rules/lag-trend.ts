@@ -43,8 +43,7 @@ export class LagTrend {
     const short = trendOver(this.#window(shortWindowMs))
     if (short.direction !== 'steady') return short
     const long = trendOver(this.#points)
-    const signOf = (trend: Trend) => Math.sign(trend.writtenPerSecond - trend.readPerSecond)
-    return long.direction !== 'steady' && signOf(long) === signOf(short) ? long : short
+    return long.direction === 'steady' ? short : long
   }
 
   #window(lengthMs: number): Point[] {
