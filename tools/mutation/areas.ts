@@ -25,7 +25,7 @@ export const areas: Readonly<Record<string, { sources: string[]; tests: string[]
   incidents: {
     sources: [
       'monitor/src/alerts/{incidents,causes}.ts',
-      'dashboard/src/server/alerts/{incidents,log-evidence}.ts',
+      'dashboard/src/server/alerts/{incidents,episodes,diagnosis,failures,key-events,log-evidence}.ts',
     ],
     tests: ['{monitor,dashboard}/test/incident*.unit.test.ts'],
   },

@@ -1,5 +1,6 @@
 import type { GroupVerdict } from '@vivarium/monitor'
 import { z } from 'zod'
+import type { GroupStatus } from './group-status.ts'
 
 /** A client that has written to a topic, as Vivarium's brokers know it. */
 export interface ClientProducer {
@@ -53,6 +54,9 @@ export interface FlowNode {
   hosts?: number | undefined
   /** Groups and applications: the monitor's verdict; null if it has none yet. */
   verdict?: GroupVerdict | null | undefined
+  /** Groups and applications: the status and the total lag that the list of groups shows. */
+  status?: GroupStatus | undefined
+  lag?: number | undefined
   /** Applications: whether it is one of `@vivarium/streams` that is running. */
   hasTopology?: boolean | undefined
 }

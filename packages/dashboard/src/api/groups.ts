@@ -40,6 +40,9 @@ export interface GroupLook extends Pick<GroupRecord, 'verdict' | 'lag' | 'member
   stuck?: GroupRecord['stuck']
   /** Set if the group has stopped committing, even before it counts as stuck. */
   stalledMs?: number | undefined
+  /** The time lag: a lower bound on how long the oldest unconsumed record has waited. */
+  oldestMs?: number | undefined
+  trend?: GroupRecord['trend']
   /** Topics with committed offsets to which no member subscribes. */
   unsubscribed?: string[] | undefined
 }
@@ -61,7 +64,8 @@ export interface GroupPage {
   /** Number of all groups, and of those that match the search. */
   total: number
   found: number
-  rows: Pick<GroupDetails, 'id' | 'look'>[]
+  /** `topics` has up to 20 of the topics that a group reads, the topic with the highest lag first. */
+  rows: (Pick<GroupDetails, 'id' | 'look'> & { topics?: string[] })[]
 }
 
 /** A group that reads a topic. */

@@ -27,6 +27,10 @@ export interface ClusterEvent {
   ts: number
   kind: 'alert' | 'resolved' | 'down' | 'restart' | 'election' | 'config'
   text: string
+  /** The server, broker, group or topic that the event is about. */
+  subject?: string | undefined
+  /** For alerts: the name of their rule. */
+  rule?: string | undefined
   /** For alerts: their severity, and the id of their incident. */
   severity?: Severity | undefined
   incident?: string | undefined

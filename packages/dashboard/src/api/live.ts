@@ -79,6 +79,8 @@ export interface Snapshot extends Live {
   /** The part that the cluster does not have. */
   lacks?: Part | undefined
   hasRegistry?: boolean
+  /** As in dashboard.json. */
+  restartCommand?: string | undefined
   isReadOnly: boolean
   me: Me
   /** The server's time, and when the last record of the monitor arrived; null if none has. */

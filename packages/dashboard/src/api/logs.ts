@@ -24,6 +24,8 @@ export interface LogPage {
   entries: number
   sinceMs: number | null
   kinds: LogKind[]
+  /** Number of kinds that match, including the kinds beyond `count`. */
+  found: number
 }
 
 export type LogEntry = Pick<LogRecord, 'ts' | 'server' | 'level' | 'class' | 'message' | 'stack'>
@@ -33,6 +35,8 @@ const fields = {
   level: levels,
   search: z.string().default(''),
   server: z.string().default(''),
+  /** The maximum number of kinds or entries in the response. The default is 500 kinds, or 300 entries. */
+  count: z.coerce.number<string>().int().min(1).max(500).optional(),
   /** The time to look at, in milliseconds since the Unix epoch. Without it, the newest entries are meant. */
   ...optionalRange,
 }

@@ -25,6 +25,8 @@ export interface BusyTopic {
 
 /** `lag` is that of all groups; the last two count partitions. */
 export interface ClusterSeries extends Series<'recordsIn' | 'lag' | 'offline' | 'underReplicated'> {
+  /** The share of successful checks of the canary, from 0 to 1: in the whole time, and for each of `times`. Missing without a canary. */
+  availability?: { overall: number; values: (number | null)[] } | undefined
   /** All have the same `times` as the cluster. */
   brokers: { id: number; values: BrokerSeries['values'] }[]
   /** The five topics with the most records in that time. */

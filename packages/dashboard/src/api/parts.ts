@@ -6,6 +6,7 @@ const sections: Readonly<Record<Part, readonly string[]>> = {
   Kafka: [
     'brokers',
     'topics',
+    'deleted-topics',
     'groups',
     'flow',
     'schemas',

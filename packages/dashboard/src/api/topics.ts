@@ -13,6 +13,26 @@ export interface TopicRow {
   sizeBytes: number | null
   /** Records written per second; null until there are two measurements. */
   recordsPerSecond: number | null
+  /** Only with `configs=true`, and if the dashboard may describe the topic's configuration. −1 means no limit. */
+  retention?: { cleanupPolicy: string; ms: number; bytes: number } | undefined
+}
+
+/** A deleted topic whose records the brokers still keep. */
+export interface DeletedTopic {
+  name: string
+  topicId: string
+  deletedMs: number
+  expiresMs: number
+  sizeBytes: number
+  partitions: number
+}
+
+export interface DeletedTopics {
+  /** The 200 most recently deleted topics, and the number of all. */
+  topics: DeletedTopic[]
+  total: number
+  /** Why the brokers do not list deleted topics; null if they do. Apache's brokers keep none. */
+  problem: string | null
 }
 
 export interface TopicPage {
@@ -61,6 +81,8 @@ export const topicQuery = z.object({
   internal: z.enum(['true', 'false']).default('false'),
   /** `false` leaves out the topics in which monitor and schema registry keep their data. */
   services: z.enum(['true', 'false']).default('true'),
+  /** `true` adds `retention` to each row. */
+  configs: z.enum(['true', 'false']).optional(),
   from: z.coerce.number().int().min(0).default(0),
   count: z.coerce.number().int().min(1).max(500).default(100),
 })
@@ -86,3 +108,6 @@ export const topicChange = z.strictObject({
   settings: settings.optional(),
 })
 export type TopicChange = z.output<typeof topicChange>
+
+/** Several deleted topics may have the same name. */
+export const topicToUndelete = z.strictObject({ topicId: z.string().min(1).max(64) })

@@ -25,7 +25,7 @@ import { moveRoutes } from './routes/moves.ts'
 import { recordRoutes } from './routes/records.ts'
 import { schemaRoutes } from './routes/schemas.ts'
 import { streamsRoutes } from './routes/streams.ts'
-import { topicRoutes } from './routes/topics.ts'
+import { deletedTopicRoutes, topicRoutes } from './routes/topics.ts'
 import { transferRoutes } from './routes/transfers.ts'
 import { usageRoutes } from './routes/usage.ts'
 import { znodeRoutes } from './routes/znodes.ts'
@@ -69,6 +69,7 @@ export function createApi(services: Services) {
     .route('/topics', recordRoutes(services.records, services.transfers))
     .route('/topics', transferRoutes(services.transfers))
     .route('/topics', readerRoutes(services.groups))
+    .route('/deleted-topics', deletedTopicRoutes(services.topics))
     .route('/groups', groupRoutes(services.groups))
     .route('/lag', lagRoutes(services.groups))
     .route('/streams', streamsRoutes(services.streams))

@@ -37,6 +37,8 @@ const schema = z.strictObject({
     )
     .max(100)
     .optional(),
+  /** The command that the incident page suggests for starting a failed server or broker. `{name}` stands for its name. It is never run. */
+  restartCommand: z.string().min(1).max(5_000).optional(),
   /** Refuses all requests that change something. */
   readOnly: z.boolean().default(false),
   /** Exempts silences and acknowledgements from `readOnly`. */

@@ -101,14 +101,20 @@ export class Dashboard {
       otherClusters,
       allowsSilences,
       lacks: this.#lacks,
+      restartCommand: config.restartCommand,
       hasRegistry: config.schemaRegistry !== undefined,
     }))
     this.#store = connect(storeOf(config))
     this.#cluster = store === undefined || this.#lacks === 'Kafka' ? this.#store : connect(config)
     this.#monitor = config.monitor === undefined ? null : new MonitorClient(config.monitor, config)
     this.#feed = new MonitorFeed({
-      ...{ cluster: this.#store, monitor: this.#monitor, state: this.#state, recent: this.#recent },
-      ...{ clock: world.clock, log: this.#log, signal: this.#stopping.signal },
+      cluster: this.#store,
+      monitor: this.#monitor,
+      state: this.#state,
+      recent: this.#recent,
+      clock: world.clock,
+      log: this.#log,
+      signal: this.#stopping.signal,
     })
   }
 

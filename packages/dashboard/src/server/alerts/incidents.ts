@@ -1,10 +1,13 @@
 import type { AlertRecord } from '@vivarium/monitor'
-import { concernsOthers, diagnose, episodeOf } from '@vivarium/monitor/internal'
-import type { Incident } from '../../api/incidents.ts'
+import type { Incident, IncidentStatus, TimelineEvent } from '../../api/incidents.ts'
 import type { History } from '../history/history.ts'
 import { RequestError } from '../http.ts'
 import type { LiveState } from '../live/live-state.ts'
-import { configEvents, rankLogs } from './log-evidence.ts'
+import { assumedMs, type Diagnosis, diagnoseEpisode } from './diagnosis.ts'
+import { episodesOf } from './episodes.ts'
+import { failureOf } from './failures.ts'
+import { keyEventsOf } from './key-events.ts'
+import { configEvents, evidenceFor, rankLogs } from './log-evidence.ts'
 
 const minuteMs = 60_000
 /** Transitions this long before and after the start of an alert are searched for its causes and effects. */
@@ -12,18 +15,8 @@ const searchedMs = 60 * minuteMs
 const maxRangeMs = 30 * 24 * 60 * minuteMs
 /** Log entries are read until this long after the start. */
 const loggedMs = 10 * minuteMs
-/** A condition that held for less and never fired, such as an election, is no impact. */
-const blipMs = 5_000
 const maxEvents = 60
 const maxLogKinds = 25
-const partitionRules = ['OfflinePartitions', 'UnderMinIsr', 'UnderReplicated', 'WritesStalled']
-
-interface Episode {
-  /** Its record with the highest value. */
-  alert: AlertRecord
-  isOpen: boolean
-  endsAt: number | null
-}
 
 /** Puts together what the monitor has recorded around an alert. */
 export class Incidents {
@@ -36,74 +29,69 @@ export class Incidents {
   }
 
   /** `id` is a fingerprint and the start of its alert, joined by a hyphen. */
-  async diagnose(id: string): Promise<Pick<Incident, 'alert' | 'isOpen' | 'endsAt' | 'impact' | 'causes'>> {
+  async diagnose(id: string): Promise<IncidentStatus> {
+    return (await this.#diagnose(id)).status
+  }
+
+  async #diagnose(id: string): Promise<Diagnosis> {
     const nowMs = Date.now()
     const startsAt = Number(/-(\d{1,15})$/.exec(id)?.[1])
     const missing = new RequestError(404, `There is no incident ${id}. Alerts are kept for 30 days`)
     if (Number.isNaN(startsAt)) throw missing
     const range = { from: Math.max(0, startsAt - searchedMs), to: startsAt + searchedMs }
-    const transitions = await this.#history.transitions(range)
-    const { alerts: open, history: latest, brokers } = this.#live.snapshot(nowMs)
-    const episodes = episodesOf([...transitions, ...latest], open)
+    // An alert that began earlier and overlaps this alert is either open, or has a later transition.
+    const transitions = await this.#history.transitions(range, startsAt)
+    const hasEnded = episodesOf(transitions, []).get(id)?.endsAt != null
+    const later =
+      hasEnded || range.to >= nowMs ? [] : await this.#history.transitions({ from: range.to, to: nowMs })
+    const { alerts, history: latest, brokers } = this.#live.snapshot(nowMs)
+    const episodes = episodesOf([...transitions, ...later, ...latest], alerts, this.#history.recentBrokers)
     const own = episodes.get(id)
     if (own === undefined) throw missing
-    if (!own.isOpen && own.endsAt === null && range.to < nowMs) {
-      const later = await this.#history.transitions({ from: range.to, to: nowMs })
-      own.endsAt = episodesOf(later, []).get(id)?.endsAt ?? null
-    }
-    const [firedMs, endMs] = [own.alert.firedAt ?? startsAt, own.endsAt ?? nowMs]
-    const concurrent = [...episodes.values()].filter(({ alert, isOpen, endsAt }) => {
-      const untilMs = endsAt ?? (isOpen ? Number.POSITIVE_INFINITY : range.to)
-      const counts = alert.firedAt !== null || alert.startsAt <= firedMs || untilMs - alert.startsAt >= blipMs
-      return counts && alert.startsAt <= endMs && untilMs >= firedMs && concernsOthers(alert)
-    })
-    const { impact, causes } = diagnose(
-      own.alert,
-      concurrent.map(({ alert }) => alert),
-      brokers?.partitions ?? 0,
-    )
-    // A process in a crash loop has several episodes.
-    const distinct = Array.from(Map.groupBy(causes, one => one.fingerprint).values(), ([first]) => first!)
-    return { ...own, impact, causes: distinct }
+    return diagnoseEpisode(own, [...episodes.values()], { nowMs, alerts, brokers })
   }
 
   async describe(id: string): Promise<Incident> {
-    const found = await this.diagnose(id)
-    const { alert, causes, isOpen, endsAt } = found
+    const diagnosis = await this.#diagnose(id)
+    const { alert, causes, present, endsAt } = diagnosis.status
+    const nowMs = Date.now()
     const startsAt = Math.min(...causes.map(cause => cause.startsAt))
     // The rules about groups take minutes to be sure.
     const from = startsAt - (alert.labels.group === undefined ? 3 : 12) * minuteMs
-    const endMs = isOpen ? Date.now() : (endsAt ?? alert.startsAt + searchedMs) + minuteMs
-    const range = { from, to: Math.max(startsAt, Math.min(endMs, Date.now(), from + maxRangeMs)) }
-    const [changes, logs] = await Promise.all([
+    const endMs = present === null ? (endsAt ?? alert.startsAt + assumedMs) + minuteMs : nowMs
+    const range = { from, to: Math.max(startsAt, Math.min(endMs, nowMs, from + maxRangeMs)) }
+    const [changes, entries] = await Promise.all([
       this.#history.events(range),
-      this.#history.logs({ from, to: startsAt + loggedMs }),
+      this.#history.notableLogs(range, startsAt),
     ])
-    const entries = logs.between(range)
-    const { events: logged, evidence } = rankLogs(entries, causes)
+
+    const { brokers } = this.#live.snapshot(nowMs)
+    const { vivariumServers } = this.#live
+    const failures = diagnosis.involved
+      .filter(episode => causes.includes(episode.alert))
+      .flatMap(episode => failureOf(episode, { entries, events: changes, vivariumServers }) ?? [])
+    const evidence =
+      [...causes.map(cause => evidenceFor(cause, entries)), ...failures.map(({ entry }) => entry)].find(
+        entry => entry !== null,
+      ) ?? null
+
+    const nearby = entries.filter(({ ts }) => ts >= from && ts <= startsAt + loggedMs)
+    const events = [...changes, ...configEvents(nearby)]
+    const keyEvents = keyEventsOf(diagnosis, events, evidence, brokers?.partitions ?? 0)
     const distance = ({ ts }: { ts: number }) =>
       Math.min(Math.abs(ts - startsAt), Math.abs(ts - (endsAt ?? 0)))
-    const events = [...changes, ...configEvents(entries)].sort((a, b) => distance(a) - distance(b))
-    const timeline = [...events.slice(0, maxEvents), ...logged.slice(0, maxLogKinds)]
+    const otherEvents = events
+      .filter(event => !keyEvents.includes(event))
+      .sort((a, b) => distance(a) - distance(b))
+    const otherLogs = rankLogs(nearby, causes).filter(
+      ({ ts, message }) => ts !== evidence?.ts || message !== evidence.message,
+    )
+    const others = [...otherEvents.slice(0, maxEvents), ...otherLogs.slice(0, maxLogKinds)]
+    const timeline: TimelineEvent[] = [...keyEvents.map(event => ({ ...event, isKey: true })), ...others]
     timeline.sort((a, b) => a.ts - b.ts)
-    const omitted = events.length + logged.length - timeline.length
-    return { ...found, evidence, record: stuckRecordOf(alert), range, timeline, omitted }
+    const omitted = otherEvents.length + otherLogs.length - others.length
+    return { ...diagnosis.status, failures, evidence, record: stuckRecordOf(alert), range, timeline, omitted }
   }
-}
-
-function episodesOf(transitions: readonly AlertRecord[], open: readonly AlertRecord[]): Map<string, Episode> {
-  const openIds = new Set(open.map(episodeOf))
-  const weight = ({ state, value }: AlertRecord) => (state === 'firing' ? 2 ** 50 : 0) + (value ?? -1)
-  return new Map(
-    [...Map.groupBy([...open, ...transitions], episodeOf)].map(([id, records]) => {
-      const endsAt = records.find(one => one.endsAt !== null)?.endsAt ?? null
-      const worst = records.reduce((found, one) => (weight(one) > weight(found) ? one : found))
-      // An outage may spread to more partitions while its alert fires, and only its resolution tells how far.
-      const peak = partitionRules.includes(worst.rule) && records.find(one => one.peak)?.peak
-      const alert = peak ? { ...worst, value: peak } : worst
-      return [id, { alert, isOpen: openIds.has(id) && endsAt === null, endsAt }]
-    }),
-  )
 }
 
 /** The summary still names the record when the group has long moved on. */

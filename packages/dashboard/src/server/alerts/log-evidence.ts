@@ -2,25 +2,32 @@ import type { AlertRecord, LogRecord } from '@vivarium/monitor'
 import { logPatterns } from '@vivarium/monitor/internal'
 import type { ClusterEvent } from '../../api/history.ts'
 import type { LogEvent } from '../../api/incidents.ts'
+import { subjectOf } from '../history/events.ts'
 import type { Remembered } from '../history/log-kinds.ts'
+import { configChange, isWarningOrWorse, stateChange } from '../history/notable-logs.ts'
 
 // Chooses the log entries that belong on the page of an incident. Pure.
 
-/** Apache's brokers and Vivarium's log this for each change of a dynamic config. */
-const configChange = /^Processing override for entityPath: (\S+)/
-/** Entries below WARN that still tell a part of the story. */
-const notable =
-  /^Stopping: |shutting down|Shrinking ISR|^Shutdown called|Have quorum|Peer state changed: looking/i
-/** The rules for which those entries can be the reason. */
+/** The rules for which the state changes of a server are relevant. */
 const availability = /Down|Leader|Quorum|Election|Controller|Isr|Replicated|Offline|Stalled/
 /** Reasons that end a process or lock clients out, whichever rule has noticed it. */
-const fatal =
+export const fatalReason: RegExp =
   /ENOSPC|No space left|EIO\b|Input\/output error|certificate.*expired|CERT_HAS_EXPIRED|out ?of ?memory/i
 /** Typical log messages for the alerts of these rules. */
 const wordings: readonly (readonly [rules: RegExp, entry: RegExp])[] = [
   [/Fsync|DiskSlow/, /fsync/i],
   [/ServerDown|NoLeader|Quorum/, /quorum|sufficient followers|following the leader|Cannot open channel/i],
   [/BrokerDown|Isr|Replicated|Offline|Stalled/, /Shrinking ISR|broker|replica/i],
+]
+/** For the alerts of these rules, the warnings and errors of the affected server that show the reason. */
+const reasons: readonly (readonly [rules: RegExp, entry: RegExp])[] = [
+  [/^(DiskSlow|LatencyHigh|LatencyPeak|OutstandingRequests)$/, /^fsync-ing|^Detected pause/],
+  [/DiskFull$|^DiskReserveReached$/, /ENOSPC|No space left/i],
+  [/^OfflineLogDir$/, /ENOSPC|No space left|EIO\b|Input\/output error|Stopping serving logs/i],
+  [/^(LogDamaged|RecordsDamaged)$/, /corrupt|damaged/i],
+  [/^CertificateExpires/, /certificate.*expire/i],
+  [/^SessionLost$/, /session.*(expired|timed out)/i],
+  [/^UnrecoverableError$/, /unrecoverable/i],
 ]
 /** The cause is logged before the alert begins, or while it is pending. */
 const nearMs = 60_000
@@ -40,54 +47,62 @@ export function configEvents(entries: readonly Remembered[]): ClusterEvent[] {
   return events
 }
 
-/** One event for each kind of entry of each server, the most telling first. `evidence` is the first, if it tells anything. */
-export function rankLogs(entries: readonly Remembered[], causes: readonly AlertRecord[]) {
+export function textOf({ message, stack = '' }: Remembered): string {
+  return `${message} ${stack}`
+}
+
+export function eventOf(
+  { id: _id, template: _template, stack, ...entry }: Remembered,
+  count: number,
+): LogEvent {
+  return { ...entry, kind: 'log', count, ...(stack && { stack: stack.slice(0, maxStack) }) }
+}
+
+/** Whether the alert's rule counts this log entry. */
+function hasRaised({ rule, labels, annotations }: AlertRecord, entry: Remembered): boolean {
+  if (labels.server !== entry.server) return false
+  if (rule === 'NewError')
+    return isWarningOrWorse(entry) && annotations.summary.includes(entry.message.slice(0, 60))
+  return Object.hasOwn(logPatterns, rule) && logPatterns[rule]!.matches(entry as LogRecord & Remembered)
+}
+
+/** Returns the entry of the affected server that raised the alert or names its reason. Being near in time is not enough. */
+export function evidenceFor(cause: AlertRecord, entries: readonly Remembered[]): LogEvent | null {
+  const reason = reasons.find(([rules]) => rules.test(cause.rule))?.[1]
+  const distance = ({ ts }: Remembered) => Math.abs(ts - cause.startsAt)
+  const found = entries
+    .filter(entry => entry.server === subjectOf(cause) && distance(entry) < nearMs)
+    .filter(entry => hasRaised(cause, entry) || (isWarningOrWorse(entry) && reason?.test(textOf(entry))))
+    .sort((a, b) => distance(a) - distance(b))
+  return found[0] === undefined ? null : eventOf(found[0], found.length)
+}
+
+/** Returns one event for each kind of entry of each server, the most relevant first. */
+export function rankLogs(entries: readonly Remembered[], causes: readonly AlertRecord[]): LogEvent[] {
   const startsAt = Math.min(...causes.map(cause => cause.startsAt))
   const subjects = causes.map(({ labels }) => labels.server ?? labels.broker)
   const patterns = wordings
     .filter(([rules]) => causes.some(({ rule }) => rules.test(rule)))
     .map(([, entry]) => entry)
   const isNear = (ts: number) => Math.abs(ts - startsAt) < nearMs
-  const hasRaised = (entry: Remembered) =>
-    causes.some(
-      ({ rule, labels }) =>
-        labels.server === entry.server &&
-        Object.hasOwn(logPatterns, rule) &&
-        logPatterns[rule]!.matches(entry as LogRecord & Remembered),
-    )
+  const hasRaisedAny = (entry: Remembered) => causes.some(cause => hasRaised(cause, entry))
   const isAboutAvailability = causes.some(({ rule }) => availability.test(rule))
   const shown = entries.filter(
-    entry => /WARN|ERROR|FATAL/.test(entry.level) || notable.test(entry.message) || hasRaised(entry),
+    entry => isWarningOrWorse(entry) || stateChange.test(entry.message) || hasRaisedAny(entry),
   )
   const kinds = Map.groupBy(shown, ({ server, level, template }) => `${server} ${level} ${template}`)
   const ranked = [...kinds.values()].map(alike => {
-    const chosen = alike.find(({ ts }) => ts > startsAt - 5_000) ?? alike.at(-1)!
-    const { id: _id, template: _template, stack, ...entry } = chosen
-    const text = `${entry.message} ${stack ?? ''}`
+    const entry = alike.find(({ ts }) => ts > startsAt - 5_000) ?? alike.at(-1)!
+    const text = textOf(entry)
     const isOwn = subjects.includes(entry.server)
     const isError = /ERROR|FATAL/.test(entry.level)
     const relevance =
-      16 * Number(hasRaised(chosen)) +
-      8 * Number(fatal.test(text)) +
-      4 * Number(isOwn && (isError || (isAboutAvailability && notable.test(entry.message)))) +
+      16 * Number(hasRaisedAny(entry)) +
+      8 * Number(fatalReason.test(text)) +
+      4 * Number(isOwn && (isError || (isAboutAvailability && stateChange.test(entry.message)))) +
       2 * Number(patterns.some(pattern => pattern.test(text)))
     const score = relevance + Number(isOwn) + Number(isError) + 6 * Number(isNear(entry.ts))
-    const event: LogEvent = {
-      ...entry,
-      kind: 'log',
-      count: alike.length,
-      ...(stack && { stack: stack.slice(0, maxStack) }),
-    }
-    return {
-      event,
-      score,
-      isTelling: isNear(entry.ts) && (relevance > 0 || isOwn),
-      distance: Math.abs(entry.ts - startsAt),
-    }
+    return { event: eventOf(entry, alike.length), score, distance: Math.abs(entry.ts - startsAt) }
   })
-  ranked.sort((a, b) => b.score - a.score || a.distance - b.distance)
-  // The logs of servers say nothing about a consumer's own failure.
-  const evidence =
-    causes[0]?.labels.group === undefined ? ranked.find(one => one.isTelling)?.event : undefined
-  return { events: ranked.map(({ event }) => event), evidence: evidence ?? null }
+  return ranked.sort((a, b) => b.score - a.score || a.distance - b.distance).map(({ event }) => event)
 }

@@ -4,9 +4,11 @@ import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { serviceTopics } from '@vivarium/monitor/internal/system-topics'
 import { describeApplication } from '@vivarium/streams'
 import type { FlowMap, FlowNode, FlowQuery, TopicProducers } from '../../api/flow.ts'
+import { statusOf } from '../../api/group-status.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import type { Cached } from '../cached.ts'
 import type { AllOffsets } from '../groups/group-offsets.ts'
+import { sampledLag } from '../groups/sampled-lag.ts'
 import { recentRates } from '../history/series.ts'
 import type { LiveState } from '../live/live-state.ts'
 import { offsetsByKey } from '../topics/partition-offsets.ts'
@@ -89,7 +91,9 @@ export class Flow {
     const { nodes, edges } = graphOf(
       new Map(chosen.map(name => [name, rates.get(name)!])),
       writes,
-      reads.filter(({ topic }) => chosen.includes(topic)).map(read => withLag(read, ends)),
+      reads
+        .filter(({ topic }) => chosen.includes(topic))
+        .map(read => withLag(read, ends, sampledLag(this.#sources.live.group(read.group), read.topic))),
     )
     return {
       nodes: await Promise.all(nodes.map(node => this.#withState(node))),
@@ -103,15 +107,18 @@ export class Flow {
   async #withState(node: FlowNode): Promise<FlowNode> {
     if (node.kind === 'topic' || node.kind === 'producer') return node
     const record = this.#sources.live.group(node.name)
-    const verdict = record?.verdict ?? null
-    if (node.kind === 'group' && !(record?.members ?? 1)) return { ...node, verdict }
+    const sampled: FlowNode =
+      record === null
+        ? { ...node, verdict: null }
+        : { ...node, verdict: record.verdict, status: statusOf(record), lag: record.lag }
+    if (node.kind === 'group' && !(record?.members ?? 1)) return sampled
     try {
       const hasTopology = (await describeApplication(this.#cluster, node.name)) !== null
-      return hasTopology ? { ...node, kind: 'application', verdict, hasTopology } : { ...node, verdict }
+      return hasTopology ? { ...sampled, kind: 'application', hasTopology } : sampled
     } catch (error) {
       // While its coordinator changes, an application is drawn as a plain group.
       if (!(error instanceof KafkaError)) throw error
-      return { ...node, verdict }
+      return sampled
     }
   }
 }
@@ -119,7 +126,9 @@ export class Flow {
 function withLag(
   { positions, ...read }: Read & { positions: readonly PartitionOffset[] },
   ends: ReadonlyMap<string, number>,
+  sampled: number | undefined,
 ) {
+  if (sampled !== undefined) return { ...read, lag: sampled }
   const lag = positions.reduce(
     (sum, one) => sum + Math.max(0, (ends.get(partitionKey(one)) ?? Number.NaN) - one.offset),
     0,

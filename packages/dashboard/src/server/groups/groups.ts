@@ -10,6 +10,7 @@ import { groupProgress, offsetsOf, partitionsOf } from '@vivarium/kafka-client/i
 import { consumerProtocolAssignment, decodeStored, errorCode } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { GroupRecord } from '@vivarium/monitor'
+import { groupStatuses, statusOf } from '../../api/group-status.ts'
 import type {
   GivenUpJobs,
   GroupDetails,
@@ -28,14 +29,13 @@ import { RequestError } from '../http.ts'
 import { readAt } from '../records/read-at.ts'
 import { readOffsetRanges } from '../records/read-offset-ranges.ts'
 import { type GroupOffsets, offsetsOfGroups } from './group-offsets.ts'
+import { sampledLag } from './sampled-lag.ts'
 
 /** Partitions of which the dashboard shows the time lag. */
 const maxDated = 20
 /** Asking every group takes time: the answer serves for ten times as long, and for two seconds at least. */
 const restPerLook = 10
 const freshForMs = 2_000
-/** The groups that need attention come first. */
-const order = ['stuck', 'stalled', 'falling-behind', 'empty', 'new', 'unknown', 'keeping-up']
 
 /** Shows consumer groups with their members and offsets, and resets the offsets. */
 export class Groups {
@@ -62,18 +62,25 @@ export class Groups {
     return groups.map(({ groupId }) => groupId)
   }
 
-  /** A page of groups, those that need attention first. `isOpen` tells which may be shown. */
-  async lag(query: LagQuery, isOpen: (id: string) => boolean): Promise<GroupPage> {
+  /** A page of groups, those that need attention first. `isOpen` and `isTopicOpen` tell which names may be shown. */
+  async lag(
+    query: LagQuery,
+    isOpen: (id: string) => boolean,
+    isTopicOpen: (name: string) => boolean = () => true,
+  ): Promise<GroupPage> {
     const { search, internal, from, count } = query
     const wanted = search.trim().toLowerCase()
     const all = (await this.list()).filter(id => isOpen(id) && (internal === 'true' || !isService(id)))
     const found = all.filter(id => id.toLowerCase().includes(wanted))
     const rows = found.map(id => ({ id, look: this.#lookAt(id) }))
-    const rank = ({ look }: (typeof rows)[number]) =>
-      order.indexOf(look?.stalledMs && look.verdict !== 'stuck' ? 'stalled' : (look?.verdict ?? 'unknown'))
+    const rank = ({ look }: (typeof rows)[number]) => groupStatuses.indexOf(statusOf(look))
     // The list is sorted by name, and stays so among equals.
     rows.sort((a, b) => rank(a) - rank(b))
-    return { total: all.length, found: found.length, rows: rows.slice(from, from + count) }
+    const page = rows.slice(from, from + count).map(row => {
+      const topics = this.#recordOf(row.id)?.topicLags?.map(({ topic }) => topic)
+      return topics === undefined ? row : { ...row, topics: topics.filter(isTopicOpen) }
+    })
+    return { total: all.length, found: found.length, rows: page }
   }
 
   /** The groups that have committed offsets in a topic. */
@@ -90,9 +97,14 @@ export class Groups {
       .map(({ id, read }) => ({
         id,
         look: this.#lookAt(id),
-        lag: read.every(({ partition }) => endAt.has(partition))
-          ? read.reduce((sum, { partition, offset }) => sum + Math.max(0, endAt.get(partition)! - offset), 0)
-          : null,
+        lag:
+          sampledLag(this.#recordOf(id), topic) ??
+          (read.every(({ partition }) => endAt.has(partition))
+            ? read.reduce(
+                (sum, { partition, offset }) => sum + Math.max(0, endAt.get(partition)! - offset),
+                0,
+              )
+            : null),
       }))
       .sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0) || (a.id < b.id ? -1 : 1))
   }
@@ -169,12 +181,14 @@ export class Groups {
   #lookAt(id: string): GroupLook | null {
     const record = this.#recordOf(id)
     if (record === null) return null
-    const { verdict, lag, members, attempts = null, stuck, stalledMs, unsubscribed } = record
+    const { verdict, lag, members, attempts = null, stuck, stalledMs, unsubscribed, oldestMs, trend } = record
     return {
       verdict,
       lag,
       members,
       attempts,
+      ...(oldestMs !== undefined && { oldestMs }),
+      ...(trend && { trend }),
       ...(stuck && { stuck }),
       ...(stalledMs && { stalledMs }),
       ...(unsubscribed && { unsubscribed }),

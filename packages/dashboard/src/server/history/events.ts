@@ -7,6 +7,11 @@ import type { ClusterEvent } from '../../api/history.ts'
 /** A start time that is computed from an uptime varies with the time that the scrape took. */
 const uptimeToleranceMs = 5_000
 
+/** Returns the server, broker, group or topic that an alert is about. */
+export function subjectOf({ labels }: Pick<AlertRecord, 'labels'>): string | undefined {
+  return labels.server ?? labels.broker ?? labels.group ?? labels.topic
+}
+
 export function alertEvents(transitions: readonly AlertRecord[]): ClusterEvent[] {
   return transitions
     .filter(({ state }) => state === 'firing' || state === 'resolved')
@@ -14,6 +19,8 @@ export function alertEvents(transitions: readonly AlertRecord[]): ClusterEvent[]
       ts: alert.ts,
       kind: alert.state === 'firing' ? 'alert' : 'resolved',
       text: `${alert.rule}: ${plainSummary(alert)}`,
+      rule: alert.rule,
+      subject: subjectOf(alert),
       severity: alert.severity,
       incident: episodeOf(alert),
     }))
@@ -29,15 +36,15 @@ export function serverEvents(samples: readonly MetricsRecord[]): ClusterEvent[] 
     if (before === undefined) continue
     const startedMs = ts - (values.uptime ?? ts)
     if (role === 'down' && before.role !== 'down')
-      events.push({ ts, kind: 'down', text: `${server} stopped responding` })
+      events.push({ ts, kind: 'down', subject: server, text: `${server} stopped responding` })
     else if (role !== 'down' && before.role === 'down')
-      events.push({ ts, kind: 'restart', text: `${server} is back` })
+      events.push({ ts, kind: 'restart', subject: server, text: `${server} is back` })
     else if (startedMs > before.ts - (before.values.uptime ?? -Infinity) + uptimeToleranceMs)
-      events.push({ ts: startedMs, kind: 'restart', text: `${server} restarted` })
+      events.push({ ts: startedMs, kind: 'restart', subject: server, text: `${server} restarted` })
     if (role === 'leader' && before.role !== 'leader')
-      events.push({ ts, kind: 'election', text: `${server} was elected ZooKeeper leader` })
+      events.push({ ts, kind: 'election', subject: server, text: `${server} was elected ZooKeeper leader` })
     if (role === 'looking' && before.role !== 'looking' && before.role !== 'down')
-      events.push({ ts, kind: 'election', text: `${server} is looking for a leader` })
+      events.push({ ts, kind: 'election', subject: server, text: `${server} is looking for a leader` })
     if (
       role === 'leader' &&
       settings &&
@@ -62,13 +69,15 @@ export function brokerEvents(samples: readonly BrokersRecord[]): ClusterEvent[] 
       const before = last.get(now.id)
       last.set(now.id, now)
       if (before === undefined) continue
-      if (before.isUp && !now.isUp) events.push({ ts, kind: 'down', text: `${name} stopped responding` })
-      else if (!before.isUp && now.isUp) events.push({ ts, kind: 'restart', text: `${name} is back` })
+      if (before.isUp && !now.isUp)
+        events.push({ ts, kind: 'down', subject: name, text: `${name} stopped responding` })
+      else if (!before.isUp && now.isUp)
+        events.push({ ts, kind: 'restart', subject: name, text: `${name} is back` })
       // Counters start from zero with each process.
       else if ((now.counters?.reads ?? Infinity) < (before.counters?.reads ?? 0))
-        events.push({ ts, kind: 'restart', text: `${name} restarted` })
+        events.push({ ts, kind: 'restart', subject: name, text: `${name} restarted` })
       if (now.isUp && now.isController && !before.isController)
-        events.push({ ts, kind: 'election', text: `${name} was elected controller` })
+        events.push({ ts, kind: 'election', subject: name, text: `${name} was elected controller` })
     }
   return events
 }

@@ -1,8 +1,21 @@
+/**
+ * Answers questions about a time range, from memory wherever possible.
+ *
+ * The dashboard follows the monitor's topics all the time, so memory has the last hours. Only the part of a range
+ * that is older than memory is read from the topics, and that part no longer changes, so it is read once. An open
+ * page therefore adds no load to a cluster that is in trouble, and keeps working while Kafka is down.
+ *
+ *     from                  start of memory                  to
+ *       |---- topics, cached ----|---------- memory ----------|
+ */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AlertRecord, BrokersRecord, MetricsRecord } from '@vivarium/monitor'
 import type { ClusterEvent, PastCharts, PastGroup, TimeRange } from '../../api/history.ts'
+import { stepOf } from './chart-points.ts'
 import { alertEvents, brokerEvents, serverEvents } from './events.ts'
-import { LogKinds } from './log-kinds.ts'
+import { LogKinds, type Remembered } from './log-kinds.ts'
+import { NotableLogs } from './notable-logs.ts'
+import { ReadCache } from './read-cache.ts'
 import type { RecentHistory } from './recent-history.ts'
 import { sampleOf, throughputOf } from './samples.ts'
 import type { StoredHistory } from './stored-history.ts'
@@ -11,18 +24,31 @@ import type { StoredHistory } from './stored-history.ts'
 const impairedTimeoutMs = 1_500
 /** The interval of the samples in memory. */
 const recentStepMs = 6_000
+/** Samples in memory that are further apart than this may have others between them in the topics. */
+const gapMs = 120_000
+const minSteps = 4
+const rememberedIncidents = 20
+const minuteMs = 60_000
 const hourMs = 3_600_000
+
+interface SampleSource<T> {
+  recent: readonly T[]
+  read(range: TimeRange, stepMs: number): Promise<T[]>
+  /** Chooses the samples that represent one step of a chart. */
+  pick(samples: T[]): T[]
+}
 
 interface Samples<T> {
   stepMs: number
   samples: T[]
 }
 
-/** Answers for a time range from the monitor's topics, and completes that from memory: the topics lag, or Kafka is down. */
 export class History {
   readonly #stored: StoredHistory
   readonly #recent: RecentHistory
   readonly #isKafkaImpaired: () => boolean
+  readonly #olderTransitions = new ReadCache<AlertRecord[]>(rememberedIncidents)
+  readonly #olderNotableLogs = new ReadCache<Remembered[]>(rememberedIncidents)
 
   constructor(stored: StoredHistory, recent: RecentHistory, isKafkaImpaired: () => boolean = () => false) {
     this.#stored = stored
@@ -32,15 +58,61 @@ export class History {
 
   /** Without a range, the newest entries. */
   async logs(range: TimeRange): Promise<LogKinds> {
-    if (range.to === 0) return this.#recent.logs
-    const stored = await this.#unlessDown(this.#stored.logs(range), range)
-    return new LogKinds([...(stored?.between(range) ?? []), ...this.#recent.logs.between(range)])
+    const { logs, startedMs } = this.#recent
+    if (range.to === 0) return logs
+    const inMemory = logs.between(range)
+    const memorySinceMs = Math.max(startedMs, logs.droppedUntilMs)
+    // Only the newest entries of a range are shown, and a full memory has as many entries as a read would return.
+    const hasNewest = logs.droppedUntilMs > 0 && range.to >= Date.now() - 1_000
+    if (range.from >= memorySinceMs || hasNewest) return new LogKinds(inMemory)
+    const older = { from: roundedDown(range.from, 10 * minuteMs), to: Math.min(range.to, memorySinceMs) }
+    const stored = await this.#unlessDown(this.#stored.logs(older), range)
+    return new LogKinds([...(stored?.between(range) ?? []), ...inMemory])
   }
 
-  /** All transitions of alerts, also those of conditions that never fired. Oldest first. */
-  async transitions(range: TimeRange): Promise<AlertRecord[]> {
-    const stored = await this.#unlessDown(this.#stored.transitions(range), range)
-    return distinct([...(stored ?? []), ...this.#recent.transitions], range)
+  /** Returns the log entries that may explain an incident that began at `startsAt`, oldest first. Some may precede the range. */
+  async notableLogs(range: TimeRange, startsAt: number): Promise<Remembered[]> {
+    const { notableLogs, startedMs } = this.#recent
+    const inMemory = notableLogs.until(range.to)
+    const memorySinceMs = Math.max(startedMs, notableLogs.droppedUntilMs)
+    if (range.from >= memorySinceMs) return inMemory
+    const to = Math.min(startsAt + 10 * minuteMs, memorySinceMs)
+    const reading = this.#olderNotableLogs.get(`${range.from} ${to}`, async () => {
+      const older = new NotableLogs()
+      // The entries before the failure are read separately, so that the flood of entries after it does not displace them.
+      const parts =
+        to > startsAt
+          ? [
+              { from: range.from, to: startsAt },
+              { from: startsAt, to },
+            ]
+          : [{ from: range.from, to }]
+      for (const part of parts)
+        for (const entry of (await this.#stored.logs(part)).between(part)) older.add(entry)
+      return older.until(to)
+    })
+    const stored = await this.#unlessDown(reading, range)
+    return new LogKinds([...(stored ?? []), ...inMemory]).between({ from: 0, to: range.to })
+  }
+
+  /**
+   * Returns all transitions of alerts, including conditions that never fired, oldest first. Transitions before
+   * `neededFrom` are included if memory has them, but are no reason to read the topic.
+   */
+  async transitions(range: TimeRange, neededFrom: number = range.from): Promise<AlertRecord[]> {
+    const { transitions, transitionsSinceMs } = this.#recent
+    if (neededFrom >= transitionsSinceMs) return distinct(transitions, range)
+    const older = { from: roundedDown(range.from, hourMs), to: Math.min(range.to, transitionsSinceMs) }
+    const reading = this.#olderTransitions.get(`${older.from} ${older.to}`, () =>
+      this.#stored.transitions(older),
+    )
+    const stored = await this.#unlessDown(reading, range)
+    return distinct([...(stored ?? []), ...transitions], range)
+  }
+
+  /** The samples of the brokers that memory has, oldest first. */
+  get recentBrokers(): readonly BrokersRecord[] {
+    return this.#recent.brokers
   }
 
   /** Alerts that began to fire or ended in that time, newest first. */
@@ -51,11 +123,19 @@ export class History {
   }
 
   brokers(range: TimeRange, options = { needsTraffic: false }): Promise<Samples<BrokersRecord>> {
-    return this.#completed(this.#stored.brokers(range, options), this.#recent.brokers, range)
+    return this.#samples(range, {
+      recent: options.needsTraffic ? this.#recent.brokersWithTraffic : this.#recent.brokers,
+      read: (older, stepMs) => this.#stored.brokers(older, stepMs, options),
+      pick: samples => [samples.find(({ traffic }) => traffic !== undefined) ?? samples[0]!],
+    })
   }
 
   #servers(range: TimeRange): Promise<Samples<MetricsRecord>> {
-    return this.#completed(this.#stored.servers(range), this.#recent.servers, range)
+    return this.#samples(range, {
+      recent: this.#recent.servers,
+      read: (older, stepMs) => this.#stored.servers(older, stepMs),
+      pick: samples => Array.from(Map.groupBy(samples, ({ server }) => server).values(), ([first]) => first!),
+    })
   }
 
   group(id: string, range: TimeRange): Promise<PastGroup> {
@@ -91,18 +171,24 @@ export class History {
     return within(events, range).sort((a, b) => a.ts - b.ts)
   }
 
-  async #completed<T extends { ts: number }>(
-    reading: Promise<Samples<T>>,
-    recent: readonly T[],
+  async #samples<T extends { ts: number }>(
     range: TimeRange,
+    { recent, read, pick }: SampleSource<T>,
   ): Promise<Samples<T>> {
-    const { stepMs, samples } = (await this.#unlessDown(reading, range)) ?? {
-      stepMs: recentStepMs,
-      samples: [],
-    }
-    // Shorter steps at the end of a long range would look like a spike.
-    const from = (samples.at(-1)?.ts ?? range.from - 3 * stepMs) + stepMs
-    return { stepMs, samples: [...samples, ...within(recent, { from, to: range.to })] }
+    const stepMs = stepOf(range)
+    const memorySinceMs =
+      recent.findLast(({ ts }, at) => at === 0 || Math.abs(ts - recent[at - 1]!.ts) > gapMs)?.ts ??
+      Number.POSITIVE_INFINITY
+    const older = { from: range.from, to: Math.min(range.to, memorySinceMs) }
+    const stored = range.from < memorySinceMs ? await this.#unlessDown(read(older, stepMs), range) : null
+    // The rates of the first point need a sample before the range.
+    const all = within([...(stored ?? []), ...recent], { from: range.from - 2 * stepMs, to: range.to })
+    all.sort((a, b) => a.ts - b.ts)
+    const steps = [...Map.groupBy(all, ({ ts }) => roundedDown(ts, stepMs)).values()]
+    // A cluster that is younger than a few steps would have no chart at all.
+    const isYoung = steps.length < minSteps && (all[0]?.ts ?? 0) >= memorySinceMs
+    if (isYoung) return { stepMs: recentStepMs, samples: within(recent, range) }
+    return { stepMs, samples: steps.flatMap(pick) }
   }
 
   /** null if Kafka does not answer, and memory reaches into the range. */
@@ -113,6 +199,10 @@ export class History {
     if (!this.#isKafkaImpaired()) return unlessImpaired
     return Promise.race([unlessImpaired, delay(impairedTimeoutMs, null, { ref: false })])
   }
+}
+
+function roundedDown(ms: number, stepMs: number): number {
+  return ms - (ms % stepMs)
 }
 
 function within<T extends { ts: number }>(all: readonly T[], { from, to }: TimeRange): T[] {

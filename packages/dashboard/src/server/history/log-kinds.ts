@@ -12,8 +12,25 @@ const ranks: Record<string, number> = { TRACE: 0, DEBUG: 1, INFO: 2, WARN: 3, ER
 
 export type Remembered = LogEntry & { template: string; id: string }
 
+export function entryOf({
+  ts,
+  server,
+  level,
+  class: name,
+  message,
+  stack,
+  template,
+  source,
+}: LogRecord): Remembered {
+  const id = `${server} ${ts} ${source?.offset ?? message}`
+  const entry = { id, ts, server, level, class: name, message, template }
+  return stack === undefined ? entry : { ...entry, stack }
+}
+
 /** The newest log entries, grouped by kind on request. Pure. */
 export class LogKinds {
+  /** Entries up to this time may have been dropped to make room. */
+  droppedUntilMs = 0
   #byId = new Map<string, Remembered>()
   #sorted: Remembered[] | null = null
 
@@ -21,14 +38,21 @@ export class LogKinds {
     for (const entry of entries) this.#byId.set(entry.id, entry)
   }
 
+  has(id: string): boolean {
+    return this.#byId.has(id)
+  }
+
+  add(record: LogRecord): void {
+    this.keep(entryOf(record))
+  }
+
   /** An entry may arrive twice: from its topic, and from the monitor itself. */
-  add({ ts, server, level, class: name, message, stack, template, source }: LogRecord): void {
-    const id = `${server} ${ts} ${source?.offset ?? message}`
-    const entry = { id, ts, server, level, class: name, message, template }
-    this.#byId.set(id, stack === undefined ? entry : { ...entry, stack })
+  keep(entry: Remembered): void {
+    this.#byId.set(entry.id, entry)
     this.#sorted = null
     if (this.#byId.size <= remembered * 1.2) return
     this.#sorted = this.#entries.slice(-remembered)
+    this.droppedUntilMs = this.#sorted[0]!.ts
     this.#byId = new Map(this.#sorted.map(kept => [kept.id, kept]))
   }
 
@@ -50,14 +74,18 @@ export class LogKinds {
     const byKind = Map.groupBy(matching, entry => `${entry.level} ${entry.class} ${entry.template}`)
     const kinds = Array.from(byKind.values(), alike => kindOf(alike, lastMs, barMs))
       .sort((a, b) => (ranks[b.level] ?? 5) - (ranks[a.level] ?? 5) || b.lastMs - a.lastMs)
-      .slice(0, shownKinds)
-    return { entries: this.#entries.length, sinceMs: this.#entries[0]?.ts ?? null, kinds }
+      .slice(0, query.count ?? shownKinds)
+    return { entries: this.#entries.length, sinceMs: this.#entries[0]?.ts ?? null, kinds, found: byKind.size }
   }
 
   /** Single entries, newest first. */
   entries(query: EntryQuery): LogEntry[] {
     const found: LogEntry[] = []
-    for (let index = this.#entries.length - 1; index >= 0 && found.length < shownEntries; index--) {
+    for (
+      let index = this.#entries.length - 1;
+      index >= 0 && found.length < (query.count ?? shownEntries);
+      index--
+    ) {
       const entry = this.#entries[index]!
       if (query.template !== '' && entry.template !== query.template) continue
       if (!matches(entry, query)) continue

@@ -1,5 +1,6 @@
-import type { AlertRecord, BrokersRecord, MetricsRecord } from '@vivarium/monitor'
-import { LogKinds } from './log-kinds.ts'
+import type { AlertRecord, BrokersRecord, LogRecord, MetricsRecord } from '@vivarium/monitor'
+import { entryOf, LogKinds } from './log-kinds.ts'
+import { NotableLogs } from './notable-logs.ts'
 
 /** Each holds about three hours of a small cluster. */
 const maxServerSamples = 6_000
@@ -10,12 +11,27 @@ const keptValues = ['uptime', 'packets_received', 'cnt_latency', 'sum_latency', 
 /** Samples with the traffic of topics are large. */
 const maxWithTraffic = 150
 
-/** The monitor's latest records in memory, oldest first, for times when Kafka cannot be read. Pure. */
+/** The monitor's latest records in memory, oldest first. Reading them costs the cluster nothing, and works while Kafka is down. */
 export class RecentHistory {
   readonly logs = new LogKinds()
   readonly servers: MetricsRecord[] = []
   readonly brokers: BrokersRecord[] = []
   readonly transitions: AlertRecord[] = []
+  readonly notableLogs = new NotableLogs()
+  /** Memory has received every log entry since this time. */
+  readonly startedMs: number
+  /** Memory has every transition since this time. */
+  transitionsSinceMs: number = Number.POSITIVE_INFINITY
+
+  constructor(startedMs: number = Date.now()) {
+    this.startedMs = startedMs
+  }
+
+  addLog(record: LogRecord): void {
+    const entry = entryOf(record)
+    this.logs.keep(entry)
+    this.notableLogs.add(entry)
+  }
 
   addServer(record: MetricsRecord): void {
     const values = Object.entries(record.values).filter(([name]) => keptValues.includes(name))
@@ -30,11 +46,20 @@ export class RecentHistory {
     this.brokers[at] = rest
   }
 
+  /** The samples of the brokers that still include the traffic of topics. */
+  get brokersWithTraffic(): BrokersRecord[] {
+    return this.brokers.slice(1 - maxWithTraffic)
+  }
+
   addTransition(alert: AlertRecord): void {
-    append(this.transitions, alert, maxTransitions)
+    if (this.transitions.length === 0) this.transitionsSinceMs = alert.ts
+    for (const { ts } of append(this.transitions, alert, maxTransitions))
+      this.transitionsSinceMs = Math.max(this.transitionsSinceMs, ts + 1)
   }
 }
 
-function append<T>(list: T[], item: T, max: number): void {
-  if (list.push(item) > max * 1.1) list.splice(0, list.length - max)
+/** Returns the oldest items if they were dropped to make room. */
+function append<T>(list: T[], item: T, max: number): T[] {
+  list.push(item)
+  return list.length > max * 1.1 ? list.splice(0, list.length - max) : []
 }

@@ -18,7 +18,9 @@ export function clusterSeries(
 ): ClusterSeries {
   const steps = stepsOf(samples, stepMs)
   const ids = new Set(samples.flatMap(({ brokers = [] }) => brokers.map(({ id }) => id)))
+  const availability = availabilityIn(steps)
   return {
+    ...(availability && { availability }),
     times: steps.map(({ ts }) => ts),
     values: {
       recordsIn: steps.map(({ now, before, seconds }) => rate(now?.written, before?.written, seconds)),
@@ -53,6 +55,21 @@ function stepsOf(samples: readonly BrokersRecord[], stepMs: number): Step[] {
     before = now
   }
   return steps
+}
+
+function availabilityIn(steps: readonly Step[]): ClusterSeries['availability'] {
+  const total = { checks: 0, failures: 0 }
+  const values = steps.map(({ now, before }) => {
+    if (now?.canary === undefined || before?.canary === undefined) return null
+    const checks = now.canary.checks - before.canary.checks
+    const failures = now.canary.failures - before.canary.failures
+    // The counters start from zero when the monitor restarts.
+    if (checks <= 0 || failures < 0 || failures > checks) return null
+    total.checks += checks
+    total.failures += failures
+    return 1 - failures / checks
+  })
+  return total.checks === 0 ? undefined : { overall: 1 - total.failures / total.checks, values }
 }
 
 function brokerValues(steps: readonly Step[], id: number): BrokerSeries['values'] {

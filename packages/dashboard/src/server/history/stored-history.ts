@@ -6,12 +6,10 @@ import type { PastGroup, TimeRange } from '../../api/history.ts'
 import { RequestError } from '../http.ts'
 import { readAt } from '../records/read-at.ts'
 import { readOffsetRanges } from '../records/read-offset-ranges.ts'
+import { pointsOf, stepOf } from './chart-points.ts'
 import { LogKinds } from './log-kinds.ts'
+import { ReadCache } from './read-cache.ts'
 
-/** Points of a chart. */
-const steps = 160
-/** The monitor publishes a sample of each source at least this often. */
-const minStepMs = 6_000
 /** The monitor samples the traffic of topics at least this often, up to 60,000 partitions. */
 const maxTrafficIntervalMs = 210_000
 /** Samples that are read at a time. */
@@ -27,15 +25,31 @@ const readTimeoutMs = 30_000
 /** The monitor publishes an entry this much later at most, unless it was down for longer. */
 const publishedWithinMs = 10 * 60_000
 /** Ranges whose log entries stay in memory, so that a search in them is fast. */
-const rememberedRanges = 2
+const rememberedRanges = 4
+/** Charts whose points stay in memory, and the number of points of each. */
+const rememberedCharts = 32
+const rememberedPoints = 400
+/** The monitor publishes its samples in batches, so a point may still get samples for this long. */
+const settleMs = 15_000
+/** A point without samples is read again after this time, because the monitor publishes its backlog after an outage. */
+const recheckEmptyMs = 300_000
+
+interface Point<T> {
+  samples: T[]
+  validUntilMs: number
+}
+
+/** Reads the samples of the point that begins at `time`, starting from an offset in one partition. */
+type ReadPoint<T> = (position: TopicPartition & { offset: number }, time: number) => Promise<T[]>
 
 /**
- * Reads past states from the monitor's topics, which keep them for days. Nothing is stored here: memory does not grow with the
- * length of the range.
+ * Reads past states from the monitor's topics, which keep them for days. Memory does not grow with the length of the
+ * range. Each point of a chart is read once, however often an open page asks for the chart.
  */
 export class StoredHistory {
   readonly #cluster: Cluster
-  readonly #logs = new Map<string, Promise<LogKinds>>()
+  readonly #logs = new ReadCache<LogKinds>(rememberedRanges)
+  readonly #charts = new ReadCache<Map<number, Point<unknown>>>(rememberedCharts)
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
@@ -43,11 +57,12 @@ export class StoredHistory {
 
   /** How far a consumer group was behind, and what was written and read meanwhile. */
   async group(id: string, range: TimeRange): Promise<PastGroup> {
-    const { stepMs, times } = pointsOf(range)
+    const stepMs = stepOf(range)
     const points: PastGroup['points'] = []
     let before: GroupRecord | null = null
     const first = ([sample]: Iterable<GroupRecord>) => sample
-    for (const sample of await this.#firstSamples('consumer-lag', times, stepMs, Buffer.from(id), first)) {
+    const read = this.#pickingOne(stepMs, Buffer.from(id), first)
+    for (const sample of await this.#points('consumer-lag', id, range, stepMs, read)) {
       const seconds = before === null ? 0 : (sample.ts - before.ts) / 1000
       const rise = (now: number | undefined, then: number | undefined) =>
         now === undefined || then === undefined || seconds === 0 ? null : Math.max(0, now - then) / seconds
@@ -63,11 +78,11 @@ export class StoredHistory {
   }
 
   /** One sample of the brokers for each point of a chart, and one before the first. Prefers those with the traffic of topics. */
-  async brokers(
+  brokers(
     range: TimeRange,
+    stepMs: number,
     { needsTraffic }: { needsTraffic: boolean },
-  ): Promise<{ stepMs: number; samples: BrokersRecord[] }> {
-    const { stepMs, times } = pointsOf(range)
+  ): Promise<BrokersRecord[]> {
     const pick = (found: Iterable<BrokersRecord>) => {
       let first: BrokersRecord | undefined
       for (const sample of found) {
@@ -78,35 +93,70 @@ export class StoredHistory {
       }
       return needsTraffic ? undefined : first
     }
-    const samples = await this.#firstSamples('kafka-metrics', times, stepMs, null, pick)
-    return { stepMs, samples: samples.filter(({ ts }) => ts <= range.to) }
+    return this.#points(
+      'kafka-metrics',
+      String(needsTraffic),
+      range,
+      stepMs,
+      this.#pickingOne(stepMs, null, pick),
+    )
   }
 
-  /**
-   * For each time, the sample that `pick` chooses among those of the following step. Other records can lie in between, so a point may
-   * need several reads.
-   */
-  async #firstSamples<T extends { ts: number }>(
+  /** Returns the samples of all points in a range, oldest first. `chart` distinguishes the charts of one topic. */
+  async #points<T extends { ts: number }>(
     topic: string,
-    times: readonly number[],
+    chart: string,
+    range: TimeRange,
+    stepMs: number,
+    read: ReadPoint<T>,
+  ): Promise<T[]> {
+    const nowMs = Date.now()
+    const cached = (await this.#charts.get(`${topic} ${stepMs} ${chart}`, async () => new Map())) as Map<
+      number,
+      Point<T>
+    >
+    const times = pointsOf({ from: range.from, to: Math.min(range.to, nowMs) }, stepMs)
+    const points = new Map<number, T[]>()
+    const missing: number[] = []
+    for (const time of times) {
+      const point = cached.get(time)
+      const isValid = point !== undefined && point.validUntilMs > nowMs
+      points.set(time, isValid ? point.samples : [])
+      if (!isValid) missing.push(time)
+    }
+    for (const partition of missing.length === 0 ? [] : await this.#partitions(topic))
+      await eachOf(await this.#measuredAt(partition, missing), async ({ time, offset }) => {
+        points.get(time)!.push(...(await read({ ...partition, offset }, time)))
+      })
+    for (const time of missing.filter(start => start + stepMs + settleMs < nowMs)) {
+      const samples = points.get(time)!
+      cached.set(time, {
+        samples,
+        validUntilMs: samples.length > 0 ? Number.POSITIVE_INFINITY : nowMs + recheckEmptyMs,
+      })
+    }
+    for (const time of cached.keys())
+      if (cached.size > rememberedPoints && !points.has(time)) cached.delete(time)
+    return [...points.values()].flat().sort((a, b) => a.ts - b.ts)
+  }
+
+  /** Reads the sample that `pick` chooses within a step. Other records can lie in between, so a point may need several reads. */
+  #pickingOne<T>(
     stepMs: number,
     key: Buffer | null,
     pick: (samples: Iterable<T>) => T | undefined,
-  ): Promise<T[]> {
-    const samples: T[] = []
-    for (const partition of await this.#partitions(topic)) {
-      await eachOf(await this.#measuredAt(partition, times), async ({ time, offset }) => {
-        let next = offset
-        for (let read = 0; read < maxReads; read++) {
-          const records = await readAt(this.#cluster, { ...partition, offset: next }, readBytes)
-          const sample = pick(valuesIn<T>(records, time, time + stepMs, key))
-          if (sample !== undefined) return void samples.push(sample)
-          if (records.nextOffset === next || records.timestampMs >= time + stepMs) return
-          next = records.nextOffset
-        }
-      })
+  ): ReadPoint<T> {
+    return async (position, time) => {
+      let { offset } = position
+      for (let read = 0; read < maxReads; read++) {
+        const records = await readAt(this.#cluster, { ...position, offset }, readBytes)
+        const sample = pick(valuesIn<T>(records, time, time + stepMs, key))
+        if (sample !== undefined) return [sample]
+        if (records.nextOffset === offset || records.timestampMs >= time + stepMs) break
+        offset = records.nextOffset
+      }
+      return []
     }
-    return samples.sort((a, b) => a.ts - b.ts)
   }
 
   /** The transitions of alerts in that time. One may be there twice. */
@@ -115,24 +165,25 @@ export class StoredHistory {
   }
 
   /** One sample of each server for every point of a chart, and one before the first. */
-  async servers(range: TimeRange): Promise<{ stepMs: number; samples: MetricsRecord[] }> {
-    const { stepMs, times } = pointsOf(range)
-    // The page groups samples by multiples of the step. With other bounds, some groups would be empty, and look like an outage.
-    const aligned = times.map(time => time - (time % stepMs)).concat(range.to - (range.to % stepMs))
-    return { stepMs, samples: await this.#serverSamples(aligned, stepMs) }
+  servers(range: TimeRange, stepMs: number): Promise<MetricsRecord[]> {
+    return this.#points('zookeeper-metrics', '', range, stepMs, async (position, time) => {
+      const samples: MetricsRecord[] = []
+      const seen = new Map<string, number>()
+      const records = await readAt(this.#cluster, position, readBytes)
+      for (const sample of valuesIn<MetricsRecord>(records, time, time + stepMs)) {
+        const count = (seen.get(sample.server) ?? 0) + 1
+        seen.set(sample.server, count)
+        if (count === 1) samples.push(sample)
+        // Samples of servers that do not answer are rarer, but by now there was a sample of each server.
+        if (count === 4) break
+      }
+      return samples
+    })
   }
 
   /** The log entries of that time. If there are too many, the newest. */
   logs({ from, to }: TimeRange): Promise<LogKinds> {
-    const key = `${from} ${to}`
-    const known = this.#logs.get(key)
-    if (known !== undefined) return known
-    const reading = this.#readLogs({ from, to })
-    this.#logs.set(key, reading)
-    for (const old of [...this.#logs.keys()].slice(0, -rememberedRanges)) this.#logs.delete(old)
-    // The next request tries again.
-    reading.catch(() => this.#logs.delete(key))
-    return reading
+    return this.#logs.get(`${from} ${to}`, () => this.#readLogs({ from, to }))
   }
 
   async #readLogs({ from, to }: TimeRange): Promise<LogKinds> {
@@ -150,26 +201,6 @@ export class StoredHistory {
     const entries = found.flat().filter(({ ts }) => ts >= from && ts <= to)
     for (const entry of entries.sort((a, b) => a.ts - b.ts).slice(-maxEntries)) logs.add(entry)
     return logs
-  }
-
-  /** For each time, the first sample of every server, in the order of time. */
-  async #serverSamples(times: readonly number[], stepMs: number): Promise<MetricsRecord[]> {
-    const found = new Map<string, MetricsRecord>()
-    for (const partition of await this.#partitions('zookeeper-metrics')) {
-      await eachOf(await this.#measuredAt(partition, times), async ({ time, offset }) => {
-        const seen = new Map<string, number>()
-        const records = await readAt(this.#cluster, { ...partition, offset }, readBytes)
-        for (const sample of valuesIn<MetricsRecord>(records, time, time + stepMs)) {
-          const key = sample.server
-          const count = (seen.get(key) ?? 0) + 1
-          seen.set(key, count)
-          if (count === 1) found.set(`${key} ${sample.ts}`, sample)
-          // Samples of servers that do not answer are rarer, but by now there was one of each.
-          if (count === 4) break
-        }
-      })
-    }
-    return [...found.values()].sort((a, b) => a.ts - b.ts)
   }
 
   /** The offset of the first record since each time, for times in which anything was written. */
@@ -207,14 +238,6 @@ export class StoredHistory {
   async #partitions(topic: string): Promise<TopicPartition[]> {
     return partitionsOf([await this.#cluster.topic(topic)])
   }
-}
-
-/** The times at which the points of a chart begin. The rates of the first point need a sample before it. */
-function pointsOf({ from, to }: TimeRange): { stepMs: number; times: number[] } {
-  const stepMs = Math.max(minStepMs, Math.ceil((to - from) / steps))
-  const times: number[] = []
-  for (let time = from - stepMs; time <= Math.min(to, Date.now()); time += stepMs) times.push(time)
-  return { stepMs, times }
 }
 
 function readBy({ written, lag }: GroupRecord): number | undefined {

@@ -38,6 +38,8 @@ const maxStatusAgeMs = 5_000
  * takes precedence over its topics, which are stale whenever the brokers are in trouble. Pure.
  */
 export class LiveState {
+  /** The names of the ZooKeeper servers that ran Vivarium when they last served. */
+  readonly vivariumServers: Set<string> = new Set()
   readonly #cluster: string
   readonly #isReadOnly: boolean
   readonly #servers: Map<string, ServerView>
@@ -99,6 +101,8 @@ export class LiveState {
     // An earlier time is no reason to drop a record: the monitor's clock may have been set back.
     if (record.ts === before?.ts) return
     this.#noteSample(record.ts)
+    if ('event_loop_heap_used' in record.values) this.vivariumServers.add(record.server)
+    else if ('zxid_epoch' in record.values) this.vivariumServers.delete(record.server)
     this.#servers.set(record.server, { ...server, metrics: record })
     this.#changed.add('servers')
     const sample = sampleOf(record, before !== null && before.ts < record.ts ? before : null)

@@ -136,7 +136,7 @@ export class MonitorFeed {
 
   #take({ kind, record }: JournalPage['entries'][number], source: Source): void {
     const { state, recent } = this.#options
-    if (kind === 'log') recent.logs.add(record)
+    if (kind === 'log') recent.addLog(record)
     else if (kind === 'alert') {
       state.addHistory(record)
       recent.addTransition(record)

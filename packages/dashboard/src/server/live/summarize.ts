@@ -1,4 +1,5 @@
 import type { AlertRecord, GroupRecord } from '@vivarium/monitor'
+import { statusOf } from '../../api/group-status.ts'
 import type { Brief, BriefUpdate, Update } from '../../api/live.ts'
 import { isService } from '../../api/service-groups.ts'
 
@@ -21,15 +22,16 @@ export function summarize(message: Update): BriefUpdate {
 function countByVerdict(groups: readonly GroupRecord[]): Brief['consumers'] {
   const programs = groups.filter(({ group }) => !isService(group))
   return Object.fromEntries(
-    [
-      ...Map.groupBy(programs, ({ verdict, stalledMs }) =>
-        stalledMs && verdict !== 'stuck' ? 'stalled' : verdict,
-      ),
-    ].map(([verdict, alike]) => [
+    [...Map.groupBy(programs, countedAs)].map(([verdict, alike]) => [
       verdict,
       { count: alike.length, names: alike.slice(0, maxNames).map(({ group }) => group) },
     ]),
   )
+}
+
+function countedAs(group: GroupRecord): string {
+  const status = statusOf(group)
+  return status === 'catching-up' ? 'keeping-up' : status
 }
 
 function listSome(alerts: readonly AlertRecord[]): Pick<Brief, 'alerts' | 'unlisted'> {

@@ -44,7 +44,7 @@ export function groupRoutes(groups: Groups) {
 /** Apart from the routes above, where every name is that of a group. */
 export function lagRoutes(groups: Groups) {
   return new Hono().get('/', may('read', 'see the groups'), query(lagQuery), async c =>
-    c.json(await groups.lag(c.req.valid('query'), isOpenTo(c, 'group'))),
+    c.json(await groups.lag(c.req.valid('query'), isOpenTo(c, 'group'), isOpenTo(c, 'topic'))),
   )
 }
 

@@ -29,6 +29,9 @@ export function incidentRoutes(incidents: Incidents, silences: Silences) {
     .get('/:id', may('read', 'see incident {id}'), async c =>
       c.json(await incidents.describe(c.req.param('id'))),
     )
+    .get('/:id/status', may('read', 'see incident {id}'), async c =>
+      c.json(await incidents.diagnose(c.req.param('id'))),
+    )
     .put('/:id/acknowledgement', may('write', 'acknowledge incident {id}', options), async c => {
       const keys = await keysOf(c, c.req.param('id'))
       await Promise.all(keys.map(key => silences.add(key, acknowledgedMinutes, visitOf(c).user.name ?? '')))

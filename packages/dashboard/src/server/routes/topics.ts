@@ -1,5 +1,5 @@
 import { Hono } from 'hono'
-import { newTopic, topicChange, topicQuery } from '../../api/topics.ts'
+import { newTopic, topicChange, topicQuery, topicToUndelete } from '../../api/topics.ts'
 import { body, query } from '../http.ts'
 import type { Topics } from '../topics/topics.ts'
 import { isOpenTo, may } from '../users/permissions.ts'
@@ -40,4 +40,20 @@ export function topicRoutes(topics: Topics) {
       await topics.empty(c.req.param('name'))
       return c.json(done)
     })
+}
+
+export function deletedTopicRoutes(topics: Topics) {
+  return new Hono()
+    .get('/', may('read', 'see the deleted topics'), async c =>
+      c.json(await topics.listDeleted(isOpenTo(c, 'topic'))),
+    )
+    .post(
+      '/:name/undelete',
+      may('administer', 'undelete topic {topic:name}'),
+      body(topicToUndelete),
+      async c => {
+        await topics.undelete(c.req.param('name'), c.req.valid('json').topicId)
+        return c.json(done)
+      },
+    )
 }

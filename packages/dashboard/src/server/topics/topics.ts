@@ -4,6 +4,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { serviceTopics } from '@vivarium/monitor/internal/system-topics'
 import type { Election, ElectionResult } from '../../api/elections.ts'
 import type {
+  DeletedTopics,
   NewTopic,
   TopicChange,
   TopicDetails,
@@ -14,9 +15,11 @@ import type {
 import type { HotKeys } from '../../api/usage.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import type { MaskRule } from '../users/masks.ts'
+import { listDeletedTopics, undeleteTopic } from './deleted-topics.ts'
 import { electLeaders } from './elections.ts'
 import { findHotKeys } from './hot-keys.ts'
 import { offsetsByKey } from './partition-offsets.ts'
+import { Retentions } from './retentions.ts'
 
 /** After a measurement, the next one waits ten times as long as this one took. */
 const restPerMeasurement = 10
@@ -44,6 +47,7 @@ const unmeasured: Measured = { ms: 0, starts: new Map(), ends: new Map(), sizes:
 export class Topics {
   readonly #cluster: Cluster
   readonly #admin: Admin
+  readonly #retentions: Retentions
   readonly #manyTopics: number
   readonly #now: () => number
   #topics: readonly TopicInfo[] = []
@@ -62,6 +66,7 @@ export class Topics {
   constructor(cluster: Cluster, options: { manyTopics?: number; nowMs?: () => number } = {}) {
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
+    this.#retentions = new Retentions(this.#admin)
     this.#manyTopics = options.manyTopics ?? manyTopics
     this.#now = options.nowMs ?? (() => performance.now())
   }
@@ -75,10 +80,11 @@ export class Topics {
       .filter(({ row: { name } }) => (query.services === 'true' || !serviceTopics.has(name)) && isOpen(name))
       .map(({ row }) => row)
     const found = all.filter(({ name }) => name.toLowerCase().includes(wanted)).sort(order(query))
+    const rows = found.slice(query.from, query.from + query.count)
     return {
       total: all.length,
       found: found.length,
-      rows: found.slice(query.from, query.from + query.count),
+      rows: query.configs === 'true' ? await this.#retentions.addTo(rows) : rows,
     }
   }
 
@@ -150,6 +156,15 @@ export class Topics {
     this.#changed()
   }
 
+  listDeleted(isOpen: (name: string) => boolean): Promise<DeletedTopics> {
+    return listDeletedTopics(this.#cluster, isOpen)
+  }
+
+  async undelete(name: string, topicId: string): Promise<void> {
+    await undeleteTopic(this.#cluster, name, topicId)
+    this.#changed()
+  }
+
   /** Deletes every record; the topic stays. */
   async empty(name: string): Promise<void> {
     const [topic] = await this.#cluster.refresh([name])
@@ -192,6 +207,7 @@ export class Topics {
   /** Marks the list as outdated after a change. */
   #changed(): void {
     this.#changes++
+    this.#retentions.invalidate()
     this.#listStaleAtMs = 0
     this.#listUsedUntilMs = 0
     this.#numbersStaleAtMs = 0

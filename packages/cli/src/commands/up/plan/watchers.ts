@@ -1,8 +1,10 @@
 import { join } from 'node:path'
 import { adminSecurity, superUsers } from '@vivarium/broker/protected-cluster'
 import { formatAddress } from '@vivarium/platform'
+import { typed } from '../../../installation.ts'
 import { receiverAt } from '../../../webhook.ts'
 import { ownCertificates } from '../protection.ts'
+import { dataFlag } from '../running-cluster.ts'
 import {
   metricsPortDistance,
   type PathBelow,
@@ -68,6 +70,7 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
       }),
     publicUrl: options.publicUrl,
     readOnly: options.readOnly,
+    restartCommand: `${typed.vivarium} restart {name}${dataFlag(options.dataDirectory)}`,
     formatsDirectory: at('formats'),
     tokenFile: dashboardToken(options),
     asksForToken: asksForToken(options),

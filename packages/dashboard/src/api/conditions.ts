@@ -1,0 +1,30 @@
+import type { AlertRecord, BrokersRecord } from '@vivarium/monitor'
+
+/** The parts of an alert that determine its impact on clients. */
+export type Condition = Pick<AlertRecord, 'rule' | 'labels' | 'value' | 'firedAt'>
+
+/** For each rule about partitions, a function that counts the affected partitions in a sample. */
+export const partitionCounts: ReadonlyMap<string, (sample: Partial<BrokersRecord>) => number> = new Map([
+  ['OfflinePartitions', (sample: Partial<BrokersRecord>) => sample.offline?.count ?? 0],
+  ['UnderMinIsr', sample => sample.underMinIsr?.count ?? 0],
+  ['WritesStalled', sample => Math.max(sample.stalled?.count ?? 0, sample.awaitingIsrShrink ?? 0)],
+  ['UnderReplicated', sample => sample.underReplicated?.count ?? 0],
+])
+
+/**
+ * Returns the conditions that hold now. The state of the partitions comes from the newest sample and not from the
+ * alerts, because the value of an alert is refreshed only now and then, and a planned restart suppresses the alert.
+ */
+export function presentConditions(alerts: readonly Condition[], sample: BrokersRecord | null): Condition[] {
+  if (sample === null) return [...alerts]
+  const sampled = Array.from(partitionCounts, ([rule, countIn]) => ({
+    rule,
+    labels: {},
+    value: countIn(sample),
+    firedAt: null,
+  }))
+  return [
+    ...alerts.filter(({ rule }) => !partitionCounts.has(rule)),
+    ...sampled.filter(({ value }) => value > 0),
+  ]
+}

@@ -1,0 +1,100 @@
+/**
+ * Finds out how a server or broker has failed. Pure.
+ *
+ * Only two sources bear on that question: the log of the failed process since its last start, and the error of the
+ * monitor's probe. The other servers log consequences, and a killed process logs nothing, so the absence of a
+ * shutdown is itself the evidence. The first matching row applies.
+ *
+ *     log of the process      probe                 kind
+ *     a fatal error           any                   error
+ *     a graceful shutdown     any                   shutdown
+ *     any                     a response            unregistered
+ *     ends                    connection refused    killed
+ *     cannot tell             connection refused    exited
+ *     continues               timeout               unreachable
+ *     ends, or is unknown     timeout               frozen
+ */
+import { shutdownMessage, startMessage } from '@vivarium/monitor/internal'
+import { failedIn } from '@vivarium/monitor/silencing'
+import type { ClusterEvent } from '../../api/history.ts'
+import type { Failure } from '../../api/incidents.ts'
+import type { Remembered } from '../history/log-kinds.ts'
+import { isWarningOrWorse } from '../history/notable-logs.ts'
+import type { Episode } from './episodes.ts'
+import { eventOf, fatalReason, textOf } from './log-evidence.ts'
+
+const fatalExit =
+  /Severe unrecoverable error|Unable to load database|Fatal error during|Exiting Kafka|exiting abnormally|Shutdown broker because|Encountered fatal fault|Address already in use|EADDRINUSE/i
+const expiredCertificate = /certificate.*expired|CERT_HAS_EXPIRED/i
+const processGone = /ECONNREFUSED/
+const noResponse = /ETIMEDOUT|E(HOST|NET)UNREACH|within \d+ ms/
+/** A fatal error is logged within this time of the moment at which the process stops responding. */
+const fatalWithinMs = 30_000
+const maxShutdownMs = 5 * 60_000
+/** The monitor notices within this time that a process is back. */
+const noticedWithinMs = 10_000
+
+export interface Observations {
+  /** Both lists are ordered by time. */
+  entries: readonly Remembered[]
+  events: readonly ClusterEvent[]
+  /** The ZooKeeper servers that log a graceful shutdown. Apache's servers log nothing when they are stopped. */
+  vivariumServers: ReadonlySet<string>
+}
+
+/** Returns null if the alert is not about a failed process, or if nothing is known beyond its summary. */
+export function failureOf(
+  { alert, endsAt }: Episode,
+  { entries, events, vivariumServers }: Observations,
+): Failure | null {
+  const server = failedIn(alert)
+  if (server === null) return null
+  const {
+    startsAt,
+    annotations: { summary },
+  } = alert
+  const log = entries.filter(entry => entry.server === server)
+  const earlier = events.filter(({ subject, ts }) => subject === server && ts <= startsAt)
+  const startedMs = Math.max(
+    earlier.findLast(({ kind }) => kind === 'restart')?.ts ?? 0,
+    log.findLast(({ ts, message }) => ts <= startsAt && startMessage.test(message))?.ts ?? 0,
+  )
+  // The alert begins later than the failure if the monitor has waited for a planned restart.
+  const downMs = earlier.findLast(({ kind, ts }) => kind === 'down' && ts >= startedMs)?.ts ?? startsAt
+  const logEndsAt = log.findLast(({ ts }) => ts <= startsAt)?.ts ?? null
+  const failure = (kind: Failure['kind'], entry?: Remembered) => ({
+    server,
+    kind,
+    logEndsAt,
+    entry: entry === undefined ? null : eventOf(entry, 1),
+  })
+
+  const sinceStart = log.filter(({ ts }) => ts >= startedMs && ts <= (endsAt ?? Number.POSITIVE_INFINITY))
+  const error = sinceStart.find(
+    entry => Math.abs(entry.ts - downMs) <= fatalWithinMs && isFatal(entry, summary),
+  )
+  if (error !== undefined) return failure('error', error)
+  const shutdown = sinceStart.findLast(
+    ({ ts, message }) => ts <= startsAt && downMs - ts < maxShutdownMs && shutdownMessage.test(message),
+  )
+  if (shutdown !== undefined) return failure('shutdown', shutdown)
+  if (summary.includes('it responds, but')) return failure('unregistered')
+  if (processGone.test(summary)) {
+    const wouldShowShutdown =
+      logEndsAt !== null && (alert.rule === 'BrokerDown' || vivariumServers.has(server))
+    return failure(wouldShowShutdown ? 'killed' : 'exited')
+  }
+  if (!noResponse.test(summary)) return null
+  // A frozen process logs again as soon as it resumes, which is before the monitor notices its return.
+  const certainlyDownUntilMs = (endsAt ?? entries.at(-1)?.ts ?? 0) - noticedWithinMs
+  const keepsLogging = log.some(({ ts }) => ts > startsAt && ts < certainlyDownUntilMs)
+  return failure(keepsLogging ? 'unreachable' : 'frozen')
+}
+
+function isFatal(entry: Remembered, summary: string): boolean {
+  if (!isWarningOrWorse(entry)) return false
+  const text = textOf(entry)
+  // A warning about an expired certificate may be about a client, unless the probe has failed for the same reason.
+  if (entry.level === 'WARN') return expiredCertificate.test(text) && expiredCertificate.test(summary)
+  return entry.level === 'FATAL' || fatalReason.test(text) || fatalExit.test(text)
+}

@@ -1,0 +1,92 @@
+// Chooses the few events that tell the story of an incident. Pure.
+import { episodeOf, impactOf, isLasting, isOutage } from '@vivarium/monitor/internal'
+import { failedIn } from '@vivarium/monitor/silencing'
+import type { ClusterEvent } from '../../api/history.ts'
+import type { LogEvent, TimelineEvent } from '../../api/incidents.ts'
+import type { Diagnosis } from './diagnosis.ts'
+import type { Episode } from './episodes.ts'
+
+const maxKeyEvents = 8
+/** A sample has the time at which its scrape began, which is earlier than the alert that the sample raises. */
+const scrapeMs = 4_000
+/** An election belongs to a failure if it follows within this time, or ends the outage. */
+const failoverMs = 30_000
+
+/** `events` are ordered by time. Returns the key events, the most important first. */
+export function keyEventsOf(
+  { status, involved }: Diagnosis,
+  events: readonly ClusterEvent[],
+  evidence: LogEvent | null,
+  partitions: number,
+): TimelineEvent[] {
+  const { alert, causes } = status
+  const ofCauses = involved.filter(episode =>
+    causes.some(cause => cause.fingerprint === episode.alert.fingerprint),
+  )
+  const outages = involved.filter(episode => isOutage(episode.alert))
+  const transitionsOf = (episodes: readonly Pick<Episode, 'alert'>[]) => {
+    const ids = new Set(episodes.map(episode => episodeOf(episode.alert)))
+    return events.filter(({ incident }) => incident !== undefined && ids.has(incident))
+  }
+  const stopsAndStarts = ofCauses.flatMap(episode => stopAndStartOf(episode, events))
+  const beganMs = Math.min(alert.startsAt, ...stopsAndStarts.map(({ ts }) => ts))
+  const settledMs = Math.max(beganMs + failoverMs, ...outages.map(({ endsAt }) => endsAt ?? 0))
+  const isRelatedElection = ({ kind, ts, subject }: ClusterEvent) => {
+    if (kind !== 'election' || ts < beganMs - scrapeMs || ts > settledMs) return false
+    const rules = subject?.startsWith('broker-')
+      ? /^BrokerDown|Controller/
+      : /^(ServerDown|NoLeader|LeaderChanged|Quorum|Election)/
+    return causes.some(({ rule }) => rules.test(rule))
+  }
+  // A change of a topic's configuration is related if a cause names a partition of that topic.
+  const isRelatedChange = ({ kind, text }: ClusterEvent) => {
+    const topic = kind === 'config' ? / topics\/(\S+)/.exec(text)?.[1] : undefined
+    return topic !== undefined && causes.some(({ annotations }) => annotations.summary.includes(` ${topic}-`))
+  }
+  const { group } = alert.labels
+  const byImportance = [
+    ...transitionsOf([status]),
+    ...outageEvents(outages, partitions),
+    ...(evidence === null ? [] : [evidence]),
+    ...stopsAndStarts,
+    ...events.filter(isRelatedChange),
+    ...transitionsOf(ofCauses),
+    ...events.filter(isRelatedElection),
+    ...transitionsOf(
+      involved.filter(episode => isLasting(episode.alert) && episode.alert.startsAt >= beganMs - scrapeMs),
+    ),
+    ...events.filter(({ subject }) => group !== undefined && subject === group),
+  ]
+  return [...new Set(byImportance)].slice(0, maxKeyEvents)
+}
+
+/** Returns the moments at which a failed process went down and came back, without its earlier and later restarts. */
+function stopAndStartOf({ alert }: Episode, events: readonly ClusterEvent[]): ClusterEvent[] {
+  const failed = failedIn(alert)
+  if (!failed) return []
+  const own = events.filter(({ subject }) => subject === failed)
+  const before = own.findLast(
+    ({ kind, ts }) => (kind === 'down' || kind === 'restart') && ts <= alert.startsAt,
+  )
+  const stop =
+    before?.kind === 'down' ? before : own.find(({ kind, ts }) => kind === 'down' && ts > alert.startsAt)
+  const start = own.find(({ kind, ts }) => kind === 'restart' && ts > alert.startsAt)
+  return [stop, start].filter(event => event !== undefined)
+}
+
+/** Returns the beginning and the end of the outage. A short outage fires no alert, so it has no other events. */
+function outageEvents(outages: readonly Episode[], partitions: number): ClusterEvent[] {
+  if (outages.length === 0) return []
+  const ts = Math.min(...outages.map(({ alert }) => alert.startsAt))
+  const first = outages.map(({ alert }) => alert).filter(({ startsAt }) => startsAt === ts)
+  const beginning: ClusterEvent = { ts, kind: 'down', text: impactOf(first, partitions, 'past')!.text }
+  if (outages.some(({ endsAt }) => endsAt === null)) return [beginning]
+  return [
+    beginning,
+    {
+      ts: Math.max(...outages.map(({ endsAt }) => endsAt!)),
+      kind: 'restart',
+      text: 'The outage ended for clients',
+    },
+  ]
+}

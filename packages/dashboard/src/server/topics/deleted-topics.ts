@@ -1,0 +1,40 @@
+import { type Cluster, KafkaError } from '@vivarium/kafka-client'
+import { listKept, obstacleToUndelete, undelete } from '@vivarium/kafka-client/internal'
+import type { DeletedTopics } from '../../api/topics.ts'
+import { RequestError } from '../http.ts'
+
+const maxListed = 200
+
+/** Lists the deleted topics that the brokers still keep. `isOpen` tells which topics may be shown. */
+export async function listDeletedTopics(
+  cluster: Cluster,
+  isOpen: (name: string) => boolean,
+): Promise<DeletedTopics> {
+  try {
+    const kept = (await listKept(cluster, null)).filter(({ name }) => isOpen(name)).reverse()
+    const topics = kept
+      .slice(0, maxListed)
+      .map(({ name, topicId, deletedMs, expiresMs, sizeBytes, partitions }) => ({
+        name,
+        topicId,
+        deletedMs,
+        expiresMs,
+        sizeBytes,
+        partitions: partitions.length,
+      }))
+    return { topics, total: kept.length, problem: null }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    return { topics: [], total: 0, problem: error.message }
+  }
+}
+
+/** Permissions are checked by name, so the topic id must belong to a topic of that name. */
+export async function undeleteTopic(cluster: Cluster, name: string, topicId: string): Promise<void> {
+  const kept = (await listKept(cluster, name)).find(topic => topic.topicId === topicId)
+  if (kept === undefined)
+    throw new RequestError(404, `The brokers keep no deleted topic ${name} with the id ${topicId}`)
+  const obstacle = await obstacleToUndelete(cluster, kept)
+  if (obstacle !== null) throw new RequestError(409, `Cannot undelete topic ${name}: ${obstacle}`)
+  await undelete(cluster, kept)
+}
