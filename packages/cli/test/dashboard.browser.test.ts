@@ -178,7 +178,7 @@ test('the whole page weighs less than 120 KB', { skip }, async () => {
   await page.close()
 })
 
-test('a topic is created, written to and deleted from the page, each after a confirmation', {
+test('a topic is created, written to, deleted and undeleted from the page, each after a confirmation', {
   skip,
 }, async () => {
   const { page, problems } = await open('topics')
@@ -200,6 +200,12 @@ test('a topic is created, written to and deleted from the page, each after a con
   assert.deepEqual(problems, [])
   await dialog.getByRole('button', { name: 'Delete topic' }).click()
   await shows(page, 'from-the-page is deleted')
+  await page.getByRole('link', { name: 'Deleted (1)' }).click()
+  await page.getByRole('button', { name: 'Undelete from-the-page' }).click()
+  await confirm(page, 'Undelete')
+  await page.getByRole('link', { name: 'Active' }).click()
+  await page.getByRole('row', { name: /^from-the-page .* 7 d delete$/ }).click()
+  await openRecord(page, '{"hello": "world"}')
   assert.deepEqual(withoutNotFound(problems, '/topics/from-the-page'), [])
   await page.close()
 })

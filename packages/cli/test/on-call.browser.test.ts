@@ -132,7 +132,8 @@ test('a group that no longer subscribes to a topic says so, and those offsets ca
   const consuming = consumer.eachRecord(() => {})
   await page.goto(`${origin}/groups/${groupId}`)
   await shows(page, 'The group no longer subscribes to shop.returns')
-  await shows(page, 'keeping up; lag 0')
+  await shows(page, 'keeping up')
+  await shows(page.locator('.figures > div').first(), '0', { exact: true })
   await assertUsable('unsubscribed')
   await page.getByRole('button', { name: 'Delete these offsets …' }).click()
   await page.getByRole('button', { name: 'Delete offsets' }).click()
@@ -163,13 +164,14 @@ test('the link of a notification leads to impact, cause and log, and all works o
   await heading(/fail on (all \d+|\d+ of \d+) partitions/)
   const cause = page.getByRole('region', { name: 'Cause' })
   for (const name of ['broker-1', 'broker-2']) await shows(cause, `${name} is down (connection refused)`)
-  for (const text of [
-    'The configuration of topics/shop.returns changed',
-    'broker-2 stopped responding',
-    'Alert BrokerDown',
-  ])
+  for (const text of ['broker-2 stopped responding', 'Alert BrokerDown'])
     await shows(page.locator('.timeline'), text)
-  await cause.locator('.log-line').waitFor()
+  await shows(cause, /Its log ends at .* without a shutdown/)
+  assert.equal(await cause.locator('.log-line').count(), 0)
+  await shows(page.getByRole('region', { name: 'What to do' }), 'vivarium restart broker-1 --data')
+  const unfold = () => page.getByText(/other events? of that time/).click()
+  await unfold()
+  await shows(page.locator('.other-events'), 'The configuration of topics/shop.returns changed')
   await page.locator('.legend .marks.alert').first().waitFor()
   await assertUsable('incident')
 
@@ -195,6 +197,7 @@ test('the link of a notification leads to impact, cause and log, and all works o
   )
   await shows(page, 'Logs and charts come directly from the monitor')
   await page.goto(generatorURL)
+  await unfold()
   await shows(page.locator('.timeline'), 'The reason comes last')
   await page.getByRole('button', { name: 'Acknowledge', exact: true }).click()
   await shows(page, '; acknowledged')

@@ -149,14 +149,14 @@ job('a chart says that it is loading, and then draws every label whole', '/broke
 
 job('the overview leads from the cluster’s traffic to the charts of its busiest topic', '/', async page => {
   await charts(page, 'Records in', 'Bytes in and out', 'Produce latency, p99', 'Size on disk')
-  const busiest = page.getByRole('row', { name: /^orders / }).getByRole('link')
-  await busiest.waitFor()
+  const busiest = page.getByRole('row', { name: /^orders / })
+  await busiest.hover()
   assert.equal(
-    await page.evaluate(`getComputedStyle(document.querySelector('tbody a')).textDecorationLine`),
+    await page.evaluate(`getComputedStyle(document.querySelector('tr:hover a')).textDecorationLine`),
     'underline',
   )
   await inspect(page, 'overview')
-  await busiest.click()
+  await busiest.getByRole('cell').first().click()
   await page.getByRole('heading', { name: 'orders' }).waitFor()
   await charts(page, 'Records in', 'Bytes in and out', 'Produce latency, mean', 'Size')
   await inspect(page, 'topic-metrics')

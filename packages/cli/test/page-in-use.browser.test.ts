@@ -263,6 +263,27 @@ test('a page with thousands of groups or topics draws only some of them', { skip
   await page.close()
 })
 
+test('the Logs page stays small with hundreds of kinds of long entries', { skip }, async () => {
+  const entry = {
+    ts: Date.now(),
+    server: 'noisy',
+    level: 'INFO',
+    class: 'Fetcher',
+    message: 'fetch request '.repeat(200),
+  }
+  await Promise.all(
+    Array.from({ length: 600 }, (_, n) =>
+      write('zookeeper-logs', 'noisy', { ...entry, template: `${n}`, source: { offset: n } }),
+    ),
+  )
+  await using page = await open('/logs?server=noisy', 1280)
+  await shows(page, '100 of 600 kinds')
+  const elements = Number(await page.evaluate('document.querySelectorAll("*").length'))
+  assert.ok(elements < 1_500, `the page has ${elements} elements`)
+  await page.getByRole('button', { name: 'Show more' }).click()
+  await shows(page, '200 of 600 kinds')
+})
+
 test('the rows of a list stay, and keep the focus, until a search is answered', { skip }, async t => {
   await new Admin(client).alterConsumerGroupOffsets('ordeals', [{ topic: 'orders', partition: 0, offset: 0 }])
   for (const [list, name] of Object.entries({ topics: 'orders', groups: 'ordeals' }))

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { statusOf } from '../src/api/group-status.ts'
 import type { GroupDetails } from '../src/api/groups.ts'
 import { reasonsOf } from '../src/web/group-reasons.ts'
 import { attemptsOf } from '../src/web/job-attempts.ts'
@@ -26,35 +27,42 @@ function group(...partitions: [reader: string | null, lag: number][]): GroupDeta
   }
 }
 
-const unknown = { written: null, read: null }
-
 test('a group that has read everything needs no reason', () => {
-  assert.deepEqual(reasonsOf(group(['a', 0]), unknown, nowMs), ['The group has no lag.'])
+  assert.deepEqual(reasonsOf(group(['a', 0]), nowMs), ['The group has no lag.'])
 })
 
 test('a group without members says so, and how long records have waited', () => {
-  assert.deepEqual(reasonsOf(group([null, 2]), unknown, nowMs), [
+  assert.deepEqual(reasonsOf(group([null, 2]), nowMs), [
     'The group has no members.',
     'The oldest unconsumed record has waited for 2 min.',
   ])
 })
 
-test('what is written is compared with what is read', () => {
-  const [first] = reasonsOf(group(['a', 90]), { written: 120, read: 80 }, nowMs)
-  assert.equal(first, 'The lag is growing: 120/s produced, 80/s consumed.')
-  const [second] = reasonsOf(group(['a', 90]), { written: 10, read: 11 }, nowMs)
-  assert.equal(second, 'It catches up within 2 min: 10/s produced, 11/s consumed.')
+test('the status and its explanation follow the same trend, whatever the slower verdict says', () => {
+  const shown = (direction: 'growing' | 'shrinking', writtenPerSecond: number, readPerSecond: number) => {
+    const trend = { direction, writtenPerSecond, readPerSecond }
+    const look = { verdict: 'keeping-up', lag: 90, members: 1, attempts: null, trend } as const
+    return [statusOf(look), reasonsOf({ ...group(['a', 90]), look }, nowMs)[0]]
+  }
+  assert.deepEqual(shown('growing', 120, 80), [
+    'falling-behind',
+    'The lag is growing: 120/s produced, 80/s consumed.',
+  ])
+  assert.deepEqual(shown('shrinking', 10, 11), [
+    'catching-up',
+    'It catches up within 2 min: 10/s produced, 11/s consumed.',
+  ])
 })
 
 test('the slowest member and the fullest partition are named if they stand out', () => {
-  const reasons = reasonsOf(group(['a', 9], ['b', 90], ['b', 1], [null, 0]), unknown, nowMs)
-  assert.equal(reasons[0], 'b is the slowest: 91 % of the lag.')
-  assert.match(reasons[1]!, /^orders-1 has 90 % of the lag/)
-  assert.equal(reasonsOf(group(['a', 10], ['b', 10]), unknown, nowMs).length, 1)
+  const reasons = reasonsOf(group(['a', 9], ['b', 90], ['b', 1], [null, 0]), nowMs)
+  assert.equal(reasons[0], 'b is the slowest: 91% of the lag.')
+  assert.match(reasons[1]!, /^orders-1 has 90% of the lag/)
+  assert.equal(reasonsOf(group(['a', 10], ['b', 10]), nowMs).length, 1)
 })
 
 test('no member of a queue is the slowest, because its jobs wait for all of them', () => {
-  const [only, ...more] = reasonsOf({ ...group(['a', 0], ['b', 90]), isQueue: true }, unknown, nowMs)
+  const [only, ...more] = reasonsOf({ ...group(['a', 0], ['b', 90]), isQueue: true }, nowMs)
   assert.deepEqual([only?.slice(0, 22), more], ['The oldest unconsumed ', []])
 })
 
@@ -71,5 +79,5 @@ test('a job that was given back waits for its next attempt, and one that nobody 
 })
 
 test('a partition that no member reads is named', () => {
-  assert.equal(reasonsOf(group(['a', 0], [null, 4]), unknown, nowMs)[0], 'No member is assigned orders-1.')
+  assert.equal(reasonsOf(group(['a', 0], [null, 4]), nowMs)[0], 'No member is assigned orders-1.')
 })

@@ -1,15 +1,78 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AlertRecord, BrokersRecord, MetricsRecord } from '@vivarium/monitor'
-import { configEvents, rankLogs } from '../src/server/alerts/log-evidence.ts'
+import { failureOf } from '../src/server/alerts/failures.ts'
+import { configEvents, evidenceFor, rankLogs } from '../src/server/alerts/log-evidence.ts'
 import { brokerEvents, serverEvents } from '../src/server/history/events.ts'
 import type { Remembered } from '../src/server/history/log-kinds.ts'
+import { NotableLogs } from '../src/server/history/notable-logs.ts'
 
 const startsAt = 1_000_000
 const alert = (rule: string, labels: Record<string, string>) => ({ rule, labels, startsAt }) as AlertRecord
 const brokerDown = alert('BrokerDown', { broker: 'broker-1' })
 const entry = (seconds: number, server: string, level: string, message: string, stack?: string) =>
   ({ ts: startsAt + seconds * 1_000, server, level, message, stack, template: message }) as Remembered
+
+/** Returns how broker-1, or the subject of another alert, has failed according to a log and the error of the probe. */
+function failure(entries: Remembered[], error = 'ECONNREFUSED', down = brokerDown) {
+  const episode = {
+    alert: { ...down, annotations: { summary: error } } as AlertRecord,
+    isOpen: true,
+    endsAt: null,
+  }
+  return failureOf(episode, { entries, events: [], vivariumServers: new Set(['ours']) })
+}
+
+test('a killed broker’s evidence is the end of its log, and not what it or other servers logged nearby', () => {
+  const entries = [
+    entry(-90, 'broker-1', 'INFO', '[KafkaServer id=1] shutting down'),
+    entry(-80, 'broker-1', 'INFO', '[KafkaServer id=1] started'),
+    entry(-55, 'broker-1', 'INFO', '[ReplicaFetcherThread-0-2]: Shutting down'),
+    entry(-9, 'broker-1', 'ERROR', 'Error processing append operation on partition orders-0'),
+    entry(-4, 'broker-1', 'WARN', 'Failed authentication: the certificate has expired'),
+    entry(-1, 'server-2', 'INFO', 'Have quorum of supporters'),
+    entry(0, 'broker-2', 'WARN', 'Error in response for fetch request'),
+  ]
+  assert.deepEqual(failure(entries), {
+    server: 'broker-1',
+    kind: 'killed',
+    logEndsAt: startsAt - 4_000,
+    entry: null,
+  })
+  assert.equal(evidenceFor(brokerDown, entries), null)
+})
+
+test('a shutdown, a hang, a network fault and a lost registration are told apart', () => {
+  const routine = (...times: number[]) => times.map(at => entry(at, 'broker-1', 'INFO', 'Rolled'))
+  const timeout = 'no response within 3000 ms'
+  assert.equal(
+    failure([entry(-62, 'broker-1', 'INFO', '[KafkaServer id=1] shutting down')])?.kind,
+    'shutdown',
+  )
+  assert.equal(failure(routine(-5), timeout)?.kind, 'frozen')
+  assert.equal(failure(routine(-5, 5, 20), timeout)?.kind, 'unreachable')
+  assert.equal(failure(routine(-5), 'it responds, but is not registered')?.kind, 'unregistered')
+  assert.equal(failure(routine(-5), 'authentication failed'), null)
+})
+
+test('a process is called killed only if its log would have shown a shutdown', () => {
+  const kindOf = (server: string) =>
+    failure([entry(-5, server, 'INFO', 'Snapshotting')], 'ECONNREFUSED', alert('ServerDown', { server }))
+      ?.kind
+  assert.deepEqual([kindOf('ours'), kindOf('apache'), failure([])?.kind], ['killed', 'exited', 'exited'])
+})
+
+test('the last entry before a silence outlasts a flood of warnings', () => {
+  const logs = new NotableLogs()
+  logs.add({ ...entry(0, 'broker-1', 'INFO', 'last before the crash'), id: 'last' })
+  logs.add({ ...entry(9, 'broker-1', 'INFO', 'starting'), id: 'next' })
+  for (let n = 0; n < 13_000; n++)
+    logs.add({ ...entry(10 + n / 1_000, 'broker-2', 'WARN', 'fetch'), id: `${n}` })
+  assert.deepEqual(
+    logs.until(startsAt).map(({ id }) => id),
+    ['last'],
+  )
+})
 
 test('the evidence is the reason of the failure, not the loudest or the nearest entry', () => {
   const noise = [0, 1, 2].map(seconds => entry(seconds, 'broker-2', 'WARN', 'Error in fetch from replica 1'))
@@ -20,11 +83,9 @@ test('the evidence is the reason of the failure, not the loudest or the nearest 
     'Error while appending',
     'IOException: No space left on device',
   )
-  const { events, evidence } = rankLogs(
-    [reason, entry(0, 'broker-1', 'INFO', 'Rolled'), ...noise],
-    [brokerDown],
-  )
-  assert.equal(evidence?.stack, reason.stack)
+  const entries = [reason, entry(0, 'broker-1', 'INFO', 'Rolled'), ...noise]
+  const events = rankLogs(entries, [brokerDown])
+  assert.equal(failure(entries)?.entry?.stack, reason.stack)
   assert.deepEqual(
     events.map(({ count }) => count),
     [1, 3],
@@ -41,25 +102,22 @@ test('the entry that raised an alert is its evidence, whatever else that server 
     ['SessionExpiryBurst', 'INFO', 'Expiring session 0x1, timeout of 4000ms exceeded'],
   ] as const) {
     const entries = [...others, entry(0, 'host2', level, message)]
-    assert.equal(rankLogs(entries, [alert(rule, { server: 'host2' })]).evidence?.message, message)
+    assert.equal(evidenceFor(alert(rule, { server: 'host2' }), entries)?.message, message)
   }
 })
 
 test('an election shortly before is no evidence for a slow disk', () => {
   const fsync = entry(0, 'host2', 'WARN', 'fsync-ing the write ahead log in SyncThread:2 took 1700ms')
   const election = entry(-9, 'host2', 'INFO', 'Have quorum of supporters, sids: [[2, 1]]')
-  const { evidence } = rankLogs([election, fsync], [alert('DiskSlow', { server: 'host2' })])
+  const evidence = evidenceFor(alert('DiskSlow', { server: 'host2' }), [election, fsync])
   assert.equal(evidence?.message, fsync.message)
 })
 
 test('entries about something else are no evidence', () => {
   const old = entry(-150, 'broker-1', 'ERROR', 'No space left on device')
-  assert.equal(
-    rankLogs([old, entry(0, 'server-1', 'WARN', 'Too many connections')], [brokerDown]).evidence,
-    null,
-  )
+  assert.equal(failure([old, entry(0, 'server-1', 'WARN', 'Too many connections')])?.entry, null)
   const stuck = alert('ConsumerStuck', { group: 'billing' })
-  assert.equal(rankLogs([{ ...old, ts: startsAt }], [stuck]).evidence, null)
+  assert.equal(evidenceFor(stuck, [{ ...old, ts: startsAt }]), null)
 })
 
 test('a configuration change that every broker logs is one event', () => {
@@ -80,13 +138,13 @@ test('restarts and elections are found, also if no sample saw the process down',
     server(70_000, 'leader', 2_000),
   ]
   assert.deepEqual(serverEvents(servers), [
-    { ts: 68_000, kind: 'restart', text: 'server-1 restarted' },
-    { ts: 70_000, kind: 'election', text: 'server-1 was elected ZooKeeper leader' },
+    { ts: 68_000, kind: 'restart', subject: 'server-1', text: 'server-1 restarted' },
+    { ts: 70_000, kind: 'election', subject: 'server-1', text: 'server-1 was elected ZooKeeper leader' },
   ])
   const broker = (reads: number, ts: number) =>
     ({ ts, brokers: [{ id: 1, isUp: true, counters: { reads } }] }) as BrokersRecord
   assert.deepEqual(brokerEvents([50, 60, 2].map(broker)), [
-    { ts: 2, kind: 'restart', text: 'broker-1 restarted' },
+    { ts: 2, kind: 'restart', subject: 'broker-1', text: 'broker-1 restarted' },
   ])
 })
 
@@ -106,14 +164,14 @@ test('entries rank by what they say, by their server and level, and then by thei
   const causes = [brokerDown, { ...alert('ErrorBurst', {}), startsAt: startsAt + 300_000 }]
   const hidden = entry(0, 'broker-1', 'INFO', 'Not Stopping: yet')
   assert.deepEqual(
-    rankLogs([hidden, ...ranked.toReversed()], causes).events.map(one => one.message),
+    rankLogs([hidden, ...ranked.toReversed()], causes).map(one => one.message),
     ranked.map(one => one.message),
   )
   assert.deepEqual(
-    ranked.map(one => Number(rankLogs([one], causes).evidence !== null)),
-    [1, 1, 1, 1, 1, 1, 1, 0, 0, 0],
+    ranked.flatMap(candidate => failure([candidate])?.entry ?? []),
+    [],
+    'a high rank is not evidence',
   )
-  assert.notEqual(rankLogs([ranked[8]!], [alert('NoLeader', {})]).evidence, null)
 })
 
 test('a repeated entry is shown once: the first since the start, or else the last, with a bounded stack', () => {
@@ -121,7 +179,7 @@ test('a repeated entry is shown once: the first since the start, or else the las
     rankLogs(
       times.map(at => entry(at, 's', 'WARN', 'x', 's'.repeat(2_001))),
       [brokerDown],
-    ).events
+    )
   const expected = {
     server: 's',
     level: 'WARN',
@@ -138,7 +196,7 @@ test('only the entries of its own server have raised an alert', () => {
   const entries = ['host1', 'host2'].map(server =>
     entry(0, server, 'INFO', 'Expiring session 0x1, timeout of 4000ms exceeded'),
   )
-  const { events } = rankLogs(entries, [brokerDown, alert('SessionExpiryBurst', { server: 'host2' })])
+  const events = rankLogs(entries, [brokerDown, alert('SessionExpiryBurst', { server: 'host2' })])
   assert.deepEqual(
     events.map(({ server }) => server),
     ['host2'],

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { AlertRecord } from '@vivarium/monitor'
 import { Incidents } from '../src/server/alerts/incidents.ts'
+import { alertEvents } from '../src/server/history/events.ts'
+import { stepsFor } from '../src/web/incident-advice.ts'
 
 /** Times are seconds after the start of the first alert. */
 const ms = (seconds: number) => 1_000_000_000 + seconds * 1_000
@@ -28,7 +30,14 @@ function episode(
   return [
     { ...common, state: 'pending', ts: ms(start), firedAt: null, value: 9 },
     firedAt !== null && { ...common, state: 'firing', ts: firedAt, firedAt },
-    end !== null && { ...common, state: 'resolved', ts: ms(end), firedAt, endsAt: ms(end), value: null },
+    end !== null && {
+      ...common,
+      state: fired === null ? 'inactive' : 'resolved',
+      ts: ms(end),
+      firedAt,
+      endsAt: ms(end),
+      value: null,
+    },
   ].flatMap(one => (one ? ({ ...one, ...more } as AlertRecord) : []))
 }
 
@@ -40,6 +49,8 @@ function pageOf(
     isOpen = false,
     changes = [] as number[],
     logged = [] as number[],
+    sample = {},
+    events = [] as { ts: number }[],
     id = `${records[0]?.rule}-${ms(0)}`,
   } = {},
 ) {
@@ -58,14 +69,14 @@ function pageOf(
   }))
   const history = {
     transitions: within(records),
-    events: within(changes.map(at => ({ ts: ms(at), kind: 'restart' }))),
-    logs: (range: never) => ({ between: within(within(entries)(range)) }),
+    events: within([...events, ...changes.map(at => ({ ts: ms(at), kind: 'restart' }))]),
+    notableLogs: within(entries),
   }
   const live = {
     snapshot: () => ({
       alerts: isOpen ? records : [],
       history: [],
-      brokers: isOpen ? { partitions: 40 } : null,
+      brokers: isOpen ? { partitions: 40, ...sample } : null,
     }),
   }
   return new Incidents(history as never, live as never).describe(id)
@@ -167,4 +178,91 @@ test('the page of a stuck consumer links to its record', async t => {
   })
   assert.equal(await recordOf('ConsumerLag', summary), null)
   assert.equal(await recordOf('ConsumerStuck', `${summary} is the name of a group`), null)
+})
+
+const brokerDown = (end: number | null) =>
+  episode('BrokerDown', 0, 5, end, {
+    labels: { broker: 'broker-1' },
+    annotations: { summary: 'broker-1 is down (ECONNREFUSED)' },
+  })
+
+test('an outage that is over is stated in the past tense with its duration, although the broker is still down', async t => {
+  const records = [...brokerDown(null), ...episode('OfflinePartitions', 0, null, 12)]
+  const { present, worst } = await pageOf(t, records, {
+    now: 57,
+    isOpen: true,
+    sample: { underReplicated: { count: 30 } },
+  })
+  assert.deepEqual(present, {
+    text: 'Reads and writes continue, with a replica missing on 30 of 40 partitions',
+    isOutage: false,
+  })
+  assert.deepEqual(worst, {
+    text: 'Reads and writes failed on 9 of 40 partitions',
+    isOutage: true,
+    startsAt: ms(0),
+    durationMs: 12_000,
+  })
+  assert.equal((await pageOf(t, brokerDown(60))).present, null)
+})
+
+test('the present impact comes from the newest sample, and is shown for as long as the outage outlasts the alert', async t => {
+  const records = [...brokerDown(20), ...episode('OfflinePartitions', 0, 15, null, { value: 9 })]
+  const { present } = await pageOf(t, records, { now: 30, isOpen: true, sample: { offline: { count: 2 } } })
+  assert.deepEqual(present, { text: 'Reads and writes fail on 2 of 40 partitions', isOutage: true })
+})
+
+test('writes count as failing while a dead follower is still in the ISR', async t => {
+  const { present } = await pageOf(t, brokerDown(null), {
+    now: 6,
+    isOpen: true,
+    sample: { awaitingIsrShrink: 4 },
+  })
+  assert.equal(present?.text, 'Writes with acks=all time out on 4 of 40 partitions')
+})
+
+test('a lost quorum is a cause beside the failed broker, but an election is not', async t => {
+  for (const rule of ['ControllerQuorumLost', 'NoLeader']) {
+    const causesWith = async (quorum: AlertRecord[]) =>
+      (
+        await pageOf(t, [...brokerDown(90), ...episode('OfflinePartitions', 0, 15, 90), ...quorum])
+      ).causes.map(cause => cause.rule)
+    assert.deepEqual(await causesWith(episode(rule, 2, 12, 80)), ['BrokerDown', rule])
+    assert.deepEqual(await causesWith(episode(rule, 2, null, 8)), ['BrokerDown'])
+  }
+})
+
+test('the key events tell the story of this incident, without earlier restarts or other alerts', async t => {
+  const records = [
+    ...brokerDown(60),
+    ...episode('OfflinePartitions', 1, null, 12),
+    ...episode('FsyncSlow', -9, -9, 30),
+  ]
+  const change = (at: number, kind: string, subject: string) => ({ ts: ms(at), kind, subject })
+  const events = [
+    ...alertEvents(records),
+    change(-90, 'down', 'broker-1'),
+    change(-80, 'restart', 'broker-1'),
+    change(-1, 'down', 'broker-1'),
+    change(3, 'election', 'server-2'),
+    change(11, 'election', 'broker-2'),
+    change(59, 'restart', 'broker-1'),
+  ]
+  const { timeline } = await pageOf(t, records, { events, logged: [-2, 2] })
+  assert.deepEqual(
+    timeline.filter(({ isKey }) => isKey).map(({ ts }) => seconds(ts)),
+    [-1, 1, 5, 11, 12, 59, 60],
+  )
+})
+
+test('the advice offers a restart command only if the deployment has one, and ends with the incident', async t => {
+  const commandsOf = async (end: number | null, restartCommand: string | undefined) => {
+    const incident = await pageOf(t, brokerDown(end), { isOpen: true })
+    return stepsFor(incident, incident.failures, { restartCommand, mayAdminister: true }).map(
+      step => step.command,
+    )
+  }
+  assert.deepEqual(await commandsOf(null, 'restart {name}'), ['restart broker-1'])
+  assert.deepEqual(await commandsOf(null, undefined), [undefined])
+  assert.deepEqual(await commandsOf(60, 'restart {name}'), [])
 })

@@ -82,3 +82,16 @@ test('a topic is skewed if one partition has three times the records of the othe
   for (const counts of [[5_000], [0, 0], [20, 0, 0], [500, 300, 200]])
     assert.equal(skewOf(counts), null, `${counts}`)
 })
+
+test('availability is the share of the canary’s successful checks, without the step in which the monitor restarted', () => {
+  const samples = [
+    [0, 0],
+    [10, 0],
+    [20, 5],
+    [4, 0],
+  ].map(([checks, failures], at) => ({ ts: at * 6_000, canary: { checks, failures } }))
+  assert.deepEqual(clusterSeries(samples as never, 6_000, () => true).availability, {
+    overall: 0.75,
+    values: [1, 0.5, null],
+  })
+})

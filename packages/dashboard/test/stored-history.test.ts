@@ -140,3 +140,36 @@ test('a group is shown with what was written for it, what it read, and its dista
   assert.equal(points[0]!.lag, ((points[0]!.ts - nightMs) / 1000) * 4)
   assert.deepEqual((await past.group('unknown', { from: nightMs, to: nightMs + 60_000 })).points, [])
 })
+
+/** Asks for everything that an incident page shows. */
+function loadIncidentPage(history: History, range: { from: number; to: number }) {
+  return Promise.all([
+    history.events(range),
+    history.charts(range),
+    history.notableLogs(range, range.from + 180_000),
+  ])
+}
+
+test('an open page reads a past time only once', async t => {
+  const requests = t.mock.method(client, 'broker')
+  const range = { from: nightMs + 600_000, to: nightMs + 900_000 }
+  const load = () => Promise.all([loadIncidentPage(past, range), past.group('shop', range)])
+  const first = await load()
+  assert.notEqual(requests.mock.callCount(), 0)
+  requests.mock.resetCalls()
+  assert.deepEqual(await load(), first)
+  assert.equal(requests.mock.callCount(), 0)
+})
+
+test('a time that memory covers is not read from the cluster at all', async t => {
+  const recent = new RecentHistory(nightMs)
+  recent.addTransition({ id: 'first', ts: nightMs } as AlertRecord)
+  for (let ts = nightMs; ts < nightMs + hourMs; ts += 6_000) {
+    recent.addServer({ ts, server: 'server-1', role: 'leader', values: {} } as MetricsRecord)
+    recent.addBrokers({ ts, written: ts } as BrokersRecord)
+  }
+  const requests = t.mock.method(client, 'broker')
+  const history = new History(new StoredHistory(client), recent)
+  const [, charts] = await loadIncidentPage(history, { from: nightMs + 60_000, to: nightMs + 360_000 })
+  assert.deepEqual([charts.throughput.length, requests.mock.callCount()], [51, 0])
+})

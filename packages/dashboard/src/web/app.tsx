@@ -1,13 +1,14 @@
-import { useEffect } from 'preact/hooks'
+import { Search } from 'lucide-preact'
 import { groupIdIn } from '../api/group-path.ts'
 import { Account } from './components/account.tsx'
 import { ClusterBar } from './components/cluster-bar.tsx'
-import { DialogButton, Dialogs } from './components/dialog.tsx'
+import { DialogButton, Dialogs, openDialog } from './components/dialog.tsx'
 import { Empty, PageHead } from './components/page.tsx'
 import { RangeSwitch } from './components/range-switch.tsx'
+import { Sidebar } from './components/sidebar.tsx'
 import { span } from './format.ts'
-import { Keys } from './keyboard.tsx'
-import { bypass, cluster, freshness, live, loud, me, whyHidden } from './live.ts'
+import { Keys, openPalette } from './keyboard.tsx'
+import { bypass, freshness, live, me, whyHidden } from './live.ts'
 import { path } from './location.ts'
 import { Access } from './pages/access.tsx'
 import { Alerts } from './pages/alerts.tsx'
@@ -25,79 +26,44 @@ import { Subject } from './pages/subject.tsx'
 import { Topic } from './pages/topic.tsx'
 import { Topics } from './pages/topics.tsx'
 import { ZooKeeper } from './pages/zookeeper.tsx'
-import { setTheme, theme, themes } from './theme.ts'
 
-const pages = [
-  ['', 'Overview'],
-  ['brokers', 'Brokers'],
-  ['topics', 'Topics'],
-  ['groups', 'Groups'],
-  ['flow', 'Flow'],
-  ['schemas', 'Schemas'],
-  ['streams', 'Streams'],
-  ['access', 'Access'],
-  ['zookeeper', 'ZooKeeper'],
-  ['logs', 'Logs'],
-  ['alerts', 'Alerts'],
-] as const
+/** The paths of the pages whose content depends on the time range. */
+const usesTimeRange = /^(|zookeeper|logs|alerts|incidents(\/.*)?|groups\/.*|(topics|brokers)\/.*\/metrics)$/
 
 export function App() {
-  const [page = ''] = path.value
-  const alerts = loud.value.length
-  // In a narrow window, the list of pages scrolls sideways: keeps the current page visible.
-  useEffect(() => {
-    const here = document.querySelector('.frame [aria-current]')
-    here?.scrollIntoView({ block: 'nearest', inline: 'center' })
-  }, [page, alerts > 0])
   return (
     <>
       <a class="skip" href="#main">
         Skip to the page
       </a>
-      <header class="frame">
-        <a class="brand" href="/">
-          <img src="/icon.svg" alt="" width="20" height="20" />
-          <strong>Vivarium</strong>
-          <span class="soft">{cluster.value === 'vivarium' ? '' : cluster.value}</span>
-        </a>
-        <nav aria-label="Pages">
-          {pages
-            .filter(([name]) => whyHidden(`/${name}`) === null)
-            .map(([name, text]) => (
-              <a
-                key={name}
-                href={`/${name}`}
-                aria-current={(page === 'incidents' ? 'alerts' : page) === name ? 'page' : undefined}
-              >
-                {text}
-                {name === 'alerts' && alerts > 0 ? (
-                  <span class="count">
-                    {alerts}
-                    <span class="hidden"> firing</span>
-                  </span>
-                ) : null}
-              </a>
-            ))}
-        </nav>
-        <div class="status">
-          <RangeSwitch />
-          <Freshness />
-          {me.value.name === null ? null : (
-            <DialogButton text={me.value.name} class="quiet me" dialog={<Account />} />
-          )}
-          <div class="switches">
-            <ThemeSwitch />
-            <DialogButton text="Keys" class="quiet" dialog={<Keys />} />
-          </div>
-        </div>
-      </header>
-      <main id="main">
-        <ClusterBar />
-        <Bypass />
-        <Page />
-      </main>
+      <Sidebar onKeys={() => openDialog(<Keys />)} />
+      <div class="workspace">
+        <TopBar />
+        <main id="main">
+          <ClusterBar />
+          <Bypass />
+          <Page />
+        </main>
+      </div>
       <Dialogs />
     </>
+  )
+}
+
+function TopBar() {
+  return (
+    <section class="top-bar" aria-label="Toolbar">
+      <button type="button" class="find" aria-haspopup="dialog" onClick={openPalette}>
+        <Search />
+        <span>Search the cluster</span>
+        <kbd class="wide">Ctrl K</kbd>
+      </button>
+      {usesTimeRange.test(path.value.join('/')) ? <RangeSwitch /> : null}
+      <Freshness />
+      {me.value.name === null ? null : (
+        <DialogButton text={me.value.name} class="quiet" dialog={<Account />} />
+      )}
+    </section>
   )
 }
 
@@ -180,14 +146,5 @@ function Bypass() {
         ? 'Logs and charts come directly from the monitor while Kafka fails, and may lack earlier times. Consumer lag is out of date.'
         : `Logs and charts are frozen, because neither Kafka nor the monitor provides them: ${problem}`}
     </p>
-  )
-}
-
-function ThemeSwitch() {
-  const next = themes[(themes.indexOf(theme.value) + 1) % themes.length]!
-  return (
-    <button type="button" class="quiet" title={`Switch to ${next}`} onClick={() => setTheme(next)}>
-      {{ system: 'System colours', light: 'Light', dark: 'Dark' }[theme.value]}
-    </button>
   )
 }

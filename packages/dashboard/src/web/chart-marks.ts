@@ -10,7 +10,30 @@ const lastHour = { from: '0', to: '0' }
 const marks: Signal<readonly ClusterEvent[]> = signal([])
 let polling: { key: string; charts: number; stop(): void } | null = null
 
-/** The alerts and restarts of the chosen time. All charts of a page share one request. */
+/** Selects the events that concern a chart. */
+export type Concern = (event: ClusterEvent) => boolean
+
+export const lagRules = [
+  'ConsumerStuck',
+  'ConsumerFallingBehind',
+  'ConsumerLag',
+  'GroupEmpty',
+  'OffsetRewound',
+]
+
+/** Selects the alerts of some rules, optionally only the alerts about one subject. */
+export function alertsOf(rules: readonly string[], subject?: string): Concern {
+  return event =>
+    event.kind === 'alert' &&
+    rules.includes(event.rule ?? '') &&
+    (subject === undefined || event.subject === subject)
+}
+
+export function stopsAndStartsOf(names: readonly string[]): Concern {
+  return ({ kind, subject = '' }) => (kind === 'down' || kind === 'restart') && names.includes(subject)
+}
+
+/** The events of the chosen time. All charts of a page share one request. */
 export function useMarks(): readonly ClusterEvent[] {
   const chosen = range.value
   const key = chosen?.key ?? ''
@@ -21,8 +44,7 @@ export function useMarks(): readonly ClusterEvent[] {
         const events = await ask(api.history.events.$get({ query: chosen?.bounds() ?? lastHour })).catch(
           () => null,
         )
-        if (events !== null && polling?.key === key)
-          marks.value = events.filter(({ kind }) => kind === 'alert' || kind === 'restart' || kind === 'down')
+        if (events !== null && polling?.key === key) marks.value = events
       })
       polling = { key, charts: 0, stop }
     }

@@ -24,7 +24,7 @@ export function bytes(value: number | null | undefined): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB']
   const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, value)) / 3))
   const scaled = value / 1000 ** power
-  return `${power === 0 || scaled >= 100 ? Math.round(scaled) : scaled.toFixed(1)} ${units[power]}`
+  return `${power === 0 || scaled >= 10 ? Math.round(scaled) : scaled.toFixed(1)} ${units[power]}`
 }
 
 /** `12/s`; `0` for zero. */
@@ -46,11 +46,18 @@ export function percent(share: number): string {
   return share > 0 && share < 0.005 ? '<1%' : `${Math.round(share * 100)}%`
 }
 
+/** `99.95%` for 0.9995. Rounds down, so that only an availability without any failure reads 100%. */
+export function availability(share: number): string {
+  return `${Math.floor(share * 10_000 + 1e-9) / 100}%`
+}
+
 /** `3.2 ms` */
 export function ms(value: number | null | undefined): string {
   if (value == null) return '–'
   if (value === 0) return '0'
   if (value < 0.95) return `${Number(value.toFixed(2))} ms`
+  if (value >= 9_950) return span(value)
+  if (value >= 1_000) return `${(value / 1000).toFixed(1)} s`
   return `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`
 }
 

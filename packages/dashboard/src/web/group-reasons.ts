@@ -1,39 +1,24 @@
-import type { GroupDetails, GroupPartition } from '../api/groups.ts'
-import { count, counted, partitionName, rate, span } from './format.ts'
+import { catchUpMs, statusOf } from '../api/group-status.ts'
+import type { GroupDetails, GroupLook, GroupPartition } from '../api/groups.ts'
+import { counted, partitionName, percent, rate, span } from './format.ts'
 
-/** Records/s that are produced to a group's partitions, and that it consumes; null if they are not known. */
-export interface GroupRates {
-  written: number | null
-  read: number | null
-}
-
-/** A difference of this share is noise: consumers commit in steps. */
-const noise = 0.05
 /** One member or partition stands out if it has more than this share of the waiting records. */
 const standsOut = 0.5
 const maxStalled = 3
 
 /** Explains in sentences why a group lags, the most important reason first. */
-export function reasonsOf(group: GroupDetails, { written, read }: GroupRates, nowMs: number): string[] {
+export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
   const { members, look } = group
   const partitions = subscribedOf(group)
   const waiting = partitions.filter(partition => (lagOf(partition) ?? 0) > 0)
   const lag = sumOf(waiting)
-  if (lag === 0) return ['The group has no lag.']
+  // The monitor's sample, whose lag the page shows, is some seconds older than the offsets.
+  if (lag === 0) return look?.lag ? [] : ['The group has no lag.']
   const reasons: string[] = []
   const orphans = waiting.filter(({ reader }) => reader === null)
   if (members.length === 0) reasons.push('The group has no members.')
   else if (orphans.length > 0) reasons.push(`No member is assigned ${named(orphans)}.`)
-  if (members.length > 0 && written !== null && read !== null) {
-    const flow = `${rate(written)} produced, ${rate(read)} consumed`
-    if (read === 0 && look?.verdict === 'keeping-up' && !look.stalledMs)
-      reasons.push(`No offsets were committed in the last seconds; ${rate(written)} produced.`)
-    else if (read === 0) reasons.push(`Nothing is being consumed; ${rate(written)} produced.`)
-    else if (written > read * (1 + noise)) reasons.push(`The lag is growing: ${flow}.`)
-    else if (read > written * (1 + noise))
-      reasons.push(`It catches up within ${span((lag / (read - written)) * 1000)}: ${flow}.`)
-    else reasons.push(`The lag is steady: ${flow}.`)
-  }
+  if (members.length > 0 && look?.trend !== undefined) reasons.push(trendInWords(look, look.trend))
   const slowest = slowestMember(group)
   if (slowest !== null && members.length > 1 && slowest.lag > lag * standsOut)
     reasons.push(`${slowest.clientId} is the slowest: ${percent(slowest.lag / lag)} of the lag.`)
@@ -43,7 +28,9 @@ export function reasonsOf(group: GroupDetails, { written, read }: GroupRates, no
       `${named([fullest])} has ${percent(lagOf(fullest)! / lag)} of the lag: its keys occur more often, or its records take longer.`,
     )
   const oldest = oldestOf(partitions)
-  if (oldest !== null) reasons.push(`The oldest unconsumed record has waited for ${span(nowMs - oldest)}.`)
+  // The page shows the monitor's time lag as a figure, if the monitor has reported it.
+  if (oldest !== null && look?.oldestMs === undefined)
+    reasons.push(`The oldest unconsumed record has waited for ${span(nowMs - oldest)}.`)
   return reasons
 }
 
@@ -106,6 +93,16 @@ function named(partitions: readonly GroupPartition[]): string {
   return others.length === 0 ? first! : `${first} and ${counted(others.length, 'other partition')}`
 }
 
-function percent(share: number): string {
-  return `${count(Math.round(share * 100))} %`
+function trendInWords(
+  look: GroupLook,
+  { direction, writtenPerSecond, readPerSecond }: NonNullable<GroupLook['trend']>,
+): string {
+  const status = statusOf(look)
+  if (status === 'stuck' || status === 'stalled') return 'At least one partition with lag gets no commits.'
+  const flow = `${rate(writtenPerSecond)} produced, ${rate(readPerSecond)} consumed`
+  if (direction === 'growing') return `The lag is growing: ${flow}.`
+  if (direction === 'shrinking') return `It catches up within ${span(catchUpMs(look)!)}: ${flow}.`
+  return status === 'falling-behind'
+    ? `The lag has grown over the last minutes; now ${flow}.`
+    : `The lag is steady: ${flow}.`
 }

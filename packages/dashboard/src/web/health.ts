@@ -1,4 +1,5 @@
 import { episodeOf, outageOf, plainSummary } from '@vivarium/monitor/internal'
+import { presentConditions } from '../api/conditions.ts'
 import type { Brief, BrokerView } from '../api/live.ts'
 import type { Part } from '../api/parts.ts'
 import { entriesOf } from './alert-entries.ts'
@@ -13,6 +14,8 @@ export interface Statement {
   state: State
   text: string
   detail: string
+  /** A shorter `text` for a tile, whose figure already has the numbers. */
+  note?: string
   href: string
 }
 
@@ -63,11 +66,12 @@ export function partsOf(
 
 /** How clients fail now; null if they do not. */
 export function outageIn({ alerts, brokers: record }: Brief): string | null {
-  return outageOf(alerts, record?.partitions ?? 0)
+  return outageOf(presentConditions(alerts, record), record?.partitions ?? 0)
 }
 
 export function alertStatements({ alerts: all, unlisted }: Brief, nowMs: number): Statement[] {
-  return entriesOf(all.filter(({ state }) => state === 'firing')).map(({ alert, follows, alike }) => {
+  const needAttention = all.filter(({ state, severity }) => state === 'firing' && severity !== 'info')
+  return entriesOf(needAttention).map(({ alert, follows, alike }) => {
     const others = alike.length === 0 ? 0 : alike.length + (unlisted[`firing ${alert.rule}`] ?? 0)
     return {
       state: alert.severity === 'critical' ? 'bad' : 'warn',
@@ -88,10 +92,10 @@ function ensemble({ servers }: Brief): Finding {
   const voters = servers.filter(({ metrics }) => metrics?.role !== 'observer')
   const up = voters.filter(({ metrics }) => isServing(metrics?.role)).length
   const leader = servers.find(({ metrics }) => metrics?.role === 'leader')
-  const detail =
-    leader === undefined
-      ? ''
-      : `${leader.name} has led for ${span(leader.metrics?.values.leader_uptime ?? 0)}`
+  // Servers that allow only `srvr` do not report for how long they have led.
+  const ledMs = leader?.metrics?.values.leader_uptime
+  const tenure = ledMs === undefined ? 'leads' : `has led for ${span(ledMs)}`
+  const detail = leader === undefined ? '' : `${leader.name} ${tenure}`
   if (voters.length === 1)
     return up === 1
       ? finding('good', 'The ZooKeeper server is up', 'Standalone: it tolerates no failure')
@@ -106,7 +110,10 @@ function ensemble({ servers }: Brief): Finding {
   const spare = up - needed
   const loss = spare === 0 ? 'no other may fail' : `${spare} more may fail`
   if (up < voters.length)
-    return finding('warn', `${up} of ${voters.length} ZooKeeper servers are up; ${loss}`, detail)
+    return {
+      ...finding('warn', `${up} of ${voters.length} ZooKeeper servers are up; ${loss}`, detail),
+      note: `Tolerates ${spare === 0 ? 'no further failure' : counted(spare, 'further failure')}`,
+    }
   return finding(
     'good',
     `All ${up} ZooKeeper servers are up; ${spare === 0 ? 'none may fail' : `${spare} may fail`}`,

@@ -28,7 +28,7 @@ export function listenToKeys(): void {
     const isTyping = /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName)
     if (event.key === 'Escape' && isTyping) target.blur()
     if (event.key === 'k' && (event.ctrlKey || event.metaKey) && !document.querySelector('dialog')) {
-      openDialog(<Palette pages={offered().map(([, page]) => page)} />)
+      openPalette()
       event.preventDefault()
       return
     }
@@ -45,6 +45,10 @@ export function listenToKeys(): void {
     else return
     event.preventDefault()
   })
+}
+
+export function openPalette(): void {
+  openDialog(<Palette pages={offered().map(([, page]) => page)} />)
 }
 
 function moveRow(by: number): void {

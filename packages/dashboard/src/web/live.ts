@@ -21,6 +21,7 @@ export const isProduction = computed(() => setup.value.production ?? false)
 export const otherClusters = computed(() => setup.value.otherClusters ?? [])
 /** The part that the cluster does not have. */
 export const lacks = computed(() => setup.value.lacks)
+export const restartCommand = computed(() => setup.value.restartCommand)
 export const me = computed((): Me => setup.value.me ?? { name: null, role: 'administer', canLogOut: false })
 /** null until the first message from the server. */
 export const live: Signal<Brief | null> = signal(null)
@@ -81,8 +82,10 @@ export function unlistedLike({ state, rule }: Brief['alerts'][number]): number {
   return live.value?.unlisted[`${state} ${rule}`] ?? 0
 }
 
-/** Causes of firing alerts that are not silenced. */
-export const loud = computed(() => entriesOf(firing.value.filter(alert => silenceOf(alert) === undefined)))
+/** The causes of the firing alerts that need attention: they are neither silenced nor merely informational. */
+export const loud = computed(() =>
+  entriesOf(firing.value.filter(alert => alert.severity !== 'info' && silenceOf(alert) === undefined)),
+)
 
 /** Whether the data on the page is current, and its age if it is not. */
 export const freshness = computed(

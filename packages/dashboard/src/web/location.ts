@@ -84,3 +84,17 @@ addEventListener('click', event => {
   event.preventDefault()
   go(link.href)
 })
+
+/** A click anywhere in a table row follows the row's link, unless the user has hit a control or selected text. */
+addEventListener('click', event => {
+  const target = event.target as Element
+  if (
+    target.closest?.('a, button, input, select, label, summary') !== null ||
+    getSelection()?.type === 'Range'
+  )
+    return
+  const link = target.closest('tr')?.querySelector<HTMLAnchorElement>(':scope > th > a[data-row]')
+  if (link == null) return
+  if (event.ctrlKey || event.metaKey) open(link.href)
+  else go(link.href)
+})

@@ -55,9 +55,7 @@ export function AlertHistory() {
     return (
       <Empty>
         {chosen === null ? (
-          <p>
-            No alert has fired in the last 30 days. To see one: <code>bin/vivarium kill leader</code>
-          </p>
+          <p>No alert has fired in the last 30 days.</p>
         ) : (
           <p>No alert began to fire in that time.</p>
         )}

@@ -2,7 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import 'uplot/dist/uPlot.min.css'
 import type { ClusterEvent } from '../../api/history.ts'
-import { useMarks } from '../chart-marks.ts'
+import { type Concern, useMarks } from '../chart-marks.ts'
 import { dateTime, time, weekday } from '../format.ts'
 import { showBetween } from '../range.ts'
 import { colours } from '../theme.ts'
@@ -11,7 +11,7 @@ const height = 150
 /** Half the width of the longest label of the time axis, which is centred on its tick. */
 const rightPadding = 30
 const lineColours = 5
-const shortestSeconds = 120
+const shortestSeconds = 60
 /** Pixels; a shorter movement is a click. */
 const shortestDrag = 8
 /** Pixels within which the pointer is on a mark. */
@@ -26,20 +26,23 @@ export interface ChartProps {
   format: (value: number) => string
   /** First and last second to show. null: all of the data. */
   bounds: readonly [number, number] | null
+  /** Selects the events that the chart marks. Without it, the chart marks none. */
+  concerns?: Concern | undefined
 }
 
 /** Lines over time. Several charts share one crosshair. */
-export default function Chart({ title, names, data, format, bounds }: ChartProps) {
+export default function Chart({ title, names, data, format, bounds, concerns }: ChartProps) {
   const shown = useRef(bounds)
   shown.current = bounds
   const holder = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | null>(null)
   /** Index of the point under the crosshair. */
   const [pointed, setPointed] = useState<number | null>(null)
-  const marks = useMarks()
+  const events = useMarks()
+  const marks = concerns === undefined ? [] : events.filter(concerns)
   const drawn = useRef(marks)
   drawn.current = marks
-  useEffect(() => plot.current?.redraw(false), [marks])
+  useEffect(() => plot.current?.redraw(false), [events])
   const [pointedMarks, setPointedMarks] = useState('')
   const onPoint = ({ cursor, valToPos }: uPlot) => {
     setPointed(cursor.idx ?? null)
@@ -71,7 +74,7 @@ export default function Chart({ title, names, data, format, bounds }: ChartProps
   }
   const now = names.map((name, line) => `${name} ${textAt(line, -1) ?? 'unknown'}`)
   const pointedSecond = pointed === null ? undefined : data[0][pointed]
-  const [first, last] = bounds ?? rangeOf(data[0])
+  const [first, last] = rangeOf(data[0], bounds)
   const kinds = new Set(marks.filter(({ ts }) => ts / 1000 >= first && ts / 1000 <= last).map(markKind))
   return (
     <figure>
@@ -147,7 +150,7 @@ function optionsFor(
     },
     legend: { show: false },
     scales: {
-      x: { range: ({ data: [seconds] }) => (bounds.current ? [...bounds.current] : rangeOf(seconds)) },
+      x: { range: ({ data: [seconds] }) => rangeOf(seconds, bounds.current) },
       // Lines at zero get whole ticks, because fractions of a byte or record would have equal labels.
       y: { range: (_self, _min, max) => [0, max > 0 ? max * 1.1 : 2] },
     },
@@ -155,14 +158,16 @@ function optionsFor(
       {
         ...axis,
         size: 24,
-        space: 70,
-        // The labels show minutes, so closer ones would be equal.
+        space: 80,
+        grid: { show: false },
         incrs: [
-          60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 21_600, 43_200, 86_400, 172_800, 345_600,
+          15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 21_600, 43_200, 86_400, 172_800, 345_600,
           1_209_600,
         ],
         values: (_self, seconds, _axis, _space, step) =>
-          seconds.map(second => (step < 43_200 ? time(second * 1000).slice(0, 5) : weekday(second * 1000))),
+          seconds.map(second =>
+            step < 43_200 ? time(second * 1000).slice(0, step < 60 ? 8 : 5) : weekday(second * 1000),
+          ),
       },
       {
         ...axis,
@@ -198,7 +203,7 @@ function markKind({ kind }: ClusterEvent): 'alert' | 'restart' {
   return kind === 'alert' ? kind : 'restart'
 }
 
-/** Draws a dashed line for each mark: with a triangle for an alert, with a dot for a process that stopped or started. */
+/** Draws a faint line for each mark: with a triangle for an alert, with a dot for a process that stopped or started. */
 function drawMarks(
   self: uPlot,
   marks: readonly ClusterEvent[],
@@ -208,12 +213,13 @@ function drawMarks(
   const unit = devicePixelRatio
   ctx.save()
   ctx.lineWidth = unit
-  ctx.setLineDash([3 * unit, 3 * unit])
   for (const mark of marks) {
     const x = Math.round(self.valToPos(mark.ts / 1000, 'x', true))
     if (x < bbox.left || x > bbox.left + bbox.width) continue
     ctx.strokeStyle = ctx.fillStyle = colours[markKind(mark)]
+    ctx.globalAlpha = 0.35
     ctx.stroke(new Path2D(`M${x} ${bbox.top}v${bbox.height}`))
+    ctx.globalAlpha = 1
     const head = new Path2D(
       mark.kind === 'alert' ? `M${x} ${bbox.top}l${-4 * unit} ${-7 * unit}h${8 * unit}z` : '',
     )
@@ -238,8 +244,17 @@ function lonely(values: ArrayLike<number | null | undefined>): number[] {
   return found
 }
 
-/** Covers all samples, but at least two minutes, so that a few samples do not fill the whole width. */
-function rangeOf(seconds: ArrayLike<number>): [number, number] {
-  const last = seconds[seconds.length - 1] ?? Date.now() / 1000
-  return [Math.min(seconds[0] ?? last, last - shortestSeconds), last]
+/**
+ * Fits the time axis to the samples, but covers at least a minute. The end of a chosen range is kept unless it lies in
+ * the future, because a line that stops early shows that samples are missing.
+ */
+function rangeOf(seconds: ArrayLike<number>, bounds: ChartProps['bounds']): [number, number] {
+  const now = Date.now() / 1000
+  const first = seconds[0] ?? now
+  const last = seconds[seconds.length - 1] ?? now
+  if (bounds === null) return [Math.min(first, last - shortestSeconds), last]
+  // A single moment has no extent to which the axis could be fitted.
+  if (last - first < 1) return [...bounds]
+  const end = Math.min(bounds[1], Math.max(last, now))
+  return [Math.max(bounds[0], Math.min(first, end - shortestSeconds)), end]
 }

@@ -1,13 +1,15 @@
 import type { ComponentChildren } from 'preact'
+import type { Concern } from '../chart-marks.ts'
 import { type Asked, useAnswer } from '../client.ts'
 import { range } from '../range.ts'
+import { EventStrip } from './event-strip.tsx'
 import { Lines } from './lines.tsx'
 import { Problem } from './page.tsx'
 
 const liveEveryMs = 3_000
 const recent = { from: '0', to: '0' }
 
-export const needsMetrics = 'No data. This chart needs the brokers’ metrics URLs in monitor.json.'
+export const needsMetrics = 'No data. The monitor could not read the brokers’ metrics in that time.'
 
 /** Loads the series of the chosen time range, or else of the last 15 minutes, and keeps them up to date. */
 export function useSeries<T>(
@@ -22,8 +24,20 @@ export function useSeries<T>(
   )
 }
 
-export function ChartsHeading() {
-  return <h2>{range.value?.text ?? 'Last 15 minutes'}</h2>
+/** Names the time that the charts below cover, and shows the events of that time. */
+export function ChartsHeading({ subject }: { subject?: string }) {
+  return (
+    <>
+      <h2>{range.value?.text ?? 'Last 15 minutes'}</h2>
+      <EventStrip subject={subject} liveMs={15 * 60_000} />
+    </>
+  )
+}
+
+interface ChartOptions {
+  /** The reason why samples can lack these values. */
+  whenMissing?: string | undefined
+  concerns?: Concern | undefined
 }
 
 /** A grid of charts. After an error, it keeps those that it has, and does not pretend to load. */
@@ -39,27 +53,21 @@ export function Charts({ value, error, children }: Asked<unknown> & { children: 
 /** Returns a function that draws charts over the same `times`, with a line for each name. */
 export function chartsOver(times: readonly number[] | undefined) {
   type Values = Record<string, readonly (number | null)[] | undefined>
-  return (title: string, format: (value: number) => string, lines: Values, whenMissing?: string) => (
-    <SeriesChart
-      title={title}
-      times={times}
-      lines={Object.entries(lines)}
-      format={format}
-      whenMissing={whenMissing}
-    />
+  return (title: string, format: (value: number) => string, lines: Values, options: ChartOptions = {}) => (
+    <SeriesChart title={title} times={times} lines={Object.entries(lines)} format={format} {...options} />
   )
 }
 
 /** One chart of the chosen time range. `times` are milliseconds, and missing while the data loads. */
-export function SeriesChart(props: {
-  title: string
-  times: readonly number[] | undefined
-  lines: readonly (readonly [name: string, values: readonly (number | null)[] | undefined])[]
-  format: (value: number) => string
-  /** The reason why samples can lack these values. */
-  whenMissing?: string | undefined
-}) {
-  const { title, times, lines, format, whenMissing } = props
+export function SeriesChart(
+  props: ChartOptions & {
+    title: string
+    times: readonly number[] | undefined
+    lines: readonly (readonly [name: string, values: readonly (number | null)[] | undefined])[]
+    format: (value: number) => string
+  },
+) {
+  const { title, times, lines, format, whenMissing, concerns } = props
   const chosen = range.value?.bounds()
   const withoutSamples = chosen === undefined ? 'Waiting for the monitor’s samples …' : undefined
   return (
@@ -73,6 +81,7 @@ export function SeriesChart(props: {
       }
       format={format}
       bounds={chosen === undefined ? null : [Number(chosen.from) / 1000, Number(chosen.to) / 1000]}
+      concerns={concerns}
       whenEmpty={times?.length ? whenMissing : withoutSamples}
     />
   )

@@ -1,21 +1,22 @@
 import type { FlowEdge, FlowNode } from '../../api/flow.ts'
-import { counted, rate, shortCount, span } from '../format.ts'
+import { count, counted, rate, span } from '../format.ts'
 import { href } from '../location.ts'
+import { statusLabels } from './group-status.tsx'
 import { Mark } from './mark.tsx'
 
 /** A producer that has not written for this long is drawn as idle. */
 const idleAfterMs = 30_000
-const troubles = { stuck: 'bad', 'falling-behind': 'warn' } as const
 
 /** The name of a node, as a link if it has a page, and marked if it is in trouble. */
-export function NodeName({ node: { kind, name, verdict, hasTopology } }: { node: FlowNode }) {
+export function NodeName({ node: { kind, name, status = 'unknown', hasTopology } }: { node: FlowNode }) {
   if (kind === 'producer') return <span title={name}>{name || 'no client id'}</span>
   const page = kind === 'topic' ? ['topics', name, 'metrics'] : [hasTopology ? 'streams' : 'groups', name]
+  const { state } = statusLabels[status]
   return (
     <span title={name}>
-      {verdict === 'stuck' || verdict === 'falling-behind' ? (
+      {state === 'bad' || state === 'warn' ? (
         <>
-          <Mark state={troubles[verdict]} />{' '}
+          <Mark state={state} />{' '}
         </>
       ) : null}
       <a href={href(page)}>{name}</a>
@@ -24,14 +25,13 @@ export function NodeName({ node: { kind, name, verdict, hasTopology } }: { node:
 }
 
 /** Such as `producer, 3 hosts` or `group, stuck`. */
-export function nodeDetail({ kind, hosts = 1, recordsPerSecond, verdict }: FlowNode): string {
+export function nodeDetail({ kind, hosts = 1, recordsPerSecond, status }: FlowNode): string {
   if (kind === 'topic')
     return recordsPerSecond == null
       ? 'topic'
       : `topic, ${recordsPerSecond === 0 ? 'idle' : rate(recordsPerSecond)}`
   if (kind === 'producer') return hosts > 1 ? `producer, ${counted(hosts, 'host')}` : 'producer'
-  const state: Record<string, string> = { stuck: ', stuck', 'falling-behind': ', behind', empty: ', empty' }
-  return `${kind}${state[verdict ?? 'new'] ?? ''}`
+  return status === undefined ? kind : `${kind}, ${statusLabels[status].text}`
 }
 
 export function isIdle({ idleMs = 0, recordsPerSecond }: FlowEdge): boolean {
@@ -43,6 +43,6 @@ export function edgeFacts({ recordsPerSecond, idleMs = 0, lag }: FlowEdge): stri
   if (idleMs > idleAfterMs) return [`${span(idleMs)} ago`]
   return [
     ...(recordsPerSecond === null ? [] : [recordsPerSecond === 0 ? '0/s' : rate(recordsPerSecond)]),
-    ...(lag === undefined ? [] : [`lag ${shortCount(lag)}`]),
+    ...(lag === undefined ? [] : [`lag ${count(lag)}`]),
   ]
 }

@@ -27,3 +27,13 @@ export function Marked({ state, children }: { state: State; children: ComponentC
     </span>
   )
 }
+
+/** A short state, such as `in sync`, on a tinted background. */
+export function Badge({ state, children }: { state: State; children: ComponentChildren }) {
+  return (
+    <span class={`badge ${state}`}>
+      <Mark state={state} />
+      <span>{children}</span>
+    </span>
+  )
+}

@@ -83,3 +83,16 @@ export function Fact(props: { name: string; isCode?: boolean; children: Componen
     </div>
   )
 }
+
+/** The key figures of a page in a row, by their names. */
+export function Figures({ figures }: { figures: Record<string, ComponentChildren> }) {
+  return (
+    <dl class="figures">
+      {Object.entries(figures).map(([name, value]) => (
+        <Fact key={name} name={name}>
+          {value}
+        </Fact>
+      ))}
+    </dl>
+  )
+}

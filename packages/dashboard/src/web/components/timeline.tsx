@@ -1,9 +1,10 @@
 import type { ClusterEvent } from '../../api/history.ts'
-import type { Incident, LogEvent } from '../../api/incidents.ts'
-import { count, dateTime, time } from '../format.ts'
+import type { Incident, LogEvent, TimelineEvent } from '../../api/incidents.ts'
+import { count, counted, dateTime, time } from '../format.ts'
 import { nowMs } from '../live.ts'
 import { href } from '../location.ts'
 import { between } from '../range.ts'
+import { LogText } from './log-text.tsx'
 
 const labels: Record<ClusterEvent['kind'], string> = {
   alert: 'Alert',
@@ -14,42 +15,20 @@ const labels: Record<ClusterEvent['kind'], string> = {
   config: 'Config',
 }
 
-/** Alerts, elections, restarts, configuration changes and log entries in the order of time. */
+/** The key events of an incident. Everything else that happened in that time is folded. */
 export function Timeline({ id, timeline, omitted, range }: Incident & { id: string }) {
-  const isOneDay = new Date(range.from).toDateString() === new Date(range.to).toDateString()
+  const others = timeline.filter(({ isKey }) => !isKey)
   return (
     <>
-      <ol class="timeline">
-        {timeline.map(event => (
-          <li
-            key={
-              event.kind === 'log'
-                ? `${event.ts} ${event.server} ${event.message}`
-                : `${event.ts} ${event.text}`
-            }
-            aria-current={event.kind === 'alert' && event.incident === id}
-            class={event.kind === 'log' ? 'log' : `${event.kind} ${event.severity ?? ''}`}
-          >
-            <time dateTime={new Date(event.ts).toISOString()}>
-              {isOneDay ? time(event.ts) : dateTime(event.ts, nowMs.peek())}
-            </time>
-            {event.kind === 'log' ? (
-              <LogLine entry={event} isOpen={false} />
-            ) : (
-              <p>
-                <b>{labels[event.kind]}</b>{' '}
-                {event.kind !== 'alert' || event.incident === id ? (
-                  event.text
-                ) : (
-                  <a href={href(['incidents', event.incident!])}>{event.text}</a>
-                )}
-              </p>
-            )}
-          </li>
-        ))}
-      </ol>
-      <p class="soft below">
-        {omitted === 0 ? '' : `${count(omitted)} less relevant entries are left out. `}
+      <EventList events={timeline.filter(({ isKey }) => isKey)} id={id} />
+      {others.length === 0 ? null : (
+        <details class="other-events">
+          <summary>{counted(others.length, 'other event')} of that time</summary>
+          <EventList events={others} id={id} />
+          {omitted === 0 ? null : <p class="soft">{count(omitted)} less relevant entries are left out.</p>}
+        </details>
+      )}
+      <p>
         <a href={href(['logs'], { order: 'time', ...between(range.from, range.to) })}>
           All logs of this time
         </a>
@@ -58,9 +37,44 @@ export function Timeline({ id, timeline, omitted, range }: Incident & { id: stri
   )
 }
 
-/** A log entry in full, with the first line of its stack trace, which often has the reason. */
+/** Lists events in the order of time. The alert of the incident `id` is highlighted. */
+export function EventList({ events, id }: { events: readonly TimelineEvent[]; id?: string }) {
+  const isOneDay = new Set(events.map(({ ts }) => new Date(ts).toDateString())).size <= 1
+  return (
+    <ol class="timeline">
+      {events.map(event => (
+        <li
+          key={
+            event.kind === 'log'
+              ? `${event.ts} ${event.server} ${event.message}`
+              : `${event.ts} ${event.text}`
+          }
+          aria-current={event.kind === 'alert' && event.incident === id}
+          class={event.kind === 'log' ? 'log' : `${event.kind} ${event.severity ?? ''}`}
+        >
+          <time dateTime={new Date(event.ts).toISOString()}>
+            {isOneDay ? time(event.ts) : dateTime(event.ts, nowMs.peek())}
+          </time>
+          {event.kind === 'log' ? (
+            <LogLine entry={event} isOpen={false} />
+          ) : (
+            <p>
+              <b>{labels[event.kind]}</b>{' '}
+              {event.kind !== 'alert' || event.incident === id ? (
+                event.text
+              ) : (
+                <a href={href(['incidents', event.incident!])}>{event.text}</a>
+              )}
+            </p>
+          )}
+        </li>
+      ))}
+    </ol>
+  )
+}
+
+/** A log entry with its server and level. */
 export function LogLine({ entry, isOpen }: { entry: LogEvent; isOpen: boolean }) {
-  const [reason, ...frames] = entry.stack?.split('\n') ?? []
   return (
     <div class={isOpen ? 'log-line telling' : 'log-line'}>
       <span class="soft">
@@ -68,13 +82,7 @@ export function LogLine({ entry, isOpen }: { entry: LogEvent; isOpen: boolean })
         {entry.server} <span class={`level ${entry.level}`}>{entry.level}</span>
         {entry.count > 1 ? ` ×${count(entry.count)}` : ''}
       </span>{' '}
-      {entry.message} {reason}
-      {frames.length === 0 ? null : (
-        <details>
-          <summary>Stack trace</summary>
-          <pre>{frames.join('\n')}</pre>
-        </details>
-      )}
+      <LogText message={entry.message} stack={entry.stack} />
     </div>
   )
 }

@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { repeat } from '../client.ts'
 
-const rowHeight = 37
+const rowHeight = 40
 const pageRows = 100
 /** Rows that are drawn above and below the window. */
 const margin = 20
@@ -29,14 +29,13 @@ interface Loaded<T> {
  */
 export function VirtualRows<T>(props: {
   question: string
-  columns: number
   everyMs: number
   load: (from: number, count: number) => Promise<Page<T>>
   onPage: (page: Page<T>) => void
   onError: (error: string | null) => void
   render: (row: T) => VNode
 }) {
-  const { question, columns, everyMs, load, onPage, onError, render } = props
+  const { question, everyMs, load, onPage, onError, render } = props
   const body = useRef<HTMLTableSectionElement>(null)
   const [{ found, pages }, setLoaded] = useState<Loaded<T>>({ question, found: 0, pages: new Map() })
   const [range, setRange] = useState<readonly [number, number]>([0, 60])
@@ -86,7 +85,7 @@ export function VirtualRows<T>(props: {
     rows.push(
       row === undefined ? (
         <tr key={index} class="blank">
-          <td colSpan={columns} />
+          <td />
         </tr>
       ) : (
         render(row)
@@ -95,7 +94,7 @@ export function VirtualRows<T>(props: {
   }
   const space = (count: number) => (
     <tr class="space" style={{ height: `${count * rowHeight}px` }}>
-      <td colSpan={columns} />
+      <td />
     </tr>
   )
   return (

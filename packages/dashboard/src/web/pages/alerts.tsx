@@ -38,9 +38,12 @@ const durations = [
   ['10080', '1 week'],
 ] as const
 
-export const stateOf = (alert: Alert) => (alert.severity === 'critical' ? 'bad' : 'warn')
+const severityStates = { critical: 'bad', warning: 'warn', info: 'unknown' } as const
+export const stateOf = (alert: Alert) => severityStates[alert.severity]
+
 export function Alerts() {
-  const entries = entriesOf(firing.value)
+  const entries = entriesOf(firing.value.filter(({ severity }) => severity !== 'info'))
+  const notices = entriesOf(firing.value.filter(({ severity }) => severity === 'info'))
   const pending = (live.value?.alerts ?? []).filter(({ state }) => state === 'pending').sort(worstFirst)
   const silences = (live.value?.silences ?? []).filter(
     ({ key, until }) => until > nowMs.value && !key.startsWith(acknowledgedPrefix),
@@ -62,6 +65,16 @@ export function Alerts() {
           <Firing key={entry.alert.fingerprint} {...entry} />
         ))}
       </ul>
+      {notices.length === 0 ? null : (
+        <>
+          <h2>For your information</h2>
+          <ul class="alerts">
+            {notices.map(entry => (
+              <Firing key={entry.alert.fingerprint} {...entry} />
+            ))}
+          </ul>
+        </>
+      )}
       {pending.length === 0 ? null : (
         <>
           <h2>Pending</h2>
@@ -142,7 +155,11 @@ export function AlertActions(props: { alert: Alert; isCause: boolean; isMany: bo
     )
   return (
     <>
-      <button type="button" class={isAcknowledged ? undefined : 'primary'} onClick={toggle}>
+      <button
+        type="button"
+        class={isAcknowledged || alert.severity === 'info' ? undefined : 'primary'}
+        onClick={toggle}
+      >
         {isAcknowledged ? 'Unacknowledge' : 'Acknowledge'}
       </button>
       {silenceOf(alert) !== undefined ? null : (

@@ -1,6 +1,6 @@
 import type { BrokerDetails, BrokerDirectory, HeldPartition } from '../../api/brokers.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { Marked } from '../components/mark.tsx'
+import { Badge, Marked } from '../components/mark.tsx'
 import { PageHead, Problem, Tabs } from '../components/page.tsx'
 import { RowLink, Table } from '../components/table.tsx'
 import { bytes, count, counted, partitionName } from '../format.ts'
@@ -31,9 +31,10 @@ export function Broker({ name, view }: { name: string; view: string }) {
         crumbs={[{ text: 'Brokers', href: '/brokers' }]}
         about={
           broker === null ? undefined : (
-            <Marked state={answer?.state ?? 'unknown'}>
-              {[answer?.text ?? 'not sampled yet', ...facts].join(', ')}
-            </Marked>
+            <>
+              <Badge state={answer?.state ?? 'unknown'}>{answer?.text ?? 'not sampled yet'}</Badge>{' '}
+              {facts.join(', ')}
+            </>
           )
         }
       >
@@ -120,6 +121,6 @@ function Directory({ path, problem, replicas, bytes: size }: BrokerDirectory) {
 }
 
 function roleOf({ isLeader, isInSync }: HeldPartition) {
-  if (!isInSync) return <Marked state="warn">out of sync</Marked>
+  if (!isInSync) return <Badge state="warn">out of sync</Badge>
   return <span class="soft">{isLeader ? 'leader' : 'follower'}</span>
 }

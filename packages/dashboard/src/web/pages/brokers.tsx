@@ -1,6 +1,6 @@
 import type { BrokerView } from '../../api/live.ts'
 import { DialogButton } from '../components/dialog.tsx'
-import { Marked } from '../components/mark.tsx'
+import { Badge } from '../components/mark.tsx'
 import { Empty, PageHead, Tabs } from '../components/page.tsx'
 import { RowLink, Table } from '../components/table.tsx'
 import { bytes, count, counted, ms } from '../format.ts'
@@ -58,7 +58,7 @@ function BrokerTable() {
       keyOf={row => row.id}
       columns={[
         ['Broker', ({ id }) => <RowLink to={['brokers', `broker-${id}`]}>broker-{id}</RowLink>],
-        ['State', row => <Marked state={answerOf(row).state}>{answerOf(row).text}</Marked>],
+        ['State', row => <Badge state={answerOf(row).state}>{answerOf(row).text}</Badge>],
         ['Address', row => row.address ?? 'unknown', 'mono wide'],
         ['Leaders', row => count(row.leads), 'number'],
         ['Replicas', row => count(row.holds), 'number wide'],

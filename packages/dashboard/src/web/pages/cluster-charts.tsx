@@ -1,13 +1,17 @@
 import type { BrokerSeries, BusyTopic, ClusterSeries } from '../../api/metrics.ts'
-import { api, ask } from '../client.ts'
+import { alertsOf, lagRules, stopsAndStartsOf } from '../chart-marks.ts'
+import { type Asked, api, ask } from '../client.ts'
 import { Charts, ChartsHeading, chartsOver, needsMetrics, useSeries } from '../components/charts.tsx'
 import { RowLink, Table } from '../components/table.tsx'
-import { byteRate, bytes, count, ms, rate } from '../format.ts'
+import { availability, byteRate, bytes, count, ms, rate } from '../format.ts'
 import { readsMetrics } from '../live.ts'
+
+const withoutSizes =
+  'No data yet. Brokers report sizes only if the monitor has the ACL Describe on the cluster.'
 
 type Metric = keyof BrokerSeries['values']
 
-function useBrokers() {
+export function useBrokers(): Asked<ClusterSeries> {
   return useSeries('brokers', query => ask(api.history.brokers.$get({ query })))
 }
 
@@ -17,8 +21,7 @@ function hasMetrics(brokers: ClusterSeries['brokers']): boolean {
 }
 
 /** Traffic, latency and size of the whole cluster, and its busiest topics. */
-export function ClusterCharts({ isBare = false }: { isBare?: boolean }) {
-  const asked = useBrokers()
+export function ClusterCharts({ asked, isBare = false }: { asked: Asked<ClusterSeries>; isBare?: boolean }) {
   const { times, values, brokers = [], busiest = [] } = asked.value ?? {}
   const each = (metric: Metric) =>
     Object.fromEntries(brokers.map(broker => [`broker-${broker.id}`, broker.values[metric]]))
@@ -34,17 +37,41 @@ export function ClusterCharts({ isBare = false }: { isBare?: boolean }) {
       {isBare ? null : <ChartsHeading />}
       <Charts {...asked}>
         {chart('Records in', rate, { 'all topics': values?.recordsIn })}
-        {chart('Consumer lag', count, { 'all groups': values?.lag })}
-        {isMeasured &&
-          chart('Bytes in and out', byteRate, { in: total('bytesIn'), out: total('bytesOut') }, needsMetrics)}
-        {isMeasured && chart('Produce latency, p99', ms, each('produceMs'), needsMetrics)}
+        {chart(
+          'Unhealthy partitions',
+          count,
+          { offline: values?.offline, 'under-replicated': values?.underReplicated },
+          { concerns: alertsOf(['BrokerDown', 'ControllerQuorumLost']) },
+        )}
+        {asked.value?.availability &&
+          chart('Availability', availability, { canary: asked.value.availability.values })}
         {brokers.some(broker => broker.values.canaryMs.some(value => value !== null)) &&
-          chart('End-to-end latency', ms, each('canaryMs'))}
-        {chart('Unhealthy partitions', count, {
-          offline: values?.offline,
-          'under-replicated': values?.underReplicated,
+          chart('End-to-end latency', ms, each('canaryMs'), { concerns: alertsOf(['CanarySlow']) })}
+        {chart(
+          'Consumer lag',
+          count,
+          { 'all groups': values?.lag },
+          {
+            concerns: alertsOf(lagRules),
+            whenMissing: 'No data. The monitor has not sampled the consumer groups in that time.',
+          },
+        )}
+        {isMeasured &&
+          chart(
+            'Bytes in and out',
+            byteRate,
+            { in: total('bytesIn'), out: total('bytesOut') },
+            { whenMissing: needsMetrics },
+          )}
+        {isMeasured &&
+          chart('Produce latency, p99', ms, each('produceMs'), {
+            whenMissing: needsMetrics,
+            concerns: alertsOf(['SlowWrites', 'RequestsWait']),
+          })}
+        {chart('Size on disk', bytes, each('sizeBytes'), {
+          whenMissing: withoutSizes,
+          concerns: alertsOf(['BrokerDiskFull', 'DiskFills']),
         })}
-        {chart('Size on disk', bytes, each('sizeBytes'))}
       </Charts>
       {isBare || busiest.length === 0 ? null : <Busiest topics={busiest} />}
     </>
@@ -62,7 +89,11 @@ function Busiest({ topics }: { topics: readonly BusyTopic[] }) {
         columns={[
           ['Topic', ({ topic }) => <RowLink to={['topics', topic, 'metrics']}>{topic}</RowLink>],
           ['Records in', row => rate(row.recordsPerSecond), 'number'],
-          ['Bytes in', row => byteRate(row.bytesPerSecond), 'number'],
+          topics.some(row => row.bytesPerSecond !== null) && [
+            'Bytes in',
+            row => byteRate(row.bytesPerSecond),
+            'number',
+          ],
         ]}
       />
     </section>
@@ -78,13 +109,23 @@ export function BrokerCharts({ id }: { id: number }) {
   const isMeasured = hasMetrics(asked.value?.brokers ?? [])
   return (
     <>
-      <ChartsHeading />
+      <ChartsHeading subject={`broker-${id}`} />
       <Charts {...asked}>
-        {chart('Records in', rate, { in: values?.recordsIn }, whenMissing)}
+        {chart(
+          'Records in',
+          rate,
+          { in: values?.recordsIn },
+          { whenMissing, concerns: stopsAndStartsOf([`broker-${id}`]) },
+        )}
         {isMeasured &&
-          chart('Bytes in and out', byteRate, { in: values?.bytesIn, out: values?.bytesOut }, whenMissing)}
-        {isMeasured && chart('Latency, p99', ms, latencies, whenMissing)}
-        {chart('Size on disk', bytes, { 'all replicas': values?.sizeBytes })}
+          chart(
+            'Bytes in and out',
+            byteRate,
+            { in: values?.bytesIn, out: values?.bytesOut },
+            { whenMissing },
+          )}
+        {isMeasured && chart('Latency, p99', ms, latencies, { whenMissing })}
+        {chart('Size on disk', bytes, { 'all replicas': values?.sizeBytes }, { whenMissing: withoutSizes })}
       </Charts>
     </>
   )

@@ -1,5 +1,6 @@
 import type { PastCharts } from '../../api/history.ts'
 import type { Sample } from '../../api/live.ts'
+import { alertsOf, type Concern, stopsAndStartsOf } from '../chart-marks.ts'
 import { Charts, SeriesChart } from '../components/charts.tsx'
 import { ms, rate, shortCount } from '../format.ts'
 import { live, nowMs } from '../live.ts'
@@ -16,10 +17,15 @@ export function EnsembleCharts({ charts, error }: { charts: PastCharts | null; e
   const since = range.value === null ? nowMs.value - shownMs : 0
   const samples = charts?.samples.filter(({ ts }) => ts >= since) ?? []
   const stepSeconds = Math.max(liveStepSeconds, (charts?.stepMs ?? 0) / 1000)
+  const refusesMntr = live.value?.servers.some(({ metrics }) => metrics?.error?.includes('mntr is not in'))
+  const whenMissing = refusesMntr
+    ? 'The servers do not report this. Add mntr to 4lw.commands.whitelist in zoo.cfg.'
+    : 'No data. The servers handled no requests in that time.'
   const chart = (
     title: string,
     pick: (sample: Sample) => number | null,
     format: (value: number) => string,
+    concerns?: Concern,
   ) => {
     const [seconds, ...lines] = seriesOf(samples, names, pick, stepSeconds)
     const times = charts === null ? undefined : seconds.map(second => second * 1000)
@@ -29,14 +35,21 @@ export function EnsembleCharts({ charts, error }: { charts: PastCharts | null; e
         times={times}
         lines={names.map((name, at) => [name, lines[at]])}
         format={format}
+        concerns={concerns}
+        whenMissing={whenMissing}
       />
     )
   }
   return (
     <Charts value={charts} error={error}>
       {chart('Requests', sample => sample.requestsPerSecond, rate)}
-      {chart('Mean latency', sample => sample.latencyMs, ms)}
-      {chart('Connections', sample => sample.connections, shortCount)}
+      {chart(
+        'Mean latency',
+        sample => sample.latencyMs,
+        ms,
+        alertsOf(['LatencyHigh', 'LatencyPeak', 'FsyncSlow', 'DiskSlow']),
+      )}
+      {chart('Connections', sample => sample.connections, shortCount, stopsAndStartsOf(names))}
     </Charts>
   )
 }

@@ -29,7 +29,7 @@ export function Flow() {
       <PageHead
         title={query.topic === '' ? 'Flow' : `Flow through ${query.topic}`}
         crumbs={query.topic === '' ? [] : [{ text: 'Flow', href: '/flow' }]}
-        about="From producers to topics, and on to consumer groups and stream applications. Rates are records per second."
+        about="From producers to topics, and on to consumer groups and stream applications."
       />
       <div class="tools">
         {query.topic === '' ? <SearchBox label="Search topics, clients, groups" /> : null}
@@ -68,7 +68,7 @@ function Diagram({ flow }: { flow: FlowMap }) {
   }, [])
   if (loaded === 'failed') return <Problem text="The diagram cannot be loaded. Reload the page." />
   return loaded === null ? null : (
-    <div class="wide">
+    <div class="wide flow-canvas">
       <Scroll label="Diagram">
         <loaded.default {...flow} />
       </Scroll>

@@ -1,40 +1,28 @@
-import type { GroupPage } from '../../api/groups.ts'
-import { Marked } from '../components/mark.tsx'
+import type { ComponentChildren } from 'preact'
+import type { GroupLook } from '../../api/groups.ts'
+import { StatusBadge } from '../components/group-status.tsx'
 import { RowLink } from '../components/table.tsx'
-import { count, span } from '../format.ts'
-import type { State } from '../health.ts'
+import { count } from '../format.ts'
 
-type Look = GroupPage['rows'][number]['look']
-type Verdict = NonNullable<Look>['verdict'] | 'unknown'
-
-const verdicts: Record<Verdict, { state: State; text: string }> = {
-  stuck: { state: 'bad', text: 'stuck' },
-  'falling-behind': { state: 'warn', text: 'falling behind' },
-  empty: { state: 'unknown', text: 'no members' },
-  new: { state: 'unknown', text: 'new' },
-  unknown: { state: 'unknown', text: 'unknown' },
-  'keeping-up': { state: 'good', text: 'keeping up' },
-}
-
-export function verdictOf(look: Look | undefined): { state: State; text: string } {
-  if (look?.stalledMs && look.verdict !== 'stuck')
-    return { state: 'warn', text: `no progress for ${span(look.stalledMs)}` }
-  return verdicts[look?.verdict ?? 'unknown']
-}
-
-/** A consumer group in a table with the columns name, status, lag and members. */
-export function GroupRow({ id, look, lag }: { id: string; look: Look; lag: number | null | undefined }) {
-  const { state, text } = verdictOf(look)
+/** A consumer group in a table: its name, status and lag, the cells in `children`, and the number of its members. */
+export function GroupRow(props: {
+  id: string
+  look: GroupLook | null
+  lag: number | null | undefined
+  children?: ComponentChildren
+}) {
+  const { id, look, lag, children } = props
   return (
     <tr>
       <th scope="row">
         <RowLink to={['groups', id]}>{id || '(empty id)'}</RowLink>
       </th>
       <td>
-        <Marked state={state}>{text}</Marked>
+        <StatusBadge look={look} />
       </td>
       <td class="number">{count(lag)}</td>
-      <td class="number">{count(look?.members)}</td>
+      {children}
+      <td class="number column-members">{count(look?.members)}</td>
     </tr>
   )
 }

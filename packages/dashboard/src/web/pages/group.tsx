@@ -1,12 +1,14 @@
 import type { GroupDetails, GroupMemberView } from '../../api/groups.ts'
 import type { PastGroup } from '../../api/history.ts'
+import { alertsOf, lagRules } from '../chart-marks.ts'
 import { type Asked, api, ask, useAnswer } from '../client.ts'
 import { DialogButton } from '../components/dialog.tsx'
+import { EventStrip } from '../components/event-strip.tsx'
+import { catchUpOf, LagTrend, StatusBadge, timeLagOf } from '../components/group-status.tsx'
 import { Lines } from '../components/lines.tsx'
-import { Marked } from '../components/mark.tsx'
-import { Empty, PageHead, Problem, Scroll } from '../components/page.tsx'
+import { Empty, Figures, PageHead, Problem, Scroll } from '../components/page.tsx'
 import { Table } from '../components/table.tsx'
-import { count, counted, rate, shortCount, span } from '../format.ts'
+import { count, rate, span } from '../format.ts'
 import {
   lagOf,
   readBy,
@@ -21,7 +23,6 @@ import { href } from '../location.ts'
 import { range } from '../range.ts'
 import { DeleteGroup, DeleteOffsets, ResetOffsets } from './group-dialogs.tsx'
 import { Jobs } from './group-jobs.tsx'
-import { verdictOf } from './group-row.tsx'
 import { NextRecord, recordHref, SkipRecord } from './next-record.tsx'
 
 const pastEveryMs = 30_000
@@ -29,20 +30,12 @@ const pastEveryMs = 30_000
 /** One consumer group: its committed offset and its consumer in each partition. */
 export function Group({ id }: { id: string }) {
   const { value: group, error } = useAnswer(id, () => ask(api.groups[':id'].$get({ param: { id } })), 3_000)
-  const verdict = verdictOf(group?.look)
-  const lag = group && sumOf(subscribedOf(group))
   return (
     <>
       <PageHead
         title={id || '(empty id)'}
         crumbs={[{ text: 'Consumer groups', href: '/groups' }]}
-        about={
-          group === null ? undefined : (
-            <Marked state={verdict.state}>
-              {verdict.text}; lag {count(lag)}, {counted(group.members.length, 'member')}
-            </Marked>
-          )
-        }
+        about={group === null ? undefined : <StatusBadge look={group.look} />}
       >
         {!may('write') || group === null ? null : (
           <>
@@ -96,26 +89,34 @@ export function useGroupHistory(id: string): Asked<PastGroup> {
 function Reasons({ group }: { group: GroupDetails }) {
   const chosen = range.value
   const history = useGroupHistory(group.id)
-  const points = history.value?.points ?? []
-  const last = chosen === null || chosen.everyMs > 0 ? points.at(-1) : undefined
-  const rates = { written: last?.writtenPerSecond ?? null, read: last?.readPerSecond ?? null }
+  const { look } = group
   return (
     <>
+      <Figures
+        figures={{
+          Lag: count(look?.lag ?? sumOf(subscribedOf(group))),
+          'Time lag': timeLagOf(look),
+          Trend: <LagTrend look={look} />,
+          'Catches up': catchUpOf(look),
+          Members: count(group.members.length),
+        }}
+      />
       <ul class="plain">
-        {reasonsOf(group, rates, nowMs.value).map(reason => (
+        {reasonsOf(group, nowMs.value).map(reason => (
           <li key={reason}>{reason}</li>
         ))}
       </ul>
       {stalledPartitions(group).map(position => (
         <NextRecord key={`${position.topic}-${position.partition}`} group={group} position={position} />
       ))}
-      <h2>{chosen?.text ?? 'The last hour'}</h2>
-      <GroupCharts {...history} />
+      <h2>{chosen?.text ?? 'Last hour'}</h2>
+      <EventStrip subject={group.id} liveMs={3_600_000} />
+      <GroupCharts id={group.id} {...history} />
     </>
   )
 }
 
-export function GroupCharts({ value: past, error }: Asked<PastGroup>) {
+export function GroupCharts({ id, value: past, error }: Asked<PastGroup> & { id: string }) {
   const bounds = range.value?.bounds() ?? lastHour()
   const points = past?.points ?? []
   const seconds = points.map(({ ts }) => ts / 1000)
@@ -144,7 +145,8 @@ export function GroupCharts({ value: past, error }: Asked<PastGroup>) {
             title="Lag"
             names={['lag']}
             data={past && [seconds, points.map(({ lag }) => lag)]}
-            format={shortCount}
+            format={count}
+            concerns={alertsOf(lagRules, id)}
             bounds={shown}
           />
         </div>

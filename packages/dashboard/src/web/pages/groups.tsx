@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { api, ask } from '../client.ts'
+import { catchUpOf, LagTrend, timeLagOf } from '../components/group-status.tsx'
 import { ParamCheckbox } from '../components/inputs.tsx'
 import { Empty, PageHead, Problem } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
@@ -31,19 +32,33 @@ export function Groups() {
           <thead>
             <tr>
               <th class="column-name">Group</th>
-              <th>Status</th>
+              <th class="column-status">Status</th>
               <th class="number">Lag</th>
-              <th class="number">Members</th>
+              <th class="number wide">Time lag</th>
+              <th class="number wide">Trend</th>
+              <th class="number wider">Catches up</th>
+              <th class="column-topics wider">Topics</th>
+              <th class="number column-members">Members</th>
             </tr>
           </thead>
           <VirtualRows
             question={`${search} ${internal}`}
-            columns={4}
             everyMs={2_000}
             load={load}
             onPage={setPage}
             onError={setProblem}
-            render={({ id, look }) => <GroupRow key={id} id={id} look={look} lag={look?.lag} />}
+            render={({ id, look, topics = [] }) => (
+              <GroupRow key={id} id={id} look={look} lag={look?.lag}>
+                <td class="number wide">{timeLagOf(look)}</td>
+                <td class="number wide">
+                  <LagTrend look={look} />
+                </td>
+                <td class="number wider">{catchUpOf(look)}</td>
+                <td class="column-topics wider soft" title={topics.toSorted().join(', ')}>
+                  {topics.toSorted().join(', ') || '–'}
+                </td>
+              </GroupRow>
+            )}
           />
         </table>
       )}

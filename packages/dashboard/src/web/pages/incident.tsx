@@ -1,29 +1,33 @@
 import { plainSummary } from '@vivarium/monitor/internal'
+import { failedIn } from '@vivarium/monitor/silencing'
 import { useEffect, useRef } from 'preact/hooks'
-import type { Incident as Described } from '../../api/incidents.ts'
+import type { Incident as Described, IncidentStatus } from '../../api/incidents.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { ContentBlock, ContentLine } from '../components/content.tsx'
-import { Marked } from '../components/mark.tsx'
+import { Badge } from '../components/mark.tsx'
 import { PageHead, Problem } from '../components/page.tsx'
 import { LogLine, Timeline } from '../components/timeline.tsx'
 import { dateTime, span } from '../format.ts'
 import { stalledPartitions } from '../group-reasons.ts'
-import { lacks, nowMs } from '../live.ts'
+import { failureInWords, stepsFor } from '../incident-advice.ts'
+import { freshness, lacks, may, nowMs, restartCommand } from '../live.ts'
+import { href } from '../location.ts'
 import { pageRange, range } from '../range.ts'
-import { AlertActions, handlingOf, Place, stateOf, withCommands } from './alerts.tsx'
-import { ClusterCharts } from './cluster-charts.tsx'
+import { AlertActions, handlingOf, stateOf, withCommands } from './alerts.tsx'
+import { ClusterCharts, useBrokers } from './cluster-charts.tsx'
 import { OwnEnsembleCharts } from './ensemble-charts.tsx'
 import { GroupCharts, useGroupHistory } from './group.tsx'
 import { NextRecord, nextRecordIn, recordHref } from './next-record.tsx'
 
 const everyMs = 5_000
+const statusEveryMs = 1_000
 const crumbs = [{ text: 'Alerts', href: '/alerts' }]
 
 /** The page that notifications link to: the impact, the cause, and what happened around them. */
 export function Incident({ id }: { id: string }) {
   const latest = useRef<Described | null>(null)
   // The time after the end belongs to it, too.
-  const isSettled = latest.current?.isOpen === false && nowMs.value - latest.current.range.to > 60_000
+  const isSettled = latest.current?.present === null && nowMs.value - latest.current.range.to > 60_000
   const interval = isSettled ? 0 : everyMs
   const { value: incident, error } = useAnswer(
     id,
@@ -31,6 +35,12 @@ export function Incident({ id }: { id: string }) {
     interval,
   )
   latest.current = incident
+  // The status comes from the server's memory, so the headline never waits for logs or for Kafka.
+  const { value: status, error: statusError } = useAnswer(
+    id,
+    () => ask(api.incidents[':id'].status.$get({ param: { id } })),
+    isSettled ? 0 : statusEveryMs,
+  )
   useEffect(() => {
     if (incident === null) return
     const bounds = () => ({ from: String(latest.current!.range.from), to: String(latest.current!.range.to) })
@@ -42,70 +52,122 @@ export function Incident({ id }: { id: string }) {
     },
     [],
   )
-  if (incident === null)
+  if (status === null)
     return (
       <>
         <PageHead title="Incident" crumbs={crumbs} />
-        <Problem text={error} />
+        <Problem text={statusError} />
       </>
     )
-  const { alert, impact, isOpen, endsAt, causes } = incident
-  const since = dateTime(alert.startsAt, nowMs.value)
-  const lasted = endsAt === null ? '' : ` after ${span(endsAt - alert.startsAt)}`
   return (
     <>
-      <div class={isOpen && alert.severity === 'critical' ? 'outage' : undefined}>
-        <PageHead
-          title={impact ?? plainSummary(alert)}
-          crumbs={crumbs}
-          about={
-            <Marked state={isOpen ? stateOf(alert) : 'good'}>
-              {isOpen
-                ? `Firing for ${span(nowMs.value - alert.startsAt)}, since ${since}${handlingOf(alert)}`
-                : `Resolved${lasted}; it began at ${since}`}
-              {impact === null ? '. No impact on clients is known' : ''}
-            </Marked>
-          }
-        >
-          {isOpen ? <AlertActions alert={alert} isCause={impact !== null} isMany={false} /> : undefined}
-        </PageHead>
-      </div>
-      <Problem text={error} />
-      <Cause {...incident} />
+      <Headline {...status} />
+      <Problem text={statusError ?? error} />
       <div class="incident">
-        <section>
-          <h2>Timeline</h2>
-          <Timeline {...incident} id={id} />
-        </section>
-        <section>
-          <h2>Charts</h2>
-          {range.value === null ? null : <ChartsAbout labels={causes[0]!.labels} />}
+        <div>
+          <Cause status={status} details={incident} />
+          {incident === null && error === null ? null : (
+            <Steps status={status} failures={incident?.failures ?? []} />
+          )}
+        </div>
+        <section class="card" aria-labelledby="timeline">
+          <h2 id="timeline">Timeline</h2>
+          {incident === null ? <p class="soft">Loading …</p> : <Timeline {...incident} id={id} />}
         </section>
       </div>
+      <h2>Charts</h2>
+      {range.value === null ? null : <ChartsAbout cause={status.causes[0]!} />}
     </>
   )
 }
 
-function Cause({ causes, evidence, record, isOpen }: Described) {
-  const [first] = causes as [Described['alert']]
-  const { group } = first.labels
+/** States the present first, and then the worst moment in the past tense. */
+function Headline(status: IncidentStatus) {
+  const { alert, impact, isOpen, endsAt, worst } = status
+  const { title, tone } = presentOf(status)
+  const since = dateTime(alert.startsAt, nowMs.value)
+  const lasted = endsAt === null ? '' : ` after ${span(endsAt - alert.startsAt)}`
+  const about = (
+    <>
+      {worst === null ? null : (
+        <span class="worst">
+          {worst.durationMs === null ? 'From ' : `For ${span(worst.durationMs)} from `}
+          {dateTime(worst.startsAt, nowMs.value)}, at its worst: <b>{worst.text}</b>.
+        </span>
+      )}
+      <Badge state={isOpen ? stateOf(alert) : 'good'}>{alert.rule}</Badge>{' '}
+      {isOpen
+        ? `Firing for ${span(nowMs.value - alert.startsAt)}, since ${since}${handlingOf(alert)}`
+        : `Resolved${lasted}; it began at ${since}`}
+      {impact === null ? '. No impact on clients is known' : ''}
+    </>
+  )
   return (
-    <section class="cause" aria-labelledby="cause">
+    <div class={`headline ${tone}`}>
+      <PageHead title={title} crumbs={crumbs} about={about}>
+        {isOpen ? <AlertActions alert={alert} isCause={impact !== null} isMany={false} /> : undefined}
+      </PageHead>
+    </div>
+  )
+}
+
+function presentOf({ present, alert }: IncidentStatus): { title: string; tone: string } {
+  if (present === null) return { title: 'This incident is over', tone: 'over' }
+  if (freshness.value.kind === 'old') return { title: 'The present state is not known', tone: '' }
+  if (present.isOutage) return { title: present.text, tone: 'outage' }
+  return { title: present.text, tone: alert.severity === 'info' ? '' : 'degraded' }
+}
+
+function Cause({
+  status: { causes, openCauses, isOpen },
+  details,
+}: {
+  status: IncidentStatus
+  details: Described | null
+}) {
+  const { group } = causes[0]!.labels
+  return (
+    <section class="card cause" aria-labelledby="cause">
       <h2 id="cause">Cause</h2>
       <ul>
-        {causes.map(cause => (
-          <li key={cause.fingerprint} title={cause.annotations.summary}>
-            {plainSummary(cause)} <span class="soft">{cause.rule}</span>
-          </li>
-        ))}
+        {causes.map(cause => {
+          const failure = details?.failures.find(({ server }) => server === failedIn(cause))
+          return (
+            <li key={cause.fingerprint} title={cause.annotations.summary}>
+              <b>{plainSummary(cause)}</b>{' '}
+              {openCauses.includes(cause.fingerprint) ? null : <Badge state="good">ended</Badge>}
+              {failure === undefined ? null : <p class="finding">{failureInWords(failure, nowMs.peek())}</p>}
+            </li>
+          )
+        })}
       </ul>
-      {evidence === null ? null : <LogLine entry={evidence} isOpen />}
-      {record === null ? null : <StuckRecord {...record} />}
-      {record === null && isOpen && group !== undefined ? <NextRecords id={group} /> : null}
-      <p class="soft">
-        {withCommands(first.annotations.advice)}
-        <Place alert={first} />
-      </p>
+      {details?.evidence ? <LogLine entry={details.evidence} isOpen /> : null}
+      {details?.record ? <StuckRecord {...details.record} /> : null}
+      {details?.record === null && isOpen && group !== undefined ? <NextRecords id={group} /> : null}
+    </section>
+  )
+}
+
+function Steps({ status, failures }: { status: IncidentStatus; failures: Described['failures'] }) {
+  const steps = stepsFor(status, failures, {
+    restartCommand: restartCommand.value,
+    mayAdminister: may('administer'),
+  })
+  if (steps.length === 0) return null
+  return (
+    <section class="card" aria-labelledby="steps">
+      <h2 id="steps">What to do</h2>
+      {steps.map(({ text, command, action }) => (
+        <div key={text} class="step">
+          <p>{withCommands(text)}</p>
+          {command === undefined ? null : <code class="command">{command}</code>}
+          {action === undefined ? null : (
+            <a class="button" href={href(action.path, action.query)}>
+              {action.text}
+            </a>
+          )}
+        </div>
+      ))}
     </section>
   )
 }
@@ -140,18 +202,23 @@ function NextRecords({ id }: { id: string }) {
   ))
 }
 
-function ChartsAbout({ labels: { group, server, broker } }: { labels: Record<string, string> }) {
+function ChartsAbout({ cause }: { cause: IncidentStatus['alert'] }) {
+  const { group, server, broker } = cause.labels
   if (group !== undefined) return <OfGroup id={group} />
   // The rules about logs call a broker a server, too.
   const isAboutKafka = broker !== undefined || server?.startsWith('broker-')
   return (
     <>
       {isAboutKafka || lacks.value === 'ZooKeeper' ? null : <OwnEnsembleCharts />}
-      {lacks.value === 'Kafka' ? null : <ClusterCharts isBare />}
+      {lacks.value === 'Kafka' ? null : <OfBrokers />}
     </>
   )
 }
 
+function OfBrokers() {
+  return <ClusterCharts asked={useBrokers()} isBare />
+}
+
 function OfGroup({ id }: { id: string }) {
-  return <GroupCharts {...useGroupHistory(id)} />
+  return <GroupCharts id={id} {...useGroupHistory(id)} />
 }

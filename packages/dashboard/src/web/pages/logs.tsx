@@ -1,6 +1,8 @@
+import { useState } from 'preact/hooks'
 import type { LogKind } from '../../api/logs.ts'
 import { api, ask, useAnswer, useSearch } from '../client.ts'
 import { ParamSelect } from '../components/inputs.tsx'
+import { LogText, shortened } from '../components/log-text.tsx'
 import { Mark } from '../components/mark.tsx'
 import { Empty, PageHead, Problem } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
@@ -13,6 +15,9 @@ import { range } from '../range.ts'
 
 type Level = 'INFO' | 'WARN' | 'ERROR'
 const liveMs = 2_000
+/** The list is redrawn with every update, so it starts short. The API returns 500 rows at most. */
+const rowsPerStep = 100
+const maxRows = 500
 const newest = { from: '0', to: '0' }
 const levels = Object.entries({ INFO: 'All levels', WARN: 'Warnings and errors', ERROR: 'Errors' })
 const orders = Object.entries({ '': 'Grouped by kind', time: 'Newest first' })
@@ -26,10 +31,16 @@ export function Logs() {
   const level = param('level', 'INFO') as Level
   const isByTime = param('order') === 'time'
   const query = { level, search: param('search'), server: param('server') }
+  const [rows, setRows] = useState(rowsPerStep)
   const { value: page, error } = useSearch(
     `${level} ${query.server} ${range.value?.key}`,
-    query.search,
-    () => ask(api.logs.kinds.$get({ query: { ...query, ...(range.value?.bounds() ?? newest) } })),
+    `${rows} ${query.search}`,
+    () =>
+      ask(
+        api.logs.kinds.$get({
+          query: { ...query, count: rows, ...(range.value?.bounds() ?? newest) },
+        }),
+      ),
     range.value?.everyMs ?? liveMs,
   )
   // A server may have left since.
@@ -41,7 +52,7 @@ export function Logs() {
         about={
           page === null || page.sinceMs === null
             ? undefined
-            : `${page.entries === 1 ? '1 entry' : `${count(page.entries)} entries`} since ${dateTime(page.sinceMs, nowMs.value)}${isByTime ? '' : ', grouped by kind'}`
+            : `${page.entries === 1 ? '1 entry' : `${count(page.entries)} entries`} since ${dateTime(page.sinceMs, nowMs.peek())}${isByTime ? '' : ', grouped by kind'}`
         }
       />
       <div class="tools">
@@ -62,7 +73,7 @@ export function Logs() {
             {page.entries > 0
               ? 'No entry matches.'
               : range.value === null
-                ? 'No log entry has arrived yet. The monitor needs a source for each log, such as `vivarium agent`.'
+                ? 'No log entry has arrived yet. The monitor needs a source for each log, such as vivarium agent on each machine.'
                 : 'There is no log entry from that time.'}
           </p>
         </Empty>
@@ -75,6 +86,16 @@ export function Logs() {
             <Kind key={`${kind.level} ${kind.class} ${kind.template}`} kind={kind} query={query} />
           ))}
         </ol>
+      )}
+      {isByTime || page === null || page.found <= rows ? null : (
+        <p class="below soft">
+          {count(rows)} of {counted(page.found, 'kind')}. Search to find others.
+          {rows < maxRows ? (
+            <button type="button" onClick={() => setRows(rows + rowsPerStep)}>
+              Show more
+            </button>
+          ) : null}
+        </p>
       )}
     </>
   )
@@ -100,7 +121,8 @@ function Kind({ kind, query }: { kind: LogKind; query: Query }) {
       >
         {states[level] === undefined ? <span class="mark" /> : <Mark state={states[level]} />}
         <span class="message" title={name}>
-          {message} {kind.reason === undefined ? null : <span class="soft">{kind.reason}</span>}
+          {shortened(message)}{' '}
+          {kind.reason === undefined ? null : <span class="soft">{shortened(kind.reason)}</span>}
         </span>
         <span class="soft from" title={servers.join(', ')}>
           {servers.length > 1 ? counted(servers.length, 'server') : servers[0]}
@@ -110,7 +132,7 @@ function Kind({ kind, query }: { kind: LogKind; query: Query }) {
           label={range.value === null ? 'Entries a minute in the last half hour' : 'Entries over that time'}
         />
         <span class="number">{count(times)}</span>
-        <span class="soft ago">{span(nowMs.value - lastMs)} ago</span>
+        <span class="soft ago">{span(nowMs.peek() - lastMs)} ago</span>
       </button>
       {isOpen ? <Entries template={template} query={query} /> : null}
     </li>
@@ -129,8 +151,7 @@ function Entries({ template, query }: { template: string; query: Query }) {
         <li key={`${entry.ts} ${entry.server} ${index}`}>
           {states[entry.level] === undefined ? null : <Mark state={states[entry.level]!} />}{' '}
           <time>{dateTime(entry.ts, nowMs.peek())}</time> <span class="soft">{entry.server}</span>{' '}
-          {entry.message}
-          {entry.stack === undefined ? null : <pre>{entry.stack}</pre>}
+          <LogText message={entry.message} stack={entry.stack} />
         </li>
       ))}
     </ol>

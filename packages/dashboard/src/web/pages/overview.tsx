@@ -1,24 +1,34 @@
 import { plainSummary } from '@vivarium/monitor/internal'
+import type { ComponentChildren } from 'preact'
 import type { Brief } from '../../api/live.ts'
 import { entriesOf } from '../alert-entries.ts'
 import { AlertHistory } from '../components/alert-history.tsx'
+import { ChartsHeading } from '../components/charts.tsx'
 import { Mark } from '../components/mark.tsx'
 import { PageHead, Problem } from '../components/page.tsx'
-import { count, span } from '../format.ts'
-import { alertStatements, healthOf, isServing, outageIn, partsOf, type Statement } from '../health.ts'
-import { cluster, freshness, lacks, live, nowMs } from '../live.ts'
+import { availability, count, counted, dateTime, span } from '../format.ts'
+import {
+  alertStatements,
+  healthOf,
+  isServing,
+  outageIn,
+  partsOf,
+  type State,
+  type Statement,
+} from '../health.ts'
+import { cluster, firing, freshness, lacks, live, nowMs } from '../live.ts'
 import { isFetching } from '../quorum-health.ts'
 import { range } from '../range.ts'
-import { ClusterCharts } from './cluster-charts.tsx'
+import { ClusterCharts, useBrokers } from './cluster-charts.tsx'
 import { OwnEnsembleCharts } from './ensemble-charts.tsx'
 import { RemarkCounts } from './topic-usage.tsx'
 
-const titles = {
-  ensemble: 'ZooKeeper',
-  quorum: 'Controllers',
-  brokers: 'Brokers',
-  partitions: 'Partitions',
-  consumers: 'Consumer groups',
+const tiles = {
+  ensemble: { title: 'ZooKeeper', unit: 'up' },
+  quorum: { title: 'Controllers', unit: 'up' },
+  brokers: { title: 'Brokers', unit: 'up' },
+  partitions: { title: 'Partitions', unit: 'in sync' },
+  consumers: { title: 'Consumer groups', unit: 'keeping up' },
 }
 
 /** The impact on clients, its causes, the state of each part, then charts of the recent past. */
@@ -30,12 +40,32 @@ export function Overview() {
   const outage = isStale ? null : outageIn(state)
   const alerts = alertStatements(state, nowMs.value)
   const figures = figuresOf(state)
+  const parts = partsOf(state, isStale, lacks.value).map(
+    ({ name, state: health, text, note, detail, href }) => {
+      const [part, whole] = figures[name]
+      const { title, unit } = tiles[name]
+      return (
+        <Tile
+          key={name}
+          title={title}
+          state={health}
+          href={href}
+          figure={health === 'unknown' ? '–' : count(part)}
+          unit={whole ? `/ ${count(whole)} ${unit}` : ''}
+        >
+          {/* In a healthy part, the sentence only repeats the figure, so it is left to screen readers. */}
+          <span class={health === 'good' ? 'hidden' : undefined}>{note ?? withoutNoun(text)}</span>
+          <span class="soft">{detail}</span>
+        </Tile>
+      )
+    },
+  )
   return (
     <>
-      <div class={outage === null ? undefined : 'outage'}>
+      <div class={outage === null ? undefined : 'headline outage'}>
         <PageHead
           title={outage ?? verdictOf(healthOf(state, nowMs.value, isStale, lacks.value))}
-          about={outage === null ? `Cluster ${cluster.value}` : causeOf(state)}
+          about={outage === null ? <About /> : causeOf(state)}
         />
       </div>
       {isStale && ageMs !== null ? (
@@ -56,33 +86,14 @@ export function Overview() {
           ))}
         </ul>
       )}
-      <ul class="tiles">
-        {partsOf(state, isStale, lacks.value).map(({ name, state: health, text, detail, href }) => {
-          const [part, whole] = figures[name]
-          return (
-            <li key={name} class={health}>
-              <a href={href}>
-                <span class="title">
-                  {titles[name]} <Mark state={health} />
-                </span>
-                <span class="figure">
-                  {health === 'unknown' ? '–' : count(part)}
-                  {whole === undefined || whole === 0 ? null : <small> / {count(whole)}</small>}
-                </span>
-                <span>{text}</span>
-                <span class="soft">{detail}</span>
-              </a>
-            </li>
-          )
-        })}
-      </ul>
       {lacks.value === 'Kafka' ? (
-        <OwnEnsembleCharts />
-      ) : (
         <>
-          <RemarkCounts />
-          <ClusterCharts />
+          <ul class="tiles">{parts}</ul>
+          <ChartsHeading />
+          <OwnEnsembleCharts />
         </>
+      ) : (
+        <KafkaOverview>{parts}</KafkaOverview>
       )}
       {range.value === null ? null : (
         <>
@@ -92,6 +103,89 @@ export function Overview() {
       )}
     </>
   )
+}
+
+/** Shortens `3 partitions offline` to `3 offline`, because the title of the tile has the noun. */
+function withoutNoun(statement: string): string {
+  return statement.replace(/^([\d,]+) (partition|consumer group)s? /, '$1 ')
+}
+
+function About() {
+  const notices = firing.value.filter(({ severity }) => severity === 'info').length
+  return (
+    <>
+      Cluster {cluster.value}
+      {notices === 0 ? null : (
+        <>
+          {' '}
+          · <a href="/alerts">{counted(notices, 'notice')}</a>
+        </>
+      )}
+    </>
+  )
+}
+
+/** `children` are the tiles of the cluster's parts. */
+function KafkaOverview({ children }: { children: ComponentChildren }) {
+  const asked = useBrokers()
+  const canary = asked.value?.availability
+  const backupMs = Math.max(
+    0,
+    ...(live.value?.brokers?.brokers ?? []).map(({ lastBackupMs = 0 }) => lastBackupMs),
+  )
+  const isBackupOld = firing.value.some(({ rule }) => rule === 'BackupTooOld')
+  return (
+    <>
+      <ul class="tiles">
+        {children}
+        {canary === undefined ? null : (
+          <Tile
+            title="Availability"
+            state={canary.overall < 0.999 ? 'warn' : 'good'}
+            figure={availability(canary.overall)}
+            unit=""
+          >
+            <span class="soft">Canary · {range.value?.text ?? 'Last 15 minutes'}</span>
+          </Tile>
+        )}
+        {backupMs === 0 ? null : (
+          <Tile
+            title="Last backup"
+            state={isBackupOld ? 'warn' : 'good'}
+            figure={span(nowMs.value - backupMs)}
+            unit="ago"
+          >
+            <span class="soft">{dateTime(backupMs, nowMs.value)}</span>
+          </Tile>
+        )}
+      </ul>
+      <ClusterCharts asked={asked} />
+      <RemarkCounts />
+    </>
+  )
+}
+
+function Tile(props: {
+  title: string
+  state: State
+  figure: string
+  unit: string
+  href?: string
+  children: ComponentChildren
+}) {
+  const { title, state, figure, unit, href, children } = props
+  const content = (
+    <>
+      <span class="title">
+        {title} <Mark state={state} />
+      </span>
+      <span class="figure">
+        {figure} <small>{unit}</small>
+      </span>
+      {children}
+    </>
+  )
+  return <li class={state}>{href === undefined ? <div>{content}</div> : <a href={href}>{content}</a>}</li>
 }
 
 /** How many of each part are healthy, and how many there are. */
@@ -112,7 +206,9 @@ function figuresOf({ servers, brokers: record, consumers }: Brief) {
 }
 
 function causeOf({ alerts }: Brief): string {
-  const causes = entriesOf(alerts).filter(({ alert }) => /(Down|DiskFull)$/.test(alert.rule))
+  const causes = entriesOf(alerts).filter(({ alert }) =>
+    /(Down|DiskFull|ControllerQuorumLost)$/.test(alert.rule),
+  )
   const named = causes.map(({ alert }) => plainSummary(alert).split('; ')[0])
   return named.length === 0 ? 'The cause is not known yet' : `Cause: ${named.join(', ')}`
 }
@@ -122,7 +218,8 @@ function verdictOf(statements: readonly Statement[]): string {
   if (freshness.value.kind === 'old') return 'The present state is not known'
   const wrong = statements.filter(({ state }) => state === 'bad' || state === 'warn').length
   if (wrong > 0) return wrong === 1 ? 'One thing needs attention' : `${wrong} things need attention`
-  return statements.some(({ state }) => state === 'unknown')
+  // Groups without members have an unknown state for good, which says nothing about the cluster.
+  return statements.some(({ state, href }) => state === 'unknown' && href !== '/groups')
     ? 'Sampling the cluster …'
     : 'The cluster is healthy'
 }

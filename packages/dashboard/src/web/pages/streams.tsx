@@ -106,7 +106,7 @@ function Part({ part }: { part: StreamsPart }) {
           ['Instance', task => task.instance, 'mono'],
           ['Lag', task => count(task.lag), 'number'],
           ['Dropped', task => droppedText(task) || <span class="soft">none</span>],
-          ['To restore', task => (task.restoring === null ? '?' : count(task.restoring)), 'number'],
+          ['To restore', task => count(task.restoring), 'number'],
           ['Standby replicas', task => task.copies.join(', ') || <span class="soft">none</span>, 'mono wide'],
         ]}
       />

@@ -17,16 +17,26 @@ export function TopicCharts({ topic }: { topic: string }) {
   const chart = chartsOver(times)
   return (
     <>
-      <ChartsHeading />
+      <ChartsHeading subject={topic} />
       {isIdle ? (
         <Empty text="The monitor saw no traffic on this topic in that time." />
       ) : (
         <Charts {...asked}>
-          {chart('Records in', rate, { in: values?.recordsIn }, notSampled)}
+          {chart('Records in', rate, { in: values?.recordsIn }, { whenMissing: notSampled })}
           {isMeasured &&
-            chart('Bytes in and out', byteRate, { in: values?.bytesIn, out: values?.bytesOut }, needsMetrics)}
+            chart(
+              'Bytes in and out',
+              byteRate,
+              { in: values?.bytesIn, out: values?.bytesOut },
+              { whenMissing: needsMetrics },
+            )}
           {isMeasured &&
-            chart('Produce latency, mean', ms, { 'until acknowledged': values?.produceMs }, notTimed)}
+            chart(
+              'Produce latency, mean',
+              ms,
+              { 'until acknowledged': values?.produceMs },
+              { whenMissing: notTimed },
+            )}
           {chart('Size', bytes, { 'without replication': values?.sizeBytes })}
         </Charts>
       )}

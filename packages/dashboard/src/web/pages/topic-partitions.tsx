@@ -1,7 +1,7 @@
 import type { PartitionView, TopicDetails } from '../../api/topics.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { DialogButton } from '../components/dialog.tsx'
-import { Marked } from '../components/mark.tsx'
+import { Badge } from '../components/mark.tsx'
 import { Problem } from '../components/page.tsx'
 import { Table } from '../components/table.tsx'
 import { bytes, count, counted, percent } from '../format.ts'
@@ -59,10 +59,10 @@ export function Partitions({ topic }: { topic: TopicDetails }) {
 }
 
 function stateOf({ leader, replicas, isr }: PartitionView) {
-  if (leader < 0) return <Marked state="bad">offline</Marked>
+  if (leader < 0) return <Badge state="bad">offline</Badge>
   const missing = replicas.filter(id => !isr.includes(id))
   if (missing.length === 0) return <span class="soft">in sync</span>
-  return <Marked state="warn">{missing.join(', ')} out of sync</Marked>
+  return <Badge state="warn">{missing.join(', ')} out of sync</Badge>
 }
 
 function Leader({ topic, partition, leader, replicas }: PartitionView & { topic: string }) {

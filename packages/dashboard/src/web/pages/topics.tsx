@@ -3,13 +3,14 @@ import type { TopicRow } from '../../api/topics.ts'
 import { api, ask } from '../client.ts'
 import { DialogButton } from '../components/dialog.tsx'
 import { ParamCheckbox } from '../components/inputs.tsx'
-import { Marked } from '../components/mark.tsx'
-import { Empty, PageHead, Problem } from '../components/page.tsx'
+import { Badge } from '../components/mark.tsx'
+import { Empty, PageHead, Problem, Tabs } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
 import { RowLink } from '../components/table.tsx'
 import { VirtualRows } from '../components/virtual-rows.tsx'
-import { bytes, count, foundOf, rate } from '../format.ts'
+import { bytes, count, foundOf, rate, span } from '../format.ts'
 import { param, setParams } from '../location.ts'
+import { DeletedTopicList, useDeletedTopics } from './deleted-topics.tsx'
 import { CreateTopic } from './topic-dialogs.tsx'
 import { AllRemarks, RemarkCounts } from './topic-usage.tsx'
 
@@ -34,15 +35,39 @@ function TopicList() {
   const sort = param('sort', 'name') as Sort
   const descending = param('descending') === 'true' ? 'true' : 'false'
   const internal = param('internal') === 'true' ? 'true' : 'false'
-  const filter = { search, sort, descending, internal, services: internal } as const
+  const filter = { search, sort, descending, internal, services: internal, configs: 'true' } as const
   const load = (from: number, rows: number) =>
     ask(api.topics.$get({ query: { ...filter, from: String(from), count: String(rows) } }))
   const about = page === null ? undefined : foundOf(page, 'topic', search)
-  return (
+  const deleted = useDeletedTopics()
+  const showsDeleted = param('view') === 'deleted'
+  const head = (
     <>
       <PageHead title="Topics" about={about}>
         <DialogButton needs="administer" text="Create topic" class="primary" dialog={<CreateTopic />} />
       </PageHead>
+      <Tabs
+        tabs={[
+          { text: 'Active', href: '/topics', isOpen: !showsDeleted },
+          {
+            text: deleted.value?.total ? `Deleted (${count(deleted.value.total)})` : 'Deleted',
+            href: '/topics?view=deleted',
+            isOpen: showsDeleted,
+          },
+        ]}
+      />
+    </>
+  )
+  if (showsDeleted)
+    return (
+      <>
+        {head}
+        <DeletedTopicList {...deleted} />
+      </>
+    )
+  return (
+    <>
+      {head}
       <div class="tools">
         <SearchBox label="Search topics" />
         <ParamCheckbox
@@ -59,11 +84,12 @@ function TopicList() {
             {columns.map(column => (
               <Heading key={column.sort} {...column} isSorted={sort === column.sort} />
             ))}
+            <th class="number column-retention wider">Retention</th>
+            <th class="column-policy wider">Cleanup policy</th>
           </tr>
         </thead>
         <VirtualRows
           question={`${search} ${sort} ${descending} ${internal}`}
-          columns={columns.length}
           everyMs={3_000}
           load={load}
           onPage={setPage}
@@ -111,7 +137,7 @@ function Row({ row }: { row: TopicRow }) {
         <RowLink to={['topics', name]}>{name}</RowLink>
       </th>
       <td class="column-trouble">
-        {state === 'good' ? <span class="soft">{words}</span> : <Marked state={state}>{words}</Marked>}
+        <Badge state={state}>{words}</Badge>
       </td>
       <td class="number column-partitions">
         {count(partitions)} <span class="soft">× {replicas}</span>
@@ -119,6 +145,20 @@ function Row({ row }: { row: TopicRow }) {
       <td class="number column-records">{count(records)}</td>
       <td class="number column-size">{bytes(sizeBytes)}</td>
       <td class="number column-rate">{rate(recordsPerSecond)}</td>
+      <td class="number wider">{retentionOf(row)}</td>
+      <td class="column-policy wider soft">{row.retention?.cleanupPolicy ?? '–'}</td>
     </tr>
   )
+}
+
+/** A topic that is only compacted ignores its retention limits. */
+function retentionOf({ retention }: TopicRow): string {
+  if (retention === undefined) return '–'
+  if (!retention.cleanupPolicy.includes('delete')) return 'no limit'
+  const isLimit = (value: number) => value >= 0 && Number.isSafeInteger(value)
+  const limits = [
+    isLimit(retention.ms) && span(retention.ms),
+    isLimit(retention.bytes) && bytes(retention.bytes),
+  ]
+  return limits.filter(Boolean).join(', ') || 'no limit'
 }

@@ -34,7 +34,8 @@ export function ZnodeChanges({ znode: { path, stat } }: { znode: ZnodeView }) {
         <p class="soft">{error === null ? 'Searching …' : `It cannot be read: ${error}`}</p>
       ) : !value.isAudited ? (
         <p class="soft">
-          To see who changes this znode, set audit.enable=true in zoo.cfg and auditFile in monitor.json.
+          To see who changes this znode, set audit.enable=true in zoo.cfg and auditFile in the monitor’s
+          settings.
         </p>
       ) : value.changes.length === 0 ? (
         <p class="soft">No recent event concerns this znode.</p>

@@ -3,7 +3,7 @@ import { includesRole } from '../../api/users.ts'
 import { useAlertChanges } from '../components/alert-history.tsx'
 import { ChartsHeading } from '../components/charts.tsx'
 import { Elections } from '../components/elections.tsx'
-import { Marked } from '../components/mark.tsx'
+import { Badge } from '../components/mark.tsx'
 import { Empty, PageHead, Tabs } from '../components/page.tsx'
 import { Table } from '../components/table.tsx'
 import { count, dateTime, ms, span } from '../format.ts'
@@ -71,7 +71,11 @@ function Ensemble() {
           ['Latency', latencyOf, 'number'],
           ['Connections', row => count(row.metrics?.values.num_alive_connections), 'number wide'],
           ['Znodes', row => count(row.metrics?.values.znode_count), 'number wide'],
-          ['Watches', row => count(row.metrics?.values.watch_count), 'number wide'],
+          servers.some(row => row.metrics?.values.watch_count !== undefined) && [
+            'Watches',
+            row => count(row.metrics?.values.watch_count),
+            'number wide',
+          ],
           ['Version', row => row.metrics?.version ?? '–', 'wide'],
         ]}
       />
@@ -85,10 +89,7 @@ function Ensemble() {
       />
       {changes.length === 0 ? (
         <Empty>
-          <p>
-            No other server has become leader in the last 30 days. To see it happen:{' '}
-            <code>bin/vivarium kill leader</code>
-          </p>
+          <p>No other server has become leader in the last 30 days.</p>
         </Empty>
       ) : (
         <ol class="plain">
@@ -119,10 +120,8 @@ function roleOf({ metrics }: ServerView) {
   const forMs = role === 'leader' ? values.leader_uptime : values.uptime
   return (
     <>
-      <Marked state={states[role] ?? 'good'}>
-        {role === 'leader' ? <strong>leader</strong> : role}
-        {forMs === undefined ? null : <span class="soft wide"> for {span(forMs)}</span>}
-      </Marked>
+      <Badge state={states[role] ?? 'good'}>{role === 'leader' ? <strong>leader</strong> : role}</Badge>
+      {forMs === undefined ? null : <span class="soft wide"> for {span(forMs)}</span>}
       {role === 'down' ? <div class="soft">{error}</div> : null}
     </>
   )
@@ -130,7 +129,8 @@ function roleOf({ metrics }: ServerView) {
 
 function latencyOf({ name, metrics }: ServerView): string {
   const latest = samples.value.findLast(sample => sample.server === name && sample.latencyMs !== null)
-  return metrics?.role === 'down' ? '–' : ms(latest?.latencyMs)
+  // Without recent requests, or without `mntr`, only the mean since the server's start is known.
+  return metrics?.role === 'down' ? '–' : ms(latest?.latencyMs ?? metrics?.values.avg_latency)
 }
 
 /** Epoch and counter of the newest transaction that any server has. */

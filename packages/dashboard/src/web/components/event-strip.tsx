@@ -1,0 +1,66 @@
+import type { ClusterEvent } from '../../api/history.ts'
+import { useMarks } from '../chart-marks.ts'
+import { count, counted, dateTime, time } from '../format.ts'
+import type { State } from '../health.ts'
+import { nowMs } from '../live.ts'
+import { range } from '../range.ts'
+import { Mark } from './mark.tsx'
+import { EventList } from './timeline.tsx'
+
+/** Events that are close in time share a slot, so that their marks never overlap. The window's width limits the slots. */
+const pixelsPerSlot = 32
+const maxListed = 50
+const worstFirst: readonly State[] = ['bad', 'warn', 'good', 'unknown']
+
+function stateOf({ kind, severity }: ClusterEvent): State {
+  if (kind === 'down') return 'bad'
+  if (kind === 'restart' || kind === 'resolved') return 'good'
+  if (kind !== 'alert') return 'unknown'
+  return severity === 'critical' ? 'bad' : 'warn'
+}
+
+/**
+ * Shows the alerts, restarts and elections of the charts' time on one line, which unfolds into a list. `liveMs` is the
+ * length of that time unless the user has chosen a range. With `subject`, only the events about that subject are shown.
+ */
+export function EventStrip({ subject, liveMs }: { subject?: string | undefined; liveMs: number }) {
+  const bounds = range.value?.bounds()
+  const to = Number(bounds?.to ?? nowMs.peek())
+  const from = Number(bounds?.from ?? to - liveMs)
+  const events = useMarks().filter(
+    event =>
+      event.ts >= from && event.severity !== 'info' && (subject === undefined || event.subject === subject),
+  )
+  if (events.length === 0) return null
+  const slots = Math.ceil(innerWidth / pixelsPerSlot)
+  const bySlot = Map.groupBy(events, ({ ts }) =>
+    Math.min(slots, Math.round(((ts - from) / (to - from)) * slots)),
+  )
+  return (
+    <details class="event-strip">
+      <summary>
+        <b>{counted(events.length, 'event')}</b>
+        <time class="wide">{dateTime(from, nowMs.peek())}</time>
+        <span class="track" aria-hidden="true">
+          {Array.from(bySlot, ([slot, near]) => (
+            <span
+              key={slot}
+              style={{ left: `${(slot / slots) * 100}%` }}
+              title={near
+                .slice(0, 5)
+                .map(({ ts, text }) => `${time(ts)} ${text}`)
+                .join('\n')}
+            >
+              <Mark state={worstFirst.find(state => near.some(event => stateOf(event) === state))!} />
+            </span>
+          ))}
+        </span>
+        <time>{bounds === undefined ? 'now' : dateTime(to, nowMs.peek())}</time>
+      </summary>
+      {events.length > maxListed ? (
+        <p class="soft">{count(events.length - maxListed)} earlier events are not listed.</p>
+      ) : null}
+      <EventList events={events.slice(-maxListed)} />
+    </details>
+  )
+}

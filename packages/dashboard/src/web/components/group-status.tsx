@@ -1,0 +1,50 @@
+import { MoveRight, TrendingDown, TrendingUp } from 'lucide-preact'
+import { catchUpMs, type GroupStatus, statusOf } from '../../api/group-status.ts'
+import type { GroupLook } from '../../api/groups.ts'
+import { rate, span } from '../format.ts'
+import type { State } from '../health.ts'
+import { Badge } from './mark.tsx'
+
+export const statusLabels: Record<GroupStatus, { state: State; text: string }> = {
+  stuck: { state: 'bad', text: 'stuck' },
+  stalled: { state: 'warn', text: 'no progress' },
+  'falling-behind': { state: 'warn', text: 'falling behind' },
+  empty: { state: 'unknown', text: 'no members' },
+  'catching-up': { state: 'good', text: 'catching up' },
+  new: { state: 'unknown', text: 'new' },
+  unknown: { state: 'unknown', text: 'unknown' },
+  'keeping-up': { state: 'good', text: 'keeping up' },
+}
+
+export function StatusBadge({ look }: { look: GroupLook | null }) {
+  const status = statusOf(look)
+  const { state, text } = statusLabels[status]
+  return <Badge state={state}>{status === 'stalled' ? `${text} for ${span(look!.stalledMs!)}` : text}</Badge>
+}
+
+/** The change of the lag per second. */
+export function LagTrend({ look }: { look: GroupLook | null }) {
+  if (look?.trend === undefined) return <>–</>
+  const { direction, writtenPerSecond, readPerSecond } = look.trend
+  const change = rate(Math.abs(writtenPerSecond - readPerSecond))
+  const { Icon, text } = {
+    growing: { Icon: TrendingUp, text: `+${change}` },
+    shrinking: { Icon: TrendingDown, text: `−${change}` },
+    steady: { Icon: MoveRight, text: 'steady' },
+  }[direction]
+  return (
+    <span class={`trend ${direction}`}>
+      <Icon /> {text}
+    </span>
+  )
+}
+
+export function timeLagOf(look: GroupLook | null): string {
+  return look?.oldestMs === undefined ? '–' : span(look.oldestMs)
+}
+
+export function catchUpOf(look: GroupLook | null): string {
+  const ms = look === null ? null : catchUpMs(look)
+  if (ms !== null) return span(ms)
+  return look?.trend?.direction === 'growing' ? 'never' : '–'
+}
