@@ -105,9 +105,10 @@ async function setUp(parts: AsyncDisposableStack, { secure = false } = {}) {
     const cause = page.getByRole('region', { name: 'Cause' })
     try {
       await shows(page.locator('.page-head'), state)
-      await shows(page.locator('h1'), expected.impact)
+      // The headline has the impact while it lasts. Afterwards, the line below it has the impact in the past tense.
+      await shows(page.locator('h1, .worst'), expected.impact)
       await shows(cause.getByRole('list'), expected.cause)
-      await shows(cause.locator('.log-line, pre.content, .next-record'), expected.evidence)
+      await shows(cause.locator('.finding, .log-line, pre.content, .next-record'), expected.evidence)
       await page.locator('canvas').first().waitFor()
       assert.deepEqual(await barriers(page), [])
     } catch (cause) {
@@ -148,7 +149,7 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
     release()
     await writing
     await investigate('fsync', /FsyncSlow/, {
-      impact: /Writes to ZooKeeper are slow/,
+      impact: /Writes to ZooKeeper (are|were) slow/,
       cause: /host2 waited over a second for its disk/,
       evidence: /fsync-ing the write ahead log .* took \d+ms/,
     })
@@ -157,12 +158,16 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
 
   await t.test('two brokers down, then all', async () => {
     await Promise.all(brokers.slice(1).map(broker => broker.kill()))
-    const expected = { impact: /fail on .* partitions/, cause: /broker-3 is down/, evidence: /broker|ISR/i }
+    const expected = {
+      impact: /fail(ed)? on .* partitions/,
+      cause: /broker-3 is down/,
+      evidence: /Its log ends at .* without a shutdown/,
+    }
     assert.match((await investigate('brokers', /BrokerDown/, expected)).impact!, expected.impact)
     await brokers[0]!.kill()
     await investigate('kafka', /BrokerDown/, {
       ...expected,
-      impact: /Kafka is down/,
+      impact: /Kafka (is|was) down/,
       cause: /broker-\d is down/,
     })
     await start(brokers)
@@ -172,9 +177,9 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
   await t.test('a lost quorum', async () => {
     await Promise.all(servers.slice(1).map(server => server.kill()))
     const expected = {
-      impact: /ZooKeeper has no quorum/,
+      impact: /ZooKeeper (has no quorum|had no leader)/,
       cause: /host3 does not answer/,
-      evidence: /quorum|leader|channel/i,
+      evidence: /Its log ends at .* without a shutdown/,
     }
     assert.match((await investigate('quorum', /ServerDown/, expected)).impact!, expected.impact)
     await start(servers.slice(1))
@@ -187,7 +192,7 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
     for (let n = 0; n < 60; n++)
       await producer.send([{ topic: 'shop.orders', value: randomBytes(500_000) }]).catch(() => {})
     await investigate('disk', /BrokerDiskFull/, {
-      impact: /replica missing|fail on/,
+      impact: /replica missing|fail(ed)? on/,
       cause: /broker-3 has filled (9[89]|100) % of its disk/,
       evidence: /ENOSPC|no space left/i,
     })
@@ -232,7 +237,7 @@ test('a poison record', { skip, timeout: 20 * minuteMs }, async () => {
       evidence: /"amount":"NaN"/,
     })
     await investigate('poison', /ConsumerStuck/, {
-      impact: /Group com.shop.billing makes no progress: 2 records are waiting/,
+      impact: /Group com.shop.billing (makes|made) no progress: 2 records (are|were) waiting/,
       cause: /is stuck at offset 1 of shop.payments-0/,
       evidence: /"amount": "NaN"/,
     })
@@ -262,7 +267,7 @@ test('an expired certificate', { skip, timeout: 20 * minuteMs }, async () => {
   )
   broker.start()
   await investigate('certificate', /BrokerDown/, {
-    impact: /replica missing|fail on/,
+    impact: /replica missing|fail(ed)? on/,
     cause: /broker-3 is down/,
     evidence: /expired/i,
   })

@@ -1,5 +1,5 @@
 // The kinds of cluster that `vivarium watch` is tried on. The user `reader` may only describe and read.
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Cluster } from '@vivarium/kafka-client'
 import { temporaryFolder } from '../../packages/test-support/src/embedded-server.ts'
@@ -25,6 +25,8 @@ export interface Watched {
   /** The listener for the super user, and the one that needs a login. */
   kafka?: { admin: string; reader: string }
   metricsPort?: number
+  /** The log files of the brokers, by name. */
+  logFiles?: Record<string, string>
 }
 
 const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
@@ -88,11 +90,19 @@ async function serves(address: string): Promise<boolean> {
   return cluster.brokers.values().some(({ host, port }) => `${host}:${port}` === address)
 }
 
-export async function apacheEnsemble(parts: AsyncDisposableStack): Promise<Watched> {
+/** With `isStock`, the servers allow only `srvr`, which is Apache's default. */
+export async function apacheEnsemble(
+  parts: AsyncDisposableStack,
+  { isStock = false } = {},
+): Promise<Watched> {
   const servers = parts.use(await Processes.configure(3))
   const line = (id: number) =>
     `server.${id}=127.0.0.1:${servers.peerPorts(id).join(':')};127.0.0.1:${servers.port(id)}`
   await servers.setMembers(servers.ids.map(line), servers.ids)
+  for (const id of isStock ? servers.ids : []) {
+    const file = join(servers.folder, `zoo${id}.cfg`)
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^4lw.*$/m, ''))
+  }
   for (const id of servers.ids) servers.startApache(id, classpath('apache-3.9'))
   await until(
     async () => (await Promise.all(servers.ids.map(id => servers.mode(id)))).every(Boolean),
@@ -137,6 +147,40 @@ export async function apacheWithZooKeeper(parts: AsyncDisposableStack): Promise<
   )
   await Promise.all(all.map(one => one.member.start()))
   return { ...ensemble, brokers: all.map(one => one.member), kafka: all[0]!, metricsPort }
+}
+
+/** Apache Kafka 3.9 as it is shipped: without an exporter or an authorizer, and with its log in a file. */
+export async function stockApache(parts: AsyncDisposableStack): Promise<Watched> {
+  const ensemble = await apacheEnsemble(parts, { isStock: true })
+  const logFiles: Record<string, string> = {}
+  const all = await Promise.all(
+    [1, 2].map(async id => {
+      const own = await brokerSettings()
+      const file = await settingsFile(parts, [
+        ...own.lines,
+        `listeners=${own.listeners}`,
+        `broker.id=${id}`,
+        `zookeeper.connect=${ensemble.zookeeper}`,
+        'offsets.topic.replication.factor=2',
+      ])
+      logFiles[`broker-${id}`] = `${file}.log`
+      const toFile = readFileSync(pathOf('log4j.properties'), 'utf8').replace(
+        'ConsoleAppender',
+        'FileAppender',
+      )
+      writeFileSync(`${file}.log4j`, `${toFile}log4j.appender.out.File=${file}.log\n`)
+      const launch = () =>
+        new ServerProcess('java', [
+          ...jvm('apache-3.9'),
+          `-Dlog4j.configuration=file:${file}.log4j`,
+          'kafka.Kafka',
+          file,
+        ])
+      return { ...own, member: member(parts, launch, () => serves(own.admin)) }
+    }),
+  )
+  await Promise.all(all.map(broker => broker.member.start()))
+  return { ...ensemble, brokers: all.map(broker => broker.member), kafka: all[0]!, logFiles }
 }
 
 export async function apacheWithKRaft(parts: AsyncDisposableStack): Promise<Watched> {
