@@ -50,6 +50,7 @@ function pageOf(
     changes = [] as number[],
     logged = [] as number[],
     sample = {},
+    servers = 3,
     events = [] as { ts: number }[],
     id = `${records[0]?.rule}-${ms(0)}`,
   } = {},
@@ -76,6 +77,7 @@ function pageOf(
     snapshot: () => ({
       alerts: isOpen ? records : [],
       history: [],
+      servers: Array(servers),
       brokers: isOpen ? { partitions: 40, ...sample } : null,
     }),
   }
@@ -265,4 +267,29 @@ test('the advice offers a restart command only if the deployment has one, and en
   assert.deepEqual(await commandsOf(null, 'restart {name}'), ['restart broker-1'])
   assert.deepEqual(await commandsOf(null, undefined), [undefined])
   assert.deepEqual(await commandsOf(60, 'restart {name}'), [])
+})
+
+test('the page of a resolved alert shows an outage that its remaining cause has led to since', async t => {
+  const records = [
+    ...episode('LeaderChanged', 0, 1, 20),
+    ...episode('ServerDown', 0, 3, null),
+    ...episode('NoLeader', 50, 60, null),
+  ]
+  assert.match(
+    (await pageOf(t, records, { now: 70, isOpen: true })).present!.text,
+    /^ZooKeeper has no quorum/,
+  )
+})
+
+test('the failure of a standalone ZooKeeper server is an outage', async t => {
+  const { present } = await pageOf(t, episode('ServerDown', 0, 3, null), { isOpen: true, servers: 1 })
+  assert.equal(present?.isOutage, true)
+})
+
+test('a broker is not called killed if its log was already unreadable', async t => {
+  const down = brokerDown(null).map(record => ({ ...record, labels: { broker: 's' } }))
+  const kindWith = async (others: AlertRecord[]) =>
+    (await pageOf(t, [...down, ...others], { isOpen: true, logged: [-170] })).failures[0]?.kind
+  assert.equal(await kindWith([]), 'killed')
+  assert.equal(await kindWith(episode('LogUnreadable', -160, -100, null, { labels: { log: 's' } })), 'exited')
 })

@@ -29,6 +29,8 @@ interface Present {
   /** The pending and firing alerts. */
   alerts: readonly AlertRecord[]
   brokers: BrokersRecord | null
+  /** Whether ZooKeeper is a single server. It has no leader, so no other alert reports its outage. */
+  isStandalone: boolean
 }
 
 export interface Diagnosis {
@@ -102,14 +104,16 @@ function causesOf(
 function presentOf(
   involved: readonly Episode[],
   isEffect: (condition: Condition) => boolean,
-  { alerts, brokers }: Present,
+  { alerts, brokers, isStandalone }: Present,
 ): IncidentStatus['present'] {
   const latest = new Map(alerts.map(alert => [episodeOf(alert), alert]))
   const open = involved
     .filter(({ isOpen }) => isOpen)
     .map(({ alert }) => latest.get(episodeOf(alert)) ?? alert)
+  if (isStandalone && open.some(({ rule }) => rule === 'ServerDown'))
+    return { text: 'ZooKeeper is down: its clients fail', isOutage: true }
   const isAboutPartitions = open.some(({ rule }) => partitionCounts.has(rule))
-  const conditions = presentConditions(open, brokers).filter(
+  const conditions = presentConditions([...open, ...alerts.filter(isEffect)], brokers).filter(
     condition => !partitionCounts.has(condition.rule) || isAboutPartitions || isEffect(condition),
   )
   const impact = impactOf(conditions, brokers?.partitions ?? 0)

@@ -44,11 +44,16 @@ export class Incidents {
     const hasEnded = episodesOf(transitions, []).get(id)?.endsAt != null
     const later =
       hasEnded || range.to >= nowMs ? [] : await this.#history.transitions({ from: range.to, to: nowMs })
-    const { alerts, history: latest, brokers } = this.#live.snapshot(nowMs)
+    const { alerts, history: latest, brokers, servers } = this.#live.snapshot(nowMs)
     const episodes = episodesOf([...transitions, ...later, ...latest], alerts, this.#history.recentBrokers)
     const own = episodes.get(id)
     if (own === undefined) throw missing
-    return diagnoseEpisode(own, [...episodes.values()], { nowMs, alerts, brokers })
+    return diagnoseEpisode(own, [...episodes.values()], {
+      nowMs,
+      alerts,
+      brokers,
+      isStandalone: servers.length === 1,
+    })
   }
 
   async describe(id: string): Promise<Incident> {
@@ -65,11 +70,13 @@ export class Incidents {
       this.#history.notableLogs(range, startsAt),
     ])
 
-    const { brokers } = this.#live.snapshot(nowMs)
+    const { alerts, brokers } = this.#live.snapshot(nowMs)
     const { vivariumServers } = this.#live
+    const unread = unreadLogs(alerts, startsAt)
+    const trusted = entries.filter(({ server }) => !unread.has(server))
     const failures = diagnosis.involved
       .filter(episode => causes.includes(episode.alert))
-      .flatMap(episode => failureOf(episode, { entries, events: changes, vivariumServers }) ?? [])
+      .flatMap(episode => failureOf(episode, { entries: trusted, events: changes, vivariumServers }) ?? [])
     const evidence =
       [...causes.map(cause => evidenceFor(cause, entries)), ...failures.map(({ entry }) => entry)].find(
         entry => entry !== null,
@@ -92,6 +99,16 @@ export class Incidents {
     const omitted = otherEvents.length + otherLogs.length - others.length
     return { ...diagnosis.status, failures, evidence, record: stuckRecordOf(alert), range, timeline, omitted }
   }
+}
+
+/** Returns the servers whose logs the monitor had stopped getting before an incident. The end of such a log proves nothing. */
+function unreadLogs(open: readonly AlertRecord[], startsAt: number): Set<string | undefined> {
+  const earlier = open.filter(({ firedAt }) => firedAt !== null && firedAt < startsAt)
+  return new Set(
+    earlier
+      .filter(({ rule }) => rule === 'LogUnreadable' || rule === 'LogSilent')
+      .map(({ labels }) => labels.log),
+  )
 }
 
 /** The summary still names the record when the group has long moved on. */

@@ -99,7 +99,7 @@ function Headline(status: IncidentStatus) {
       {isOpen
         ? `Firing for ${span(nowMs.value - alert.startsAt)}, since ${since}${handlingOf(alert)}`
         : `Resolved${lasted}; it began at ${since}`}
-      {impact === null ? '. No impact on clients is known' : ''}
+      {impact === null && tone !== 'outage' ? '. No impact on clients is known' : ''}
     </>
   )
   return (
