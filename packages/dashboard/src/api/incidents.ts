@@ -9,7 +9,7 @@ export interface LogEvent extends Omit<LogEntry, 'stack'> {
   count: number
 }
 
-/** What the probes and the log show about the way in which a server or broker has failed. */
+/** The way in which a server or broker has failed, according to the probes and its log. */
 export interface Failure {
   server: string
   /**
@@ -40,7 +40,7 @@ export interface IncidentStatus {
   causes: AlertRecord[]
   /** The fingerprints of the causes that still hold. */
   openCauses: string[]
-  /** What clients experience now. null once the alert, its causes and the outage are all over. */
+  /** The present impact on clients. null once the alert, its causes and the outage are all over. */
   present: { text: string; isOutage: boolean } | null
   /** The worst impact in the past tense, and how long it lasted. null if no impact is known, or if the present is the worst. */
   worst: { text: string; isOutage: boolean; startsAt: number; durationMs: number | null } | null
