@@ -1,7 +1,9 @@
 // Configures the servers that are clients of a cluster: the schema registry as in Confluent's image, the monitor and the dashboard.
+
 import { createHmac } from 'node:crypto'
 import { join } from 'node:path'
 import { readMonitorSecrets } from '@vivarium/platform/internal'
+import { receiverAt } from '../webhook.ts'
 import {
   type Container,
   dataFolder,
@@ -71,7 +73,7 @@ export function planMonitor(container: Container, access: object = {}): Plan {
     http: { host: '0.0.0.0', port: 9080, ...((isSecret || serverLogs.length > 0) && { token }) },
     ...(MONITOR_PAIR && { pair: { listen: ':9183', addresses: list(container, 'MONITOR_PAIR') } }),
     ...(DASHBOARD_URL && { dashboardUrl: DASHBOARD_URL }),
-    ...(ALERT_WEBHOOK && { receivers: [{ url: ALERT_WEBHOOK }] }),
+    ...(ALERT_WEBHOOK && { receivers: [receiverAt(ALERT_WEBHOOK)] }),
   }
   return planOf(container, 'monitor', withExtra(container, config))
 }

@@ -52,8 +52,8 @@ export function deletedTopicRoutes(topics: Topics) {
       may('administer', 'undelete topic {topic:name}'),
       body(topicToUndelete),
       async c => {
-        await topics.undelete(c.req.param('name'), c.req.valid('json').topicId)
-        return c.json(done)
+        const notices = await topics.undelete(c.req.param('name'), c.req.valid('json').topicId)
+        return c.json({ ...done, notices })
       },
     )
 }

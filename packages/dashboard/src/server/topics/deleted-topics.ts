@@ -29,12 +29,15 @@ export async function listDeletedTopics(
   }
 }
 
-/** Permissions are checked by name, so the topic id must belong to a topic of that name. */
-export async function undeleteTopic(cluster: Cluster, name: string, topicId: string): Promise<void> {
+/**
+ * Restores a topic, and returns notices about side effects. Permissions are checked by name, so the topic id must
+ * belong to a topic of that name.
+ */
+export async function undeleteTopic(cluster: Cluster, name: string, topicId: string): Promise<string[]> {
   const kept = (await listKept(cluster, name)).find(topic => topic.topicId === topicId)
   if (kept === undefined)
     throw new RequestError(404, `The brokers keep no deleted topic ${name} with the id ${topicId}`)
   const obstacle = await obstacleToUndelete(cluster, kept)
   if (obstacle !== null) throw new RequestError(409, `Cannot undelete topic ${name}: ${obstacle}`)
-  await undelete(cluster, kept)
+  return (await undelete(cluster, kept)).notices
 }

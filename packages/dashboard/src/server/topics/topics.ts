@@ -160,9 +160,10 @@ export class Topics {
     return listDeletedTopics(this.#cluster, isOpen)
   }
 
-  async undelete(name: string, topicId: string): Promise<void> {
-    await undeleteTopic(this.#cluster, name, topicId)
+  async undelete(name: string, topicId: string): Promise<string[]> {
+    const notices = await undeleteTopic(this.#cluster, name, topicId)
     this.#changed()
+    return notices
   }
 
   /** Deletes every record; the topic stays. */

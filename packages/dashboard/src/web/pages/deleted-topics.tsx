@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks'
 import type { DeletedTopic, DeletedTopics } from '../../api/topics.ts'
 import { type Asked, api, ask, useAnswer } from '../client.ts'
 import { Dialog, DialogButton } from '../components/dialog.tsx'
@@ -11,7 +12,26 @@ export function useDeletedTopics(): Asked<DeletedTopics> {
 }
 
 /** The deleted topics that the brokers still keep, each with a button that restores it. */
-export function DeletedTopicList({ value, error }: Asked<DeletedTopics>) {
+export function DeletedTopicList(asked: Asked<DeletedTopics>) {
+  const [notices, setNotices] = useState<string[]>([])
+  return (
+    <>
+      {notices.map(notice => (
+        <p key={notice} class="banner" role="status">
+          {notice}
+        </p>
+      ))}
+      <DeletedTopicTable {...asked} onNotices={setNotices} />
+    </>
+  )
+}
+
+interface NoticeHandler {
+  /** Receives the side effects of an undelete, such as a resumed drain. */
+  onNotices(notices: string[]): void
+}
+
+function DeletedTopicTable({ value, error, onNotices }: Asked<DeletedTopics> & NoticeHandler) {
   if (value === null) return <Problem text={error} />
   if (value.problem !== null) return <Empty text={`Deleted topics cannot be listed. ${value.problem}`} />
   if (value.total === 0) return <Empty text="The brokers keep no deleted topics." />
@@ -34,7 +54,7 @@ export function DeletedTopicList({ value, error }: Asked<DeletedTopics>) {
               <DialogButton
                 text="Undelete …"
                 aria-label={`Undelete ${row.name}`}
-                dialog={<Undelete {...row} />}
+                dialog={<Undelete {...row} onNotices={onNotices} />}
               />
             ),
             'number',
@@ -48,9 +68,12 @@ export function DeletedTopicList({ value, error }: Asked<DeletedTopics>) {
   )
 }
 
-function Undelete({ name, topicId, partitions }: DeletedTopic) {
+function Undelete({ name, topicId, partitions, onNotices }: DeletedTopic & NoticeHandler) {
   const run = async () => {
-    await ask(api['deleted-topics'][':name'].undelete.$post({ param: { name }, json: { topicId } }))
+    const { notices } = await ask(
+      api['deleted-topics'][':name'].undelete.$post({ param: { name }, json: { topicId } }),
+    )
+    onNotices(notices)
     return `${name} is restored`
   }
   return (
