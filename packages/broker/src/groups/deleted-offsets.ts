@@ -48,30 +48,34 @@ async function dropOffsetsOfGroup(
 
 /**
  * Call when an offsets partition has been loaded. If a topic was deleted while that partition had no coordinator,
- * nobody has saved the topic's offsets, and they would be lost with the next topic of the same name. This saves the
- * offsets that were committed before the deletion of a kept topic. It drops none of them, because their timestamps
- * come from the clocks of other brokers.
+ * nobody has saved the topic's offsets, and they would be lost with the next topic of the same name. If several
+ * topics have had the name, the time of a commit decides which topic the offset belongs to. No offset is dropped,
+ * because those times come from the clocks of other brokers.
  */
 export function saveMissedOffsets({ offsets }: GroupsOfPartition, keptTopics: KeptTopics, log: Log): void {
   if (!keptTopics.isEnabled) return
   const { deletions, store } = keptTopics
-  const saveGroup = (groupId: string) => {
+  const saveGroup = (groupId: string, soleOwners: ReadonlyMap<string, string>) => {
     const commits = Array.from(offsets.of(groupId), ([key, commit]) => ({
       ...splitPartition(key),
       ...commit,
     }))
     const byTopicId = Map.groupBy(
       commits,
-      ({ topic, commitTimestampMs }) => deletions.since(topic, commitTimestampMs)[0]?.topicId,
+      ({ topic, commitTimestampMs }) =>
+        soleOwners.get(topic) ?? deletions.since(topic, commitTimestampMs)[0]?.topicId,
     )
     return [...byTopicId].flatMap(([topicId, list]) =>
       topicId === undefined ? [] : store.keepOffsets(topicId, keptOffsetsOf(groupId, list)),
     )
   }
-  const saved = deletions
-    .catchUp()
-    .then(() => Promise.all(deletions.isEmpty ? [] : [...offsets.groupIds()].flatMap(saveGroup)))
-  background(saved, error => log.error('Could not save the offsets of deleted topics', error))
+  const saveAll = async () => {
+    await deletions.catchUp()
+    if (deletions.isEmpty) return
+    const soleOwners = await deletions.soleOwnersOfNames()
+    await Promise.all([...offsets.groupIds()].flatMap(groupId => saveGroup(groupId, soleOwners)))
+  }
+  background(saveAll(), error => log.error('Could not save the offsets of deleted topics', error))
 }
 
 function keptOffsetsOf(groupId: string, commits: KeptOffsets['offsets']): KeptOffsets {

@@ -1,6 +1,7 @@
 import { background, type Log } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { KeptTopic } from '../metadata/kept-topic-znode.ts'
+import { inWindows } from '../metadata/many-znodes.ts'
 import type { UndeleteHost } from './host.ts'
 import type { KeptTopicStore } from './kept-topic-store.ts'
 
@@ -53,6 +54,22 @@ export class KnownDeletions {
   since(topic: string, timeMs: number): Deletion[] {
     const deletions = [...(this.#deletions.get(topic)?.values() ?? [])]
     return deletions.filter(({ deletedMs }) => deletedMs >= timeMs).sort((a, b) => a.deletedMs - b.deletedMs)
+  }
+
+  /**
+   * Returns the ids of the deleted topics whose name no other known topic has had, by name. State under such a name
+   * belongs to the deleted topic, however much the clocks of the brokers differ.
+   */
+  async soleOwnersOfNames(): Promise<Map<string, string>> {
+    const candidates = [...this.#deletions.values()].flatMap(byId =>
+      byId.size === 1 ? [...byId.values()] : [],
+    )
+    const owners = new Map<string, string>()
+    await inWindows(candidates, async ({ topic, topicId }) => {
+      const currentId = await this.#store.idOf(topic)
+      if (currentId === null || currentId === topicId) owners.set(topic, topicId)
+    })
+    return owners
   }
 
   #metadataUpdated(): void {

@@ -170,3 +170,22 @@ test('offsets return although their coordinator was down during the deletion, an
   await site.undelete()
   assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), offsets)
 })
+
+test('offsets return although the clock of their coordinator was ahead of the deletion that it missed', async () => {
+  const site = await scene(2, { 'offsets.topic.replication.factor': 1 })
+  const offsets = [{ ...firstPartition, offset: 1, metadata: '' }]
+  const { id: coordinator, host } = await site.run(
+    site.cluster.retry(() => site.cluster.coordinatorOf('group', 'g')),
+  )
+  const other = coordinator === 1 ? 2 : 1
+  site.world.machine(host).shiftClock(30_000)
+  await site.create([other])
+  await site.write({ a: '1' })
+  await site.run(site.admin.alterConsumerGroupOffsets('g', offsets))
+  await site.kill(coordinator)
+  await site.delete()
+  await site.boot(coordinator)
+  await site.create([other])
+  await site.undelete()
+  assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), offsets)
+})
