@@ -2,7 +2,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { installed, type Manifest, type Published, scope } from './published.ts'
 
-/** The dependencies of packages that have binaries for each platform. They cannot be bundled. */
+/** Packages without binaries that load their own files by path while they run. */
+const selfLoading = ['jiti']
+
+/** The dependencies of packages that cannot be bundled, mostly because they have binaries for each platform. */
 export function nativeDependencies(packages: readonly Published[]): {
   dependencies: Record<string, string>
   optionalDependencies: Record<string, string>
@@ -11,7 +14,9 @@ export function nativeDependencies(packages: readonly Published[]): {
     Object.fromEntries(
       packages
         .flatMap(({ folder, manifest }) =>
-          Object.entries(manifest[kind] ?? {}).filter(([name]) => isNative(name, folder)),
+          Object.entries(manifest[kind] ?? {}).filter(
+            ([name]) => selfLoading.includes(name) || isNative(name, folder),
+          ),
         )
         .sort(([a], [b]) => (a < b ? -1 : 1)),
     )

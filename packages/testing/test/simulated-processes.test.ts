@@ -4,22 +4,21 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { execFile } from 'node:child_process'
 import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { EventEmitter, on, once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { readFileSync, watch } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { createServer, get } from 'node:http'
+import { get } from 'node:http'
 import { connect } from 'node:net'
 import { Readable, Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { test } from 'node:test'
 import * as timers from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { gzip, gzipSync } from 'node:zlib'
+import { gzipSync } from 'node:zlib'
 import { type Simulation, type SimulationOptions, simulate } from '@vivarium/testing'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 
 const calm = { brokers: 0, runs: 1 }
 const earlySleep = promisify(setTimeout)
-const earlyReadFile = readFile
 
 /** Runs a program once, without faults, and returns its result. */
 async function resultOf<T>(program: () => T | Promise<T>, options: SimulationOptions = calm): Promise<T> {
@@ -251,13 +250,9 @@ test('real I/O fails the run with its place, even if the program catches the err
     [/fetch/, () => fetch(`http://${host}:${port}/`)],
     [/a real socket/, () => connect(port, host)],
     [/a real socket/, () => get({ host, port: 1, createConnection: () => connect(port, host) })],
-    [/a real server socket/, () => createServer().listen(port, host)],
-    [/fs.readFileSync/, () => readFileSync(import.meta.filename)],
-    [/fs.promises.readFile/, () => readFile(import.meta.filename)],
-    [/a file/, () => earlyReadFile(import.meta.filename)],
+    [/an HTTP request for .* sim\.http/, () => get({ host, port: 1 })],
+    [/fs.watch/, () => watch(import.meta.filename).close()],
     [/child_process.execFile/, () => execFile(process.execPath, ['--version'])],
-    [/crypto.subtle.digest/, () => crypto.subtle.digest('SHA-256', Buffer.from('a'))],
-    [/thread pool/, () => promisify(gzip)('a')],
   ]
   for (const [what, use] of uses)
     await assert.rejects(

@@ -70,7 +70,7 @@ test('clocks are simulated in the sandbox', () =>
 test.each([
   [/program#1 crashed: Error: boom/, () => void Promise.reject(new Error('boom'))],
   [/program#1 crashed: Error: boom/, () => process.nextTick(() => fail(new Error('boom')))],
-  [/used fs.readFileSync at .*simulation-with-jest/, () => fs.readFileSync(__filename)],
+  [/used fs.watch at .*simulation-with-jest/, () => fs.watch(__filename).close()],
 ])('the run fails with %s', (message, program) =>
   expect(
     simulate(calm, sim => {

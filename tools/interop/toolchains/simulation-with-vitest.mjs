@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises'
+import { watch } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { Cluster, Producer } from 'vivarium/kafka'
@@ -41,7 +41,7 @@ test('a bug is found, and its seed replays it', async () => {
 test.each([
   [/program#1 crashed: Error: boom/, () => void Promise.reject(new Error('boom'))],
   [/program#1 crashed: SyntaxError/, () => setTimeout(() => JSON.parse('{'), 10)],
-  [/program#1 used .* at .*simulation\.test\.mjs/, () => readFile(import.meta.filename)],
+  [/program#1 used .* at .*simulation\.test\.mjs/, () => watch(import.meta.filename).close()],
 ])('the run fails with %s', (message, program) =>
   expect(
     simulate(calm, sim => {

@@ -5,6 +5,7 @@ import { type Clock, Fifo, type Network, type Timer } from '@vivarium/platform'
 import type { SimulatedProcess } from '@vivarium/platform/internal'
 import { Chance, type Machine } from '@vivarium/simulator/internal'
 import { networkOf } from './connections.ts'
+import type { InstanceDisk } from './instance-disk.ts'
 import { seededCrypto } from './random.ts'
 import type { Run } from './run.ts'
 import type { Step } from './step.ts'
@@ -46,6 +47,14 @@ export class Actor implements SimulatedProcess {
   readonly kafka: Network
   readonly zookeeper: Network
   readonly startMs: number
+  readonly disk: InstanceDisk
+  /** The globals that the modules of the process have assigned. */
+  readonly globals: Record<string | symbol, unknown> = Object.create(null)
+  /** The `process.env` and `process.argv` of a program that is a module. Other programs share those of the test. */
+  env: NodeJS.ProcessEnv | undefined
+  argv: string[] | undefined
+  /** Objects that must not be garbage collected while the process runs, because that would change the run. */
+  readonly retained: object[] = []
   /** Takes the listeners that the program adds to `process`. */
   readonly events = new EventEmitter()
   /** Timers, connections and calls that have not finished. Each says whether it keeps the process alive. */
@@ -79,6 +88,7 @@ export class Actor implements SimulatedProcess {
     this.pid = 1_000 + run.actors.push(this)
     this.#context = { run, actor: this }
     this.startMs = run.world.nowMs
+    this.disk = run.diskOf(name)
     this.chance = new Chance(run.world.seed * 4_099 + this.pid)
     this.crypto = seededCrypto(this)
     this.machine = run.world.machine(`10.1.${this.pid >> 8}.${this.pid & 255}`)
@@ -108,9 +118,9 @@ export class Actor implements SimulatedProcess {
     if (user === undefined || user === this || (user.program === null && user.run === this.run)) return
     const earlier = this.run === user.run ? ' before its restart' : ' in an earlier run'
     const owner = this.name + (this.run !== user.run || this.name === user.name ? earlier : '')
-    user.run.fail(
+    user.run.refuse(
       new Error(
-        `${user.name} used a client that was created by ${owner}. Create clients inside the function of the process, and do not keep them in variables of a module`,
+        `${user.name} used a client that was created by ${owner}. Create clients inside the function of the process, or pass the URL of the program's module to sim.process, which loads the module afresh for each start`,
       ),
     )
   }
@@ -170,11 +180,16 @@ export class Actor implements SimulatedProcess {
     if (!this.run.faults.strike(this, step)) step.proceed()
   }
 
+  /** Notes a session timeout that the process has asked a server for. */
+  extendSession(timeoutMs: number): void {
+    this.sessionMs = Math.max(this.sessionMs, timeoutMs)
+  }
+
   /** Records an operation for the timeline. */
-  did(text: () => string): void {
+  did(text: () => string, outcome = () => ''): void {
     if (this.program === null) return
     this.lastWork = text
-    this.run.history.add(this, 'work', () => `${this.name} ${text()}`)
+    this.run.history.add(this, 'work', () => `${this.name} ${text()}${outcome()}`)
   }
 
   /** Stops the process, as SIGSTOP does. Returns a function that continues it, first with the interrupted task. */

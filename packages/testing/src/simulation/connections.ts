@@ -1,7 +1,9 @@
 import { FrameDecoder } from '@vivarium/bytes'
 import { type Connection, Fifo, type Network } from '@vivarium/platform'
 import type { Actor } from './actor.ts'
-import { KafkaOperations, type Operation, ZooKeeperOperations } from './operations.ts'
+import type { Operation } from './step.ts'
+import { KafkaOperations } from './timeline/kafka-operations.ts'
+import { ZooKeeperOperations } from './timeline/zookeeper-operations.ts'
 
 export type Protocol = 'kafka' | 'zookeeper'
 
@@ -34,7 +36,8 @@ export function networkOf(actor: Actor, network: Network, protocol: Protocol): N
 
 /** Makes a step of each request and each response. */
 function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (task: () => void) => void) {
-  const operations = protocol === 'kafka' ? new KafkaOperations(actor) : new ZooKeeperOperations(actor)
+  const operations =
+    protocol === 'kafka' ? new KafkaOperations(actor, inner.remote.host) : new ZooKeeperOperations(actor)
   const requests = new FrameDecoder(maxFrameBytes)
   const responses = new FrameDecoder(maxFrameBytes)
   const server = inner.remote.host
@@ -59,7 +62,7 @@ function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (tas
     const operation = operations.request(frame)
     const proceed = () => {
       if (!isOpen) return
-      if (operation.isWork) actor.did(operation.text)
+      if (operation.isWork) actor.did(operation.text, operation.outcome)
       inner.write(framed(frame))
       unsent.shift()
       if (unsent.length > 0) actor.after(0, send)
@@ -68,7 +71,10 @@ function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (tas
   }
   const receive = (frame: Buffer, operation: Operation | undefined) => {
     if (!isOpen) return
-    const proceed = () => actor.enter(() => outer.onData(framed(frame)))
+    const proceed = () => {
+      operation?.onDelivered?.()
+      actor.enter(() => outer.onData(framed(frame)))
+    }
     if (operation === undefined) return proceed()
     actor.step({ ...operation, phase: 'after', faults: ['dropResponse'], server, proceed, fail })
   }

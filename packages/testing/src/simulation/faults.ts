@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib'
 import { Chance } from '@vivarium/simulator/internal'
 import type { Actor } from './actor.ts'
 import { callFaults, type FaultName } from './options.ts'
-import { type PlannedFault, type Site, siteOf } from './plan.ts'
+import { type Plan, type PlannedFault, type Site, siteOf } from './plan.ts'
 import type { Run } from './run.ts'
 import type { Step } from './step.ts'
 
@@ -78,10 +78,12 @@ const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = 
     step.proceed()
     await healed
     server.kill()
+    const reportLosses = run.losses.brokerCrashed(server.machine.host, servers)
     await run.sleep(downMs)
     server.start()
     while (!servers.isReady) await run.sleep(500)
     await run.sleep(2_000)
+    reportLosses()
     servers.isDegraded = false
   },
 
@@ -133,6 +135,12 @@ export class Faults {
   /** The time from which all faults are over and programs have recovered; Infinity while one lasts. */
   get calmAtMs(): number {
     return this.#active > 0 ? Infinity : this.#calmAtMs
+  }
+
+  /** The plan of the run, without the faults whose steps never came. */
+  get struckPlan(): Plan {
+    const { number, faults } = this.#run.plan
+    return { number, faults: faults.filter(fault => this.struck.includes(fault)) }
   }
 
   /** Returns whether a fault has taken over the step. */

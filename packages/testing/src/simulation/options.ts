@@ -36,12 +36,26 @@ export interface SimulationOptions {
   faults?: readonly FaultName[]
   /** Replays the one run that a failure has named, with the programs' output. Default: the variable VIVARIUM_SEED. */
   seed?: string | undefined
+  /**
+   * Whether the timeline of a failure shows the events that concern the failure, or all events. Default: the
+   * variable VIVARIUM_TIMELINE, or `relevant`.
+   */
+  timeline?: 'relevant' | 'full'
 }
 
 export type CheckedOptions = Required<SimulationOptions>
 
 export function checkOptions(options: SimulationOptions): CheckedOptions {
-  const known = ['brokers', 'servers', 'brokerSettings', 'serverSettings', 'runs', 'faults', 'seed']
+  const known = [
+    'brokers',
+    'servers',
+    'brokerSettings',
+    'serverSettings',
+    'runs',
+    'faults',
+    'seed',
+    'timeline',
+  ]
   checkNames('simulate: unknown option', Object.keys(options), known)
   const { brokers = 3, servers = 1, runs = 100, faults = faultNames } = options
   const { brokerSettings = {}, serverSettings = {}, seed = process.env.VIVARIUM_SEED || undefined } = options
@@ -49,7 +63,9 @@ export function checkOptions(options: SimulationOptions): CheckedOptions {
   checkInteger('simulate: servers', servers, 1, 9)
   checkInteger('simulate: runs', runs, 1)
   checkNames('simulate: unknown fault', faults, faultNames)
-  return { brokers, servers, runs, faults, brokerSettings, serverSettings, seed }
+  const { timeline = (process.env.VIVARIUM_TIMELINE || 'relevant') as CheckedOptions['timeline'] } = options
+  checkNames('simulate: unknown timeline', [timeline], ['relevant', 'full'])
+  return { brokers, servers, runs, faults, brokerSettings, serverSettings, seed, timeline }
 }
 
 export function checkInteger(what: string, value: number, min: number, max = 2 ** 31 - 1): void {

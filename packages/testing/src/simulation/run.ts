@@ -1,11 +1,16 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { World } from '@vivarium/simulator/internal'
 import { Actor, context, realGlobal } from './actor.ts'
 import { Faults } from './faults.ts'
-import { History } from './history.ts'
+import { HttpServices } from './http/services.ts'
+import { InstanceDisk } from './instance-disk.ts'
 import type { CheckedOptions } from './options.ts'
 import type { Plan } from './plan.ts'
+import { RealWork } from './real-work.ts'
 import { Servers } from './servers.ts'
 import { Supervisor } from './supervisor.ts'
+import { History } from './timeline/history.ts'
+import { Losses } from './timeline/losses.ts'
 
 /** The simulated time for which a test may wait for anything but the simulation. */
 const idleLimitMs = 15 * 60_000
@@ -20,27 +25,53 @@ export class Run {
   readonly faults: Faults
   readonly history = new History()
   readonly supervisor = new Supervisor(this)
+  readonly http = new HttpServices()
+  readonly realWork = new RealWork()
+  readonly losses = new Losses()
+  /** Tasks that release real resources. They run outside the simulation when the run has ended. */
+  readonly cleanups: (() => unknown)[] = []
   readonly actors: Actor[] = []
   /** The actors that have run since the last turn of the real event loop. */
   readonly active = new Set<Actor>()
-  /** The first thing that went wrong. */
-  failure: { error: unknown } | null = null
-  /** Whether Node may be reading a module, for which simulated time must stand still. */
-  isImporting = false
+  /** The first thing that went wrong. A refusal says that the run could not be simulated, and accuses no program. */
+  failure: { error: unknown; isRefusal: boolean } | null = null
+  /** Whether Node may be reading a file that `realWork` does not know, for which simulated time must stand still. */
+  isReadingFiles = false
+  /** Whether a program was given as a function, so that its processes share their modules. */
+  sharesModules = false
   /** Number of the test's calls of the simulation that have not returned. They have their own timeouts. */
   waits = 0
+  readonly #disks = new Map<string, InstanceDisk>()
   #isOver = false
 
   constructor(options: CheckedOptions, plan: Plan) {
     this.options = options
     this.plan = plan
     this.world = new World(plan.number)
-    this.servers = new Servers(this.world, options, error => this.fail(error))
+    this.servers = new Servers(this.world, options, {
+      onFailure: error => this.fail(error),
+      onLog: message => this.losses.readServerLog(message),
+    })
     this.faults = new Faults(this)
   }
 
+  /** The actor that runs the test's function. */
+  get test(): Actor {
+    return this.actors[0]!
+  }
+
+  diskOf(instance: string): InstanceDisk {
+    return getOrInsert(this.#disks, instance, () => new InstanceDisk())
+  }
+
+  /** Ends the run because a program or the test does something that cannot be simulated. */
+  refuse(error: Error): void {
+    if (!this.#isOver) this.failure = { error, isRefusal: true }
+    this.#stop()
+  }
+
   fail(error: unknown): void {
-    if (!this.#isOver) this.failure = { error }
+    if (!this.#isOver) this.failure = { error, isRefusal: false }
     this.#stop()
   }
 
@@ -54,14 +85,19 @@ export class Run {
   }
 
   /** Starts the cluster, and then runs the test until it ends or something fails. */
-  execute(test: (actor: Actor) => unknown): Promise<void> {
-    return context.run({ run: this }, async () => {
+  async execute(test: (actor: Actor) => unknown): Promise<void> {
+    await context.run({ run: this }, async () => {
       this.#direct(test).catch(error => this.fail(error))
-      while (!this.#isOver) await this.#advance()
+      while (!this.#isOver) {
+        await this.#advance()
+        while (this.realWork.isPending) await this.realWork.finished
+      }
       for (const actor of this.actors) actor.kill()
       // Handlers of closed calls may still reject.
       await new Promise(resolve => setImmediate(resolve))
     })
+    for (const cleanup of this.cleanups) await cleanup()
+    for (const disk of this.#disks.values()) disk.delete()
   }
 
   async #direct(test: (actor: Actor) => unknown): Promise<void> {
@@ -92,10 +128,11 @@ export class Run {
     let hasTurned = false
     const finishTurn = () => {
       hasTurned = true
-      this.isImporting &&= realGlobal.process
-        .getActiveResourcesInfo()
-        .some(type => /^(FS|Close)Req/.test(type))
-      if (this.isImporting) return
+      if (this.isReadingFiles)
+        this.isReadingFiles = realGlobal.process
+          .getActiveResourcesInfo()
+          .some(type => /^(FS|Close)Req/.test(type))
+      if (this.isReadingFiles) return
       const actors = [...this.active]
       this.active.clear()
       for (const actor of actors) actor.exitIfIdle()
@@ -107,7 +144,7 @@ export class Run {
         process.exitCode = exitCode
       }
       if (!hasTurned) finishTurn()
-      return this.#isOver || this.isImporting || this.active.size > 0
+      return this.#isOver || this.isReadingFiles || this.realWork.isPending || this.active.size > 0
     }
     return this.world.timeline.run(Infinity, isEnough)
   }

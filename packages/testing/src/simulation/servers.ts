@@ -1,5 +1,5 @@
 import { KafkaBroker, readSettings as readBrokerSettings } from '@vivarium/broker'
-import { type Address, type Clock, silentLog } from '@vivarium/platform'
+import { type Address, type Clock, createLog } from '@vivarium/platform'
 import type { Machine, World } from '@vivarium/simulator/internal'
 import { readSettings as readServerSettings, ZooKeeperServer } from '@vivarium/zookeeper-server'
 import { type Settings, textOf } from '../embedded-server.ts'
@@ -46,28 +46,34 @@ const serverDefaults: Settings = {
   'admin.enableServer': false,
 }
 
+interface ServerEvents {
+  onFailure(error: Error): void
+  onLog(message: string): void
+}
+
 /** A real broker or ZooKeeper server on a simulated machine. */
 export class Server {
   readonly name: string
   readonly protocol: Protocol
   readonly machine: Machine
   running: KafkaBroker | ZooKeeperServer | null = null
-  readonly #onFailure: (error: Error) => void
+  readonly #events: ServerEvents
 
-  constructor(name: string, protocol: Protocol, machine: Machine, onFailure: (error: Error) => void) {
+  constructor(name: string, protocol: Protocol, machine: Machine, events: ServerEvents) {
     this.name = name
     this.protocol = protocol
     this.machine = machine
-    this.#onFailure = onFailure
+    this.#events = events
   }
 
   start(): void {
     const access = this.machine.start()
     const every: Clock['every'] = (ms, task) => access.clock.every(Math.max(ms, minBrokerTickMs), task)
     const clock = this.protocol === 'kafka' ? { ...access.clock, every } : access.clock
-    const world = { ...access, clock, log: silentLog }
+    const log = createLog({ layout: ({ message }) => message, sink: this.#events.onLog, wallMs: () => 0 })
+    const world = { ...access, clock, log }
     const fail = (cause: Error) =>
-      this.#onFailure(new Error(`${this.name} exited: ${cause.message}`, { cause }))
+      this.#events.onFailure(new Error(`${this.name} exited: ${cause.message}`, { cause }))
     const start = async () => {
       this.running =
         this.protocol === 'kafka'
@@ -91,12 +97,12 @@ export class Servers {
   isDegraded = false
   readonly #world: World
 
-  constructor(world: World, options: CheckedOptions, onFailure: (error: Error) => void) {
+  constructor(world: World, options: CheckedOptions, events: ServerEvents) {
     this.#world = world
     const add = (name: string, protocol: Protocol, host: string, settings: Settings) => {
       const machine = world.machine(host)
       machine.disk.install(settingsFile, textOf(settings))
-      this.all.push(new Server(name, protocol, machine, onFailure))
+      this.all.push(new Server(name, protocol, machine, events))
       return machine
     }
     const hosts = Array.from({ length: options.servers }, (_, index) => `10.0.1.${index + 1}`)
@@ -141,6 +147,15 @@ export class Servers {
       ({ running }) => running instanceof KafkaBroker && running.metadata.topicName(topicId),
     )
     return names.find(Boolean) || topicId
+  }
+
+  /** Returns the replicas of a partition on the running brokers, except for the broker on one host. */
+  replicasOf(topic: string, index: number, exceptHost?: string) {
+    return this.all.flatMap(({ running, machine }) =>
+      running instanceof KafkaBroker && machine.host !== exceptHost
+        ? (running.replicas.partition(topic, index) ?? [])
+        : [],
+    )
   }
 
   /** Whether all servers accept clients, and the brokers know each other. */

@@ -1,9 +1,10 @@
 import { AsyncResource } from 'node:async_hooks'
-import { inspect } from 'node:util'
 import { intercept } from './interception/intercept.ts'
 import { type CheckedOptions, checkOptions, type SimulationOptions } from './options.ts'
 import { formatSeed, type Plan, Planner, parseSeed, simplerPlans } from './plan.ts'
+import { cannotJudge, failureOf, sharedStateNote, unrepeatableNote } from './reports.ts'
 import { Run } from './run.ts'
+import { SharedState } from './shared-state.ts'
 import { type Simulation, simulationOf } from './simulation.ts'
 
 type Test = (sim: Simulation) => unknown
@@ -35,9 +36,10 @@ export async function simulate(...args: [Test] | [SimulationOptions, Test]): Pro
     await detached.runInAsyncScope(() => run.execute(actor => test(simulationOf(actor))))
     return run
   }
+  const state = options.seed === undefined ? new SharedState(test) : null
   const release = intercept()
   try {
-    await (options.seed === undefined ? search(options, execute) : replay(parseSeed(options.seed), execute))
+    await (state === null ? replay(parseSeed(options.seed!), execute) : search(options, execute, state))
   } finally {
     release()
   }
@@ -45,60 +47,54 @@ export async function simulate(...args: [Test] | [SimulationOptions, Test]): Pro
 
 type Execute = (plan: Plan) => Promise<Run>
 
-async function search({ runs }: CheckedOptions, execute: Execute): Promise<void> {
+async function search({ runs }: CheckedOptions, execute: Execute, state: SharedState): Promise<void> {
   const planner = new Planner()
+  let sharesModules = false
   for (let number = 0; number < runs; number++) {
     const run = await execute(planner.plan(number))
-    if (run.failure === null) {
-      planner.learn(run.plan, run.faults.sites)
-      continue
-    }
-    const simplest = await shrink(run, execute)
-    const { timeline, trace } = simplest.history.finish()
-    const again = await execute(struckIn(simplest))
-    const isRepeatable = again.failure !== null && again.history.finish().trace === trace
-    throw failureOf(simplest, `run ${number + 1} of ${runs}`, timeline, isRepeatable ? '' : unrepeatable)
+    if (run.failure !== null) throw await explain(run, `run ${number + 1} of ${runs}`, execute, state)
+    planner.learn(run.plan, run.faults.sites)
+    if (run.sharesModules) sharesModules = true
   }
+  const changed = sharesModules ? state.changedVariables() : []
+  if (changed.length > 0)
+    process.emitWarning(
+      `all runs have passed, but they may have missed bugs. ${sharedStateNote(changed)}`,
+      'SimulationWarning',
+    )
+}
+
+/** Finds out whether a failed run shows a bug of the programs, or only state that earlier runs have left behind. */
+async function explain(failed: Run, which: string, execute: Execute, state: SharedState): Promise<Error> {
+  if (failed.failure!.isRefusal) return failureOf(failed, which, [])
+  const changed = state.changedVariables()
+  // The first run has passed. If its repetition fails, the cause can only be state that has outlived a run.
+  if (failed.plan.number > 0) {
+    const control = await execute({ number: 0, faults: [] })
+    if (control.failure !== null) return cannotJudge(control, changed)
+  }
+  const simplest = await shrink(failed, execute)
+  const again = await execute(simplest.faults.struckPlan)
+  const notes = changed.length > 0 ? [sharedStateNote(changed)] : []
+  if (again.failure === null || !again.history.equals(simplest.history))
+    notes.push(unrepeatableNote(state.randomPackages))
+  return failureOf(simplest, which, notes)
 }
 
 async function shrink(failed: Run, execute: Execute): Promise<Run> {
-  for (const plan of simplerPlans(struckIn(failed))) {
+  for (const plan of simplerPlans(failed.faults.struckPlan)) {
     const run = await execute(plan)
     if (run.failure !== null) return run
   }
   return failed
 }
 
-/** The plan of a run, without the faults whose steps never came. */
-function struckIn({ plan, faults }: Run): Plan {
-  return { number: plan.number, faults: plan.faults.filter(fault => faults.struck.includes(fault)) }
-}
-
 async function replay(plan: Plan, execute: Execute): Promise<void> {
   const run = await execute(plan)
-  if (run.failure !== null) throw failureOf(run, 'the replay', run.history.finish().timeline, '')
+  if (run.failure !== null) throw failureOf(run, 'the replay', [])
   if (run.faults.struck.length < plan.faults.length)
     process.emitWarning(
       `not all faults of seed ${formatSeed(plan)} struck, because the test or its programs have changed. Remove the seed to search again`,
       'SimulationWarning',
     )
-}
-
-const unrepeatable = `
-A second run with this seed went differently, so something does not follow the simulation. Look for state that outlives a run (create
-fakes inside the test's function, and clients inside the process), and for references to Date.now, Math.random or crypto's functions
-that a module took while it was loaded.`
-
-function failureOf(run: Run, which: string, timeline: readonly string[], note: string): Error {
-  const { error } = run.failure!
-  const { length } = run.faults.struck
-  const seed = formatSeed(struckIn(run))
-  const faults = length === 0 ? 'without any fault' : `with ${length} fault${length === 1 ? '' : 's'} (!)`
-  const message = [
-    `${which} failed ${faults}: ${Object(error).message ?? inspect(error)}`.trimEnd(),
-    timeline.join('\n'),
-    `Replay it with the option { seed: '${seed}' }, or with VIVARIUM_SEED=${seed}${note}`,
-  ]
-  const failure = new Error(message.filter(Boolean).join('\n\n'), { cause: error })
-  return Object.assign(failure, { name: 'SimulationError', seed })
 }

@@ -11,20 +11,12 @@ import {
   type StoredRecord,
 } from '../records.ts'
 import { type Actor, currentActor } from './actor.ts'
+import type { HttpHandler } from './http/services.ts'
 import { type CallFault, callFaults, checkInteger, checkNames } from './options.ts'
 import { paceOf } from './plan.ts'
+import { type ModuleOptions, mainOf, type Program } from './programs.ts'
 import { Waits } from './waits.ts'
 import { type Wrapped, wrap } from './wrap.ts'
-
-/** The addresses and the identity of a simulated process. */
-export interface ProcessContext {
-  readonly bootstrapServers: string[]
-  readonly zookeeperConnect: string
-  /** Counts the instances of the program from 1. A restarted process keeps its number. */
-  readonly instance: number
-}
-
-type Program = (context: ProcessContext) => unknown
 
 interface WaitOptions {
   /** Simulated time to wait after the last fault has ended. Default: 5 minutes. */
@@ -35,7 +27,16 @@ type ReadOptions = Omit<ConsumeOptions, 'timeoutMs'> & WaitOptions
 
 /** One run of a simulated test. All methods that wait return when the faults so far have ended. */
 export interface Simulation {
-  /** Runs a program in simulated processes, which faults strike. It is called again for each restart. */
+  /**
+   * Runs a module in simulated processes, which faults strike. Each start loads the module and its dependencies
+   * afresh, so that their state is lost in a crash.
+   *
+   * @example sim.process('billing', { instances: 2, mocks: { './db.ts': database } }, new URL('./main.ts', import.meta.url))
+   */
+  process(name: string, module: URL | string): void
+  // biome-ignore lint/suspicious/noExplicitAny: the exports have no type unless the caller passes `typeof import(…)`
+  process<Exports = any>(name: string, options: ModuleOptions<Exports>, module: URL | string): void
+  /** Runs a function in simulated processes. It is called again for each restart, but its modules keep their state. */
   process(name: string, program: Program): void
   process(name: string, options: { instances?: number }, program: Program): void
   /**
@@ -43,6 +44,13 @@ export interface Simulation {
    * slow, fail, or lose their response; `faults` names those that are possible. All calls return promises.
    */
   wrap<T extends object>(name: string, target: T, options?: { faults?: readonly CallFault[] }): Wrapped<T>
+  /**
+   * Answers the HTTP requests to an origin, whether programs send them with `fetch` or with node:http. The requests
+   * have the latency and the faults of wrapped calls.
+   *
+   * @example sim.http('https://payments.example', async request => Response.json(charge(await request.json())))
+   */
+  http(origin: string, handler: HttpHandler, options?: { faults?: readonly CallFault[] }): void
   /** Creates a topic. Does nothing if it exists. */
   createTopic(name: string, options?: NewTopic): Promise<void>
   /** Writes records, at once or over some seconds, and creates the topic if it does not exist. A string or a buffer is a value. */
@@ -64,6 +72,13 @@ const maxChunks = 10
 const settleMs = 500
 /** Counting a group's lag exactly is expensive, and rarely needed. */
 const exactAfterMs = 60_000
+
+function callFaultsOf(method: string, options: { faults?: readonly CallFault[] }): readonly CallFault[] {
+  checkNames(`${method}: unknown option`, Object.keys(options), ['faults'])
+  const { faults = callFaults } = options
+  checkNames(`${method}: unknown fault`, faults, callFaults)
+  return faults
+}
 
 /** Returns the functions with which the test directs its run. */
 export function simulationOf(test: Actor): Simulation {
@@ -105,30 +120,41 @@ export function simulationOf(test: Actor): Simulation {
   }
 
   const methods = {
-    process(name: string, ...rest: [Program] | [{ instances?: number }, Program]) {
+    process(
+      name: string,
+      ...rest: [Program | URL | string] | [ModuleOptions<unknown>, Program | URL | string]
+    ) {
       const [options, program] = rest.length === 1 ? [{}, rest[0]] : rest
-      if (typeof name !== 'string' || typeof program !== 'function')
+      if (typeof name !== 'string' || typeof options !== 'object')
         throw new TypeError(
-          'sim.process takes a name, options if any, and the function that runs the program',
+          'sim.process takes a name, options if any, and the module or function that runs the program',
         )
-      checkNames('sim.process: unknown option', Object.keys(options), ['instances'])
+      const main = mainOf(program, options)
       const { instances = 1 } = options
       checkInteger('sim.process: instances', instances, 1, 100)
       if (programs.has(name)) throw new Error(`there is a process named ${name} already: use \`instances\``)
       programs.add(name)
+      run.http.hosts.add(name.toLowerCase())
+      if (typeof program === 'function') run.sharesModules = true
       for (let instance = 1; instance <= instances; instance++)
-        void run.supervisor.add(name, `${name}#${instance}`, () =>
-          program({ bootstrapServers: [...bootstrapServers], zookeeperConnect, instance }),
+        void run.supervisor.add(name, `${name}#${instance}`, actor =>
+          main(actor, { bootstrapServers: [...bootstrapServers], zookeeperConnect, instance }),
         )
     },
 
     wrap(name: string, target: object, options: { faults?: readonly CallFault[] } = {}) {
       if (typeof name !== 'string' || Object(target) !== target)
         throw new TypeError('sim.wrap takes a name, and an object or a function')
-      checkNames('sim.wrap: unknown option', Object.keys(options), ['faults'])
-      const { faults = callFaults } = options
-      checkNames('sim.wrap: unknown fault', faults, callFaults)
-      return wrap(test, name, target, faults)
+      return wrap(name, target, callFaultsOf('sim.wrap', options))
+    },
+
+    http(origin: string, handler: HttpHandler, options: { faults?: readonly CallFault[] } = {}) {
+      const url = URL.parse(origin)
+      if (url === null || url.href !== `${url.origin}/` || typeof handler !== 'function')
+        throw new TypeError(
+          "sim.http takes an origin without a path, such as 'https://payments.example', and a function that returns a Response",
+        )
+      run.http.handlers.set(url.origin, { handler, faults: callFaultsOf('sim.http', options) })
     },
 
     createTopic,

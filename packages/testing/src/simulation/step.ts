@@ -1,5 +1,13 @@
 import type { CallFault } from './options.ts'
 
+/** A request in the user's terms. Its texts are computed only for the timeline of a failure. */
+export interface Operation extends Pick<Step, 'name' | 'isWork' | 'text'> {
+  /** Describes the result, as a continuation of `text`. */
+  readonly outcome?: () => string
+  /** Called when the response reaches the program, which a fault may prevent. */
+  readonly onDelivered?: () => void
+}
+
 /** A moment at which a process waits for something, and at which a fault can strike. */
 export interface Step {
   /** The request, method or timer, such as `OffsetCommit`. Plans count the steps of each name. */

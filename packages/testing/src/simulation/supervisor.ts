@@ -9,7 +9,7 @@ const restartDelayMs = 1_000
 interface Instance {
   readonly program: string
   readonly name: string
-  readonly main: () => unknown
+  readonly main: (actor: Actor) => unknown
   /** The process that is restarted if it fails. An older one may still run. */
   current: Actor | null
 }
@@ -23,7 +23,7 @@ export class Supervisor {
     this.#run = run
   }
 
-  async add(program: string, name: string, main: () => unknown): Promise<void> {
+  async add(program: string, name: string, main: (actor: Actor) => unknown): Promise<void> {
     // The test may be about to create the topics that the program needs.
     do await this.#run.sleep(1)
     while (this.#run.faults.holds > 0)
@@ -41,7 +41,7 @@ export class Supervisor {
     }
     actor.enter(async () => {
       try {
-        await instance.main()
+        await instance.main(actor)
       } catch (error) {
         actor.crash(error, 'uncaughtException')
       }

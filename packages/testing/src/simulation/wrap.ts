@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks'
-import { inspect } from 'node:util'
 import { type Actor, currentActor, firstLine, isAssertion } from './actor.ts'
+import { brief } from './brief.ts'
 import type { CallFault } from './options.ts'
 import { paceOf } from './plan.ts'
 
@@ -18,7 +18,7 @@ type Asynchronous<F> = F extends (...args: never[]) => PromiseLike<unknown>
     : F
 
 /** Puts an object of the test behind a simulated connection. Its methods run as the test, so that they outlive their callers. */
-export function wrap(test: Actor, name: string, target: object, faults: readonly CallFault[]): object {
+export function wrap(name: string, target: object, faults: readonly CallFault[]): object {
   const remote =
     (label: string, method: Method, self: unknown) =>
     async (...args: unknown[]) => {
@@ -27,9 +27,13 @@ export function wrap(test: Actor, name: string, target: object, faults: readonly
       const passed = args.map(arg => (typeof arg === 'function' ? callback(caller, arg as Method) : arg))
       // Arguments may change later, so their text is taken now.
       const text = `called ${label}(${args.map(brief).join(', ')})`
-      return call(caller, { name: label, text, faults }, () =>
-        test.call(async () => method.apply(self, passed)),
-      )
+      return callRemote(caller, {
+        name: label,
+        text,
+        faults,
+        signal: signalIn(args),
+        invoke: () => method.apply(self, passed),
+      })
     }
   if (typeof target === 'function') return remote(name, target as Method, undefined)
   // A proxy of the target itself could not replace the methods of a frozen object.
@@ -44,22 +48,50 @@ export function wrap(test: Actor, name: string, target: object, faults: readonly
   })
 }
 
-function brief(value: unknown): string {
-  const shown = Buffer.isBuffer(value) ? `${value.subarray(0, 100)}` : value
-  const text = inspect(shown, { depth: 1, breakLength: Infinity, compact: true, maxArrayLength: 3 })
-  return text.length > 60 ? `${text.slice(0, 59)}…` : text
+/** Finds the signal of a call, which is an argument or the property `signal` of an argument. */
+function signalIn(args: readonly unknown[]): AbortSignal | undefined {
+  return args.flatMap(arg => [arg, Object(arg).signal]).find(value => value instanceof AbortSignal)
 }
 
-/** Sends a call to a wrapped object, and its result back. Each way takes time, and ends in a step. */
-function call(
-  caller: Actor,
-  { name, text, faults }: { name: string; text: string; faults: readonly CallFault[] },
-  invoke: () => Promise<unknown>,
-): Promise<unknown> {
+interface RemoteCall<T> {
+  /** The name of the call's steps. */
+  readonly name: string
+  readonly text: string
+  readonly faults: readonly CallFault[]
+  readonly signal: AbortSignal | undefined
+  /** Runs the remote side of the call, as the test. */
+  readonly invoke: () => T | Promise<T>
+  /** Describes the result for the timeline. */
+  readonly describe?: (result: T) => string
+  /** Converts the error of a simulated fault to the error that the caller's library would throw. */
+  readonly wrapFault?: (error: Error) => Error
+}
+
+/**
+ * Sends a call to a fake, and its result back. Each way takes time, and ends in a step. An aborted signal rejects
+ * the call at once, but a request that is on its way still takes effect, as it does in a real network.
+ */
+export function callRemote<T>(caller: Actor, call: RemoteCall<T>): Promise<T> {
+  const { name, text, faults, signal, invoke, describe = brief, wrapFault = error => error } = call
+  if (signal?.aborted) return Promise.reject(signal.reason)
   const { run } = caller
-  const { promise, resolve, reject } = Promise.withResolvers()
+  const { promise, resolve, reject } = Promise.withResolvers<T>()
   const handle = { isAlive: () => true }
+  let isAbandoned = false
+  const abandon = () =>
+    caller.whenRunning(() => {
+      isAbandoned = true
+      if (caller.program !== null)
+        run.history.add(
+          caller,
+          'notice',
+          () => `${caller.name} stopped waiting for ${name}: ${firstLine(signal!.reason)}`,
+        )
+      finish(() => reject(signal!.reason))
+    })
+  signal?.addEventListener('abort', abandon)
   const finish = (settle: () => void) => {
+    signal?.removeEventListener('abort', abandon)
     caller.handles.delete(handle)
     caller.enter(settle)
   }
@@ -70,26 +102,35 @@ function call(
       phase,
       isWork: true,
       text: () => text,
-      faults: faults.filter(one => one !== lacking),
+      faults: faults.filter(fault => fault !== lacking),
     }
     const latencyMs = (paceOf(run.plan).callMs * run.world.chance.between(10, 50)) / 100
     caller.after(latencyMs, () =>
-      caller.step({ ...step, proceed, fail: () => finish(() => reject(error())) }),
+      caller.step({ ...step, proceed, fail: () => finish(() => reject(wrapFault(error()))) }),
     )
   }
   const answer = (settle: () => void) => send('after', 'error', 'ETIMEDOUT', () => finish(settle))
   caller.handles.add(handle)
   send('before', 'dropResponse', 'ECONNREFUSED', () => {
     let outcome = ''
-    caller.did(() => text + outcome)
-    invoke().then(
-      result => answer(() => resolve(result)),
-      error => {
-        outcome = `, which threw ${firstLine(error)}`
-        if (isAssertion(error)) run.fail(error)
-        else answer(() => reject(error))
-      },
+    const late = isAbandoned ? ' (the abandoned call arrived now)' : ''
+    caller.did(
+      () => text + late,
+      () => outcome,
     )
+    run.test
+      .call(async () => invoke())
+      .then(
+        result => {
+          if (result !== undefined) outcome = `, which returned ${describe(result)}`
+          answer(() => resolve(result))
+        },
+        error => {
+          outcome = `, which threw ${firstLine(error)}`
+          if (isAssertion(error)) run.fail(error)
+          else answer(() => reject(error))
+        },
+      )
   })
   return promise
 }

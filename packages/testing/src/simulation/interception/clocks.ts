@@ -1,5 +1,5 @@
 import crypto from 'node:crypto'
-import { performance as nodePerformance } from 'node:perf_hooks'
+import perfHooks, { performance as nodePerformance } from 'node:perf_hooks'
 import { type Actor, currentActor, epochMs } from '../actor.ts'
 import { Patches, processes, syncImports } from './patches.ts'
 
@@ -29,6 +29,22 @@ export function interceptClocks(patches: Patches): void {
     })
     patches.replace(target, 'uptime', actor => (actor.nowMs() - actor.startMs) / 1_000)
   }
+}
+
+/** Metrics libraries measure the real event loop and garbage collector. In a process, they get no samples. */
+export function interceptMonitors(patches: Patches): void {
+  patches.replace(perfHooks, 'monitorEventLoopDelay', () =>
+    Object.assign(perfHooks.createHistogram(), { enable: () => true, disable: () => true }),
+  )
+  patches.replace(
+    perfHooks.PerformanceObserver.prototype,
+    'observe',
+    (actor, [options], original, observer) => {
+      if ((options?.entryTypes ?? [options?.type]).includes('gc')) return
+      actor.cleanups.push(() => observer.disconnect())
+      original(options)
+    },
+  )
 }
 
 /** `Temporal.Now` and formats without a date read the clock inside the engine. */

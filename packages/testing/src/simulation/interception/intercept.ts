@@ -1,14 +1,54 @@
+/**
+ * Makes unchanged programs follow a simulation, inside the process of the test runner.
+ *
+ * A seed can replay a run only if the simulator decides everything that a program observes: time, random numbers, and
+ * the order in which I/O completes (Zhou et al., "FoundationDB", SIGMOD 2021, section 4). Vivarium's servers take
+ * these as arguments. Users' programs and their libraries call Node directly, so Node's functions are intercepted.
+ *
+ * Each simulated process, and the test's function, is an `Actor`. An AsyncLocalStorage says which actor owns the
+ * running code. Two mechanisms use that knowledge. `Patches` replaces functions with proxies that ask for the current
+ * actor. An async hook adopts Node's timers and thread pool jobs as Node creates them, which also works if a module
+ * has taken its reference to a function before the simulation began.
+ *
+ *     treatment    applies to                                      files
+ *     simulated    timers, clocks, random numbers                  timers.ts, clocks.ts
+ *                  signals, exit, environment, output, globals     process-object.ts, globals.ts
+ *                  HTTP requests, `listen`                         http-clients.ts, http-servers.ts
+ *     real, while  file operations, on a copy-on-write disk        files.ts
+ *     time stands  compression, cryptography                       thread-pool.ts
+ *     refused      other sockets, DNS, child processes, workers    real-io.ts
+ *                  loops that never let time pass                  endless-loops.ts
+ *
+ * Invariants:
+ * - Code without an actor gets Node's own behaviour, so the test runner and concurrent tests are not affected.
+ * - Simulated time does not advance while real work is pending, and the result of that work reaches a program in an
+ *   event of the simulator. A real callback that entered a program directly would depend on the machine's speed.
+ * - A process that has exited gets no further events, and a paused process gets its events when it resumes.
+ * - A refusal ends the run even if the program catches the error. Otherwise, a retry loop would hide the refusal.
+ * - All patches are undone when the last simulation ends, except for the random functions of node:crypto.
+ *
+ * Native addons bypass both mechanisms. So does a reference to a patched function, such as `Date.now`, that a module
+ * took before the simulation. A failed run is therefore repeated, and its report says if the two runs differ.
+ */
+import assert from 'node:assert/strict'
 import { createHook } from 'node:async_hooks'
 import { simulationKey } from '@vivarium/platform/internal'
 import { context, currentActor } from '../actor.ts'
-import { interceptClocks, interceptCrypto, interceptRandom } from './clocks.ts'
+import { interceptClocks, interceptCrypto, interceptMonitors, interceptRandom } from './clocks.ts'
+import { watchForEndlessLoops } from './endless-loops.ts'
+import { interceptFiles } from './files.ts'
+import { interceptGlobals } from './globals.ts'
+import { interceptHttpClients } from './http-clients.ts'
+import { interceptServers } from './http-servers.ts'
 import { Patches, syncImports } from './patches.ts'
 import { interceptOutput, interceptProcess } from './process-object.ts'
-import { interceptIo, RealWork } from './real-io.ts'
+import { guardResource, interceptIo } from './real-io.ts'
+import { adoptCryptoJob, adoptZlib, interceptWebCrypto, type ZlibHandle } from './thread-pool.ts'
 import {
   adoptImmediate,
   adoptTimeout,
   interceptClearImmediate,
+  interceptTimeoutSignals,
   type NodeImmediate,
   type NodeTimeout,
 } from './timers.ts'
@@ -16,20 +56,22 @@ import {
 interceptCrypto()
 
 const patches = new Patches()
-const realWork = new RealWork()
+let stopWatchingLoops: () => void
 let simulations = 0
 
 const callbacks = {
-  init(id: number, type: string, _: number, resource: object) {
+  init(_id: number, type: string, _triggerId: number, resource: object) {
     if (type === 'PROMISE' || type === 'TickObject' || type.startsWith('Simulated')) return
     const store = context.getStore()
     if (store === undefined) return
-    if (type !== 'Timeout' && type !== 'Immediate') realWork.created(id, type, store)
-    else if (store.actor === undefined) return
-    else if (type === 'Timeout') adoptTimeout(store.actor, resource as NodeTimeout)
-    else adoptImmediate(store.actor, resource as NodeImmediate)
+    const { actor } = store
+    if (actor === undefined) guardResource(type, resource, store)
+    else if (type === 'Timeout') adoptTimeout(actor, resource as NodeTimeout)
+    else if (type === 'Immediate') adoptImmediate(actor, resource as NodeImmediate)
+    else if (type === 'ZLIB') adoptZlib(resource as ZlibHandle)
+    else if (/^(?!HTTP)[A-Z0-9]+REQUEST$/.test(type)) adoptCryptoJob(actor, resource)
+    else guardResource(type, resource, store)
   },
-  before: (id: number) => realWork.calledBack(id),
   trackPromises: false,
 }
 const hook = createHook(callbacks)
@@ -49,14 +91,25 @@ export function intercept(): () => void {
       interceptClearImmediate,
       interceptProcess,
       interceptOutput,
+      interceptTimeoutSignals,
+      interceptMonitors,
+      interceptGlobals,
+      interceptFiles,
+      interceptWebCrypto,
       interceptIo,
+      // These parts make exceptions to the refusals of `interceptIo`, so they must come after it.
+      interceptServers,
+      interceptHttpClients,
     ])
       part(patches)
     syncImports()
     hook.enable()
+    stopWatchingLoops = watchForEndlessLoops()
   }
   return () => {
+    assert.ok(simulations > 0, 'the interception was released more often than it was started')
     if (--simulations > 0) return
+    stopWatchingLoops()
     hook.disable()
     context.disable()
     patches.undo()

@@ -1,17 +1,19 @@
 import { EventEmitter } from 'node:events'
-import { format } from 'node:util'
+import { readFileSync } from 'node:fs'
+import { format, parseEnv } from 'node:util'
 import { type Actor, context, currentActor, realGlobal } from '../actor.ts'
 import { type Handler, type Patches, processes } from './patches.ts'
 
 type Listener = ((...args: unknown[]) => unknown) & { listener?: unknown }
 
-const isProcess = (target: unknown) => processes.some(one => one === target)
+const isProcess = (target: unknown) => processes.some(candidate => candidate === target)
 
 /** Gives each simulated process its own pid, exit, signals and uncaught errors. */
 export function interceptProcess(patches: Patches): void {
   for (const target of processes) {
     const { pid } = target
     patches.define(target, 'pid', { get: () => currentActor()?.pid ?? pid })
+    interceptEnvironment(patches, target)
     const exit: Handler = (actor, [code = process.exitCode ?? actor.exitCode]) => {
       if (actor.program === null) actor.run.fail(new Error('the test called process.exit'))
       else actor.exit(Number(code))
@@ -19,7 +21,7 @@ export function interceptProcess(patches: Patches): void {
     }
     patches.replace(target, 'exit', exit)
     patches.replace(target, 'kill', ({ run }, [pid, signal = 'SIGTERM']) => {
-      const actor = run.actors.find(one => one.pid === pid && one.program !== null && !one.isOver)
+      const actor = run.actors.find(other => other.pid === pid && other.program !== null && !other.isOver)
       if (actor === undefined) throw Object.assign(new Error('kill ESRCH'), { code: 'ESRCH' })
       if (signal !== 0) actor.signal({ 2: 'SIGINT', 9: 'SIGKILL', 15: 'SIGTERM' }[signal as number] ?? signal)
       return true
@@ -34,6 +36,27 @@ export function interceptProcess(patches: Patches): void {
     return true
   })
   interceptListeners(patches)
+}
+
+/** Gives a process that was loaded from a module its own environment variables and arguments. */
+function interceptEnvironment(patches: Patches, target: NodeJS.Process): void {
+  const shared = { env: target.env, argv: target.argv }
+  for (const key of ['env', 'argv'] as const) {
+    const holder = () => {
+      const actor = currentActor()
+      return actor?.[key] === undefined ? shared : actor
+    }
+    patches.define(target, key, {
+      get: () => holder()[key],
+      set(value) {
+        holder()[key] = value
+      },
+    })
+  }
+  patches.replace(target, 'loadEnvFile', ({ env }, [path = '.env'], original) => {
+    if (env === undefined) return original(path)
+    for (const [name, value] of Object.entries(parseEnv(readFileSync(path, 'utf8')))) env[name] ??= value
+  })
 }
 
 /** Keeps listeners of `process` in the simulated process, and ties the listeners of other emitters to it. */

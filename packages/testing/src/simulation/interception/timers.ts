@@ -83,6 +83,15 @@ export function adoptImmediate(actor: Actor, immediate: NodeImmediate): void {
   wake(actor, immediateMs, new AsyncResource('SimulatedTimer'), () => actor.handles.has(handle), fire)
 }
 
+/** Node clears the timer of an unused signal in a garbage collection, which would remove a step at a random moment. */
+export function interceptTimeoutSignals(patches: Patches): void {
+  patches.replace(AbortSignal, 'timeout', (actor, args, original) => {
+    const signal = original(...args)
+    actor.retained.push(signal)
+    return signal
+  })
+}
+
 /** Node forgets an Immediate in its next real turn, so it cannot say whether the program has cleared it. */
 export function interceptClearImmediate(patches: Patches): void {
   for (const target of [globalThis, timers])

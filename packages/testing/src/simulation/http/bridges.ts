@@ -1,0 +1,71 @@
+// Converts between node:http, which reads and writes sockets, and the Request and Response objects of `fetch`.
+import http, { type IncomingMessage } from 'node:http'
+import type { Server } from 'node:net'
+import { MemorySocket } from './memory-socket.ts'
+
+/** Headers that describe one connection or the real time, and are not forwarded. */
+const localHeaders = /^(connection|keep-alive|transfer-encoding|content-length|expect|host|date)$/i
+
+/** Returns a socket for an HTTP client. `send` gets each request that the client writes to the socket. */
+export function socketTo(
+  origin: string,
+  send: (url: string, init: RequestInit) => Promise<Response>,
+): MemorySocket {
+  const [clientSide, serverSide] = MemorySocket.pair()
+  const server = http.createServer(async (incoming, outgoing) => {
+    try {
+      const url = incoming.url!.startsWith('/') ? origin + incoming.url : incoming.url!
+      const response = await send(url, {
+        method: incoming.method!,
+        headers: headersOf(incoming),
+        body: await bodyOf(incoming),
+      })
+      const body = Buffer.from(await response.arrayBuffer())
+      outgoing.sendDate = false
+      outgoing.statusCode = response.status
+      for (const [name, value] of response.headers)
+        if (!localHeaders.test(name)) outgoing.appendHeader(name, value)
+      // A pooled connection could be given to another process.
+      outgoing.setHeader('connection', 'close').end(body)
+    } catch (error) {
+      // `fetch` wraps the error of a connection, and node:http does not.
+      clientSide.destroy(Object(error).cause ?? error)
+    }
+  })
+  server.emit('connection', serverSide)
+  return clientSide
+}
+
+/** Sends a request to a server of node:http, as if a client had connected to the server. */
+export async function askServer(server: Server, request: Request): Promise<Response> {
+  const body = Buffer.from(await request.arrayBuffer())
+  const { host, pathname, search } = new URL(request.url)
+  const [clientSide, serverSide] = MemorySocket.pair()
+  server.emit('connection', serverSide)
+  const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
+    const headers = { ...Object.fromEntries(request.headers), host, 'content-length': body.length }
+    const options = {
+      method: request.method,
+      path: pathname + search,
+      headers,
+      createConnection: () => clientSide,
+    }
+    new http.ClientRequest(options, resolve).on('error', reject).end(body)
+  })
+  return new Response(await bodyOf(incoming), {
+    status: incoming.statusCode!,
+    statusText: incoming.statusMessage!,
+    headers: headersOf(incoming),
+  })
+}
+
+function headersOf({ headersDistinct }: IncomingMessage): [string, string][] {
+  return Object.entries(headersDistinct)
+    .filter(([name]) => !localHeaders.test(name))
+    .flatMap(([name, values = []]) => values.map((value): [string, string] => [name, value]))
+}
+
+async function bodyOf(message: IncomingMessage): Promise<Buffer<ArrayBuffer> | null> {
+  const body = Buffer.concat(await message.toArray())
+  return body.length === 0 ? null : body
+}

@@ -1,0 +1,55 @@
+/**
+ * Ends a loop that awaits only settled promises, such as `for (;;) await fake.write()` without `sim.wrap`.
+ *
+ * Such a loop never leaves the microtask queue, so no timer can fire: neither a timer of the simulation, nor the
+ * timeout of the test runner. A promise hook counts the microtasks since the last event of a simulation. An
+ * exception from a hook does not reach the loop, so the hook asks V8 to terminate the running JavaScript, which
+ * empties the microtask queue and returns to the event loop.
+ */
+import { promiseHooks } from 'node:v8'
+import { type Actor, context, currentActor } from '../actor.ts'
+import { errorAtCaller } from './real-io.ts'
+
+const maxMicrotasks = 1_000_000
+/** The hook looks at the simulation only this often, because it is called for every microtask. */
+const checkInterval = 10_000
+
+/** Watches for endless loops until the returned function is called. */
+export function watchForEndlessLoops(): () => void {
+  let microtasks = 0
+  let suspect: { actor: Actor; event: number; since: number } | null = null
+  return promiseHooks.onAfter(() => {
+    if (++microtasks % checkInterval !== 0) return
+    const actor = currentActor()
+    if (actor === undefined) return
+    const event = actor.run.world.steps
+    if (suspect?.actor.run !== actor.run || suspect.event !== event)
+      suspect = { actor, event, since: microtasks }
+    const count = microtasks - suspect.since
+    if (count === maxMicrotasks) reportAtNextPromise(actor)
+    else if (count > maxMicrotasks) terminateMicrotasks()
+  }) as () => void
+}
+
+/** The loop is on the stack only while it creates a promise, and not between two microtasks. */
+function reportAtNextPromise(actor: Actor): void {
+  const stop = promiseHooks.onInit(() => {
+    stop()
+    actor.run.refuse(
+      errorAtCaller(
+        place =>
+          `${actor.name} is in a loop ${place} that has awaited ${maxMicrotasks} promises without letting simulated time pass. If the loop calls a fake, pass it the result of sim.wrap. Otherwise, let the loop wait for a timer`,
+      ),
+    )
+  })
+}
+
+function terminateMicrotasks(): void {
+  const session = new (process.getBuiltinModule('node:inspector').Session)()
+  session.connect()
+  // This turn of the event loop also runs the `nextTick` callbacks that the termination has left behind.
+  context.run(undefined, () => setImmediate(() => session.disconnect()))
+  session.post('Runtime.terminateExecution')
+  // V8 terminates at the next loop iteration. That must happen here, where Node's stack of async ids is balanced.
+  for (let iteration = 0; iteration < 1e9; iteration++);
+}

@@ -1,0 +1,128 @@
+import http, { type ClientRequest } from 'node:http'
+import net from 'node:net'
+import tls from 'node:tls'
+import { type Actor, isAssertion, realGlobal } from '../actor.ts'
+import { brief } from '../brief.ts'
+import { socketTo } from '../http/bridges.ts'
+import type { HttpService } from '../http/services.ts'
+import { callFaults } from '../options.ts'
+import { callRemote } from '../wrap.ts'
+import type { Patches } from './patches.ts'
+import { areSocketsFaked, refuse } from './real-io.ts'
+
+type Fetch = typeof fetch
+
+/**
+ * Turns each HTTP request into a remote call, with the latency and the faults of a wrapped object. A request goes to
+ * a service of the simulation, or else to the `fetch` that a stub, msw or nock has installed before the simulation.
+ */
+export function interceptHttpClients(patches: Patches): void {
+  const stub = /internal\/deps\/undici|lazyUndici/.test(`${fetch}`) ? null : fetch
+  /** Throws while the program's code is still on the stack, so that the refusal can name the place. */
+  const serviceFor = (actor: Actor, url: URL, client: string) => {
+    const service = actor.run.http.find(actor, url) ?? stub
+    if (service !== null) return service
+    throw refuse(
+      actor,
+      `${client} for ${url.origin}`,
+      `Answer its requests with sim.http('${url.origin}', request => Response.json(…)). A server in a simulated process has the name of its process as its host`,
+    )
+  }
+  const connect = (actor: Actor, url: URL, client: string) => {
+    const service = serviceFor(actor, url, client)
+    // Clients of node:http follow redirects themselves.
+    return socketTo(url.origin, (target, init) =>
+      send(actor, service, [target, { ...init, redirect: 'manual' }]),
+    )
+  }
+
+  patches.replace(globalThis, 'fetch', async (actor, args) =>
+    send(actor, serviceFor(actor, urlOf(args[0]), 'fetch'), args as Parameters<Fetch>),
+  )
+
+  patches.replace(http.Agent.prototype, 'addRequest', (actor, [request, { host, port, path }]) => {
+    const { protocol, path: target = path } = request as ClientRequest
+    // A request to a proxy, which the environment may ask for, has the whole URL as its path.
+    const url = URL.parse(target) ?? new URL(`${protocol}//${net.isIPv6(host) ? `[${host}]` : host}:${port}`)
+    request.onSocket(connect(actor, url, 'an HTTP request'))
+  })
+
+  // The package undici opens its sockets itself.
+  for (const [module, protocol, event] of [
+    [net, 'http:', 'connect'],
+    [tls, 'https:', 'secureConnect'],
+  ] as const)
+    patches.replace(module, 'connect', (actor, args, original) => {
+      const url = URL.parse(`${protocol}//${args[0]?.host}:${args[0]?.port}`)
+      if (url === null || actor.run.http.find(actor, url) === null) return original(...args)
+      const socket = connect(actor, url, 'a socket')
+      if (typeof args[1] === 'function') socket.once(event, args[1])
+      process.nextTick(() => socket.emit(event))
+      return socket
+    })
+}
+
+function urlOf(input: Parameters<Fetch>[0]): URL {
+  return new URL(input instanceof Request ? input.url : input)
+}
+
+async function send(caller: Actor, service: HttpService | Fetch, args: Parameters<Fetch>): Promise<Response> {
+  const [input, init] = args
+  const url = urlOf(input)
+  const given = input instanceof Request ? input : undefined
+  const method = (init?.method ?? given?.method ?? 'GET').toUpperCase()
+  const signal = init?.signal ?? given?.signal
+  // A remote service does not see the signal of its caller, and handles a request that the caller has given up.
+  const remoteArgs: Parameters<Fetch> = signal === undefined ? args : [input, { ...init, signal: null }]
+  const isStub = typeof service === 'function'
+  const request = isStub ? null : new Request(...remoteArgs)
+  const body = init?.body ?? (given?.body ? await (request ?? given).clone().text() : null)
+  return callRemote(caller, {
+    name: `${method} ${url.host}`,
+    text: `called ${method} ${url.href}${body === null ? '' : ` with ${brief(body)}`}`,
+    faults: isStub ? callFaults : service.faults,
+    signal,
+    invoke: () => (isStub ? askStub(service, remoteArgs) : askService(caller, service, request!)),
+    describe: response => `status ${response?.status ?? 'undefined'}`,
+    wrapFault: fetchFailed,
+  })
+}
+
+function fetchFailed(cause: unknown): Error {
+  return new TypeError('fetch failed', { cause })
+}
+
+async function askService({ run }: Actor, { handler }: HttpService, request: Request): Promise<Response> {
+  let response: Response
+  try {
+    response = await handler(request)
+  } catch (error) {
+    throw isAssertion(error) ? error : fetchFailed(error)
+  }
+  if (typeof response?.arrayBuffer !== 'function')
+    run.refuse(
+      new TypeError(
+        `the handler of sim.http returned ${brief(response)} for ${request.url}. Return a Response, such as Response.json(…)`,
+      ),
+    )
+  return Object.defineProperty(response, 'url', { value: request.url, configurable: true })
+}
+
+async function askStub(stub: Fetch, args: Parameters<Fetch>): Promise<Response> {
+  if (!areSocketsFaked()) return stub(...args)
+  // Fakes that replace sockets call Node's own `fetch`. Its connection pool and its timers would outlive the run,
+  // so the request gets an agent without either. Node creates its global agent when it loads the class Request.
+  const request = new Request(...args)
+  const globalAgent =
+    Reflect.get(realGlobal, Symbol.for('undici.globalDispatcher.2')) ??
+    Reflect.get(realGlobal, Symbol.for('undici.globalDispatcher.1'))
+  const dispatcher = new globalAgent.constructor({
+    pipelining: 0,
+    headersTimeout: 0,
+    bodyTimeout: 0,
+    connect: { timeout: 0, autoSelectFamily: false },
+  })
+  return args[0] instanceof Request
+    ? stub(request, { dispatcher })
+    : stub(args[0], { ...args[1], dispatcher })
+}

@@ -1,0 +1,163 @@
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { runInThisContext } from 'node:vm'
+import { getOrInsert } from '@vivarium/platform/internal/base'
+import type { createJiti, Jiti } from 'jiti'
+import { context, realGlobal } from '../actor.ts'
+import { fieldsAfterParameters } from './class-fields.ts'
+
+/** The way in which a module is asked for. Packages may export different files for the two. */
+export type LoadKind = 'import' | 'require'
+
+/** The variables that the code of a module gets from its loader. The last three replace the syntax of ES modules. */
+const scopeNames = [
+  'exports',
+  'require',
+  'module',
+  '__filename',
+  '__dirname',
+  'globalThis',
+  'global',
+  'jitiImport',
+  'jitiESMResolve',
+  'importMeta',
+] as const
+
+export type ModuleScope = Record<(typeof scopeNames)[number], unknown>
+
+export interface CompiledModule {
+  /** Whether the source has `export` statements, as opposed to `module.exports`. */
+  readonly hasEsExports: boolean
+  /** Whether Node would run the file as an ES module, instead of a compiler turning it into CommonJS. */
+  readonly isNativeEsm: boolean
+  /** Returns the body of the module. The body of an imported ES module is asynchronous. */
+  readonly bind: (scope: ModuleScope) => () => unknown
+}
+
+/** Jest replaces node:module with an imitation. */
+const { createRequire } = realGlobal.process.getBuiltinModule('node:module')
+
+/** The place from which this package finds its own dependencies. A CommonJS bundle has no `import.meta.url`. */
+export const ownLocation = import.meta.url ?? __filename
+
+/** A call of `import()` in CommonJS, as opposed to a method with that name. */
+const dynamicImport = /(?<=(?:await|return|=>?)\s*)\bimport\(|(?<![.\w$])import\((?=['"`])/g
+
+/** Babel initializes a decorated class field with a helper that only throws. A later declaration replaces that helper. */
+const fieldInitializer =
+  'function _initializerWarningHelper(field, self) { return field?.initializer?.call(self) }'
+
+const compiledModules = new Map<string, CompiledModule>()
+const compilers = new Map<string, Compiler>()
+
+/**
+ * Finds the files of one program, and compiles each file to a function, once for all runs. jiti removes TypeScript's
+ * syntax and rewrites imports as calls, and keeps each statement on its line, so that stack traces stay correct.
+ */
+export class Compiler {
+  readonly #jiti: Jiti
+  readonly #resolved = new Map<string, string>()
+
+  /** Each entry point has its own compiler, because the `paths` of its tsconfig.json change the resolution. */
+  static of(entry: string): Compiler {
+    return cached(compilers, entry, () => new Compiler(entry))
+  }
+
+  private constructor(entry: string) {
+    const create: typeof createJiti = createRequire(ownLocation)('jiti')
+    this.#jiti = create(entry, {
+      interopDefault: false,
+      tsconfigPaths: true,
+      fsCache: cacheDirectoryOf(dirname(entry)),
+    })
+  }
+
+  /** Returns the path of a module. Throws Node's error if the module does not exist. */
+  resolve(specifier: string, parent: string, kind: LoadKind): string {
+    return cached(this.#resolved, `${kind} ${dirname(parent)}\0${specifier}`, () => {
+      const asNode = () => createRequire(parent).resolve(specifier)
+      if (kind === 'require' && parent.includes('node_modules')) return asNode()
+      const url = this.#jiti.esmResolve(specifier, {
+        parentURL: pathToFileURL(parent).href,
+        conditions: ['node', kind],
+        try: true,
+      })
+      if (url === undefined) return asNode()
+      return url.startsWith('node:') ? url : realpathSync(fileURLToPath(url))
+    })
+  }
+
+  compile(path: string, kind: LoadKind): CompiledModule {
+    return cached(compiledModules, `${kind} ${path}`, () => this.#compile(path, kind))
+  }
+
+  #compile(path: string, kind: LoadKind): CompiledModule {
+    const source = readFileSync(path, 'utf8').replace(/^\uFEFF?(#!.*)?/, '')
+    const asCommonJs = (code: string) => ({
+      hasEsExports: false,
+      isNativeEsm: false,
+      bind: toFunction(code, path, false),
+    })
+    if (path.endsWith('.json')) return asCommonJs(`module.exports = JSON.parse(${JSON.stringify(source)})`)
+    const ts = /\.[cm]?tsx?$/.test(path)
+    const isNativeEsm = /\.m[jt]s$/.test(path) || (!/\.c[jt]s$/.test(path) && isInEsmPackage(dirname(path)))
+    if (!ts && !isNativeEsm) {
+      try {
+        return asCommonJs(source.replace(dynamicImport, 'jitiImport('))
+      } catch (error) {
+        // Like Node, try the file as an ES module next. A real syntax error is then reported with its place.
+        if ((error as Error).name !== 'SyntaxError') throw error
+      }
+    }
+    const async = kind === 'import'
+    const code = this.#jiti.transform({
+      source,
+      filename: path,
+      ts,
+      async,
+      retainLines: true,
+      babel: { plugins: ts ? [fieldsAfterParameters] : [] },
+    })
+    const [, failure] = /^exports\.__JITI_ERROR__ = (\{.*\})/.exec(code) ?? []
+    if (failure !== undefined) {
+      const { line, message } = JSON.parse(failure)
+      throw new SyntaxError(`${path}:${line}: ${message}`)
+    }
+    return {
+      hasEsExports: code.includes('Object.defineProperty(exports, "__esModule"'),
+      isNativeEsm,
+      bind: toFunction(
+        `${code.replace(/\bimport\.meta\b/g, 'importMeta')}\n${fieldInitializer}`,
+        path,
+        async,
+      ),
+    }
+  }
+}
+
+/** Computes outside the simulation. Otherwise, the run that fills the cache would differ from its replay. */
+function cached<T>(cache: Map<string, T>, key: string, compute: () => T): T {
+  return getOrInsert(cache, key, () => context.run(undefined, compute))
+}
+
+/** Compiled files are kept for the next test run, in the nearest node_modules. A project without packages has little to compile. */
+function cacheDirectoryOf(directory: string): string | false {
+  const packages = join(directory, 'node_modules')
+  if (existsSync(packages)) return join(packages, '.cache', 'vivarium-simulation-1')
+  return dirname(directory) !== directory && cacheDirectoryOf(dirname(directory))
+}
+
+function isInEsmPackage(directory: string): boolean {
+  const manifest = join(directory, 'package.json')
+  if (existsSync(manifest)) return JSON.parse(readFileSync(manifest, 'utf8')).type === 'module'
+  return dirname(directory) !== directory && isInEsmPackage(dirname(directory))
+}
+
+function toFunction(code: string, path: string, isAsync: boolean): CompiledModule['bind'] {
+  // The body is an inner function, so that the module may declare its own `require` or `__dirname`.
+  const text = `({ ${scopeNames.join(', ')} }) => ${isAsync ? 'async ' : ''}function () {${code}\n}`
+  if (globalThis === realGlobal) return runInThisContext(text, { filename: path })
+  // biome-ignore lint/security/noGlobalEval: only eval compiles for Jest's sandbox, whose globals are intercepted
+  return globalThis.eval(`${text}\n//# sourceURL=${pathToFileURL(path)}`)
+}

@@ -1,0 +1,194 @@
+/**
+ * Loads a program and its dependencies afresh for one simulated process.
+ *
+ * A real process starts with empty caches, pools and counters, and many bugs appear only because of that. Node can
+ * evaluate an ES module again under another URL, but never frees the earlier copies, and a simulation starts
+ * thousands of processes. So `Compiler` turns each file into a function once, and each process has a loader that
+ * calls those functions with its own module registry.
+ *
+ * Invariants:
+ * - Only the process refers to its modules, so they are garbage after the run.
+ * - Loading takes no simulated time and no random numbers, whether or not the files are compiled already.
+ * - Node's modules, native addons, Vivarium's libraries and a few polyfills are shared, and load only once.
+ */
+import nodeModule, { createRequire, isBuiltin } from 'node:module'
+import { dirname } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { context } from '../actor.ts'
+import { Compiler, type LoadKind } from './compiler.ts'
+import { isShared, loadShared, substitutes } from './shared-modules.ts'
+
+/** The state of one file in one process. CommonJS code sees this object as `module`. */
+interface Module {
+  exports: unknown
+  readonly filename: string
+  readonly parent: Module | null
+  readonly children: Module[]
+  readonly hasEsExports: boolean
+  readonly isNativeEsm: boolean
+  /** Settles when the body of an imported module has finished. */
+  evaluation: unknown
+  /** The paths of the modules for whose evaluation this module is waiting. */
+  readonly awaited: Set<string>
+}
+
+export interface ProgramModule {
+  readonly path: string
+  /** Whether the module is started as `node path` would start it, instead of being imported. */
+  readonly isMain: boolean
+  /** Replacements of modules, by package name or by absolute path. */
+  readonly mocks: ReadonlyMap<string, unknown>
+}
+
+export class Loader {
+  readonly #program: ProgramModule
+  readonly #global: object
+  readonly #compiler: Compiler
+  /** The modules by path. Programs see this object as `require.cache`. */
+  readonly #registry: Record<string, Module> = Object.create(null)
+
+  constructor(program: ProgramModule, global: object) {
+    this.#program = program
+    this.#global = global
+    this.#compiler = Compiler.of(program.path)
+  }
+
+  /** Runs the entry point, and returns its exports. */
+  async start(): Promise<unknown> {
+    const entry = this.#load(this.#program.path, 'import', null)
+    await entry.evaluation
+    return entry.exports
+  }
+
+  /** Returns the path of a module that this process must evaluate, or the exports of any other module. */
+  #find(specifier: string, from: string, kind: LoadKind, parent: Module): string | { exports: unknown } {
+    const { mocks } = this.#program
+    const name = specifier.replace(/^node:/, '')
+    if (mocks.has(name)) return { exports: mocks.get(name) }
+    if (substitutes.has(name)) return { exports: substitutes.get(name) }
+    if (name === 'module') return { exports: this.#nodeModuleFor(parent) }
+    if (isShared(specifier)) return { exports: loadShared(specifier, from) }
+    const path = this.#compiler.resolve(specifier, from, kind)
+    if (mocks.has(path)) return { exports: mocks.get(path) }
+    return isBuiltin(path) || path.endsWith('.node') ? { exports: loadShared(path, from) } : path
+  }
+
+  #load(path: string, kind: LoadKind, parent: Module | null): Module {
+    const known = this.#registry[path]
+    if (known !== undefined) return known
+    const { hasEsExports, isNativeEsm, bind } = this.#compiler.compile(path, kind)
+    const module: Module = {
+      exports: {},
+      filename: path,
+      parent,
+      children: [],
+      hasEsExports,
+      isNativeEsm,
+      evaluation: undefined,
+      awaited: new Set(),
+    }
+    this.#registry[path] = module
+    const require = this.#requireFor(path, module)
+    const directory = dirname(path)
+    const resolve = (specifier: string) =>
+      isBuiltin(specifier) ? specifier : pathToFileURL(this.#compiler.resolve(specifier, path, 'import')).href
+    const body = bind({
+      exports: module.exports,
+      require,
+      module: Object.assign(module, { id: path, path: directory, paths: [], require }),
+      __filename: path,
+      __dirname: directory,
+      globalThis: this.#global,
+      global: this.#global,
+      jitiImport: (specifier: string | URL) => this.#import(`${specifier}`, module),
+      jitiESMResolve: resolve,
+      importMeta: {
+        get url() {
+          return pathToFileURL(path).href
+        },
+        filename: path,
+        dirname: directory,
+        main: require.main === module,
+        resolve,
+      },
+    })
+    try {
+      module.evaluation = body.call(module.exports)
+    } catch (error) {
+      delete this.#registry[path]
+      throw error
+    }
+    return module
+  }
+
+  async #import(specifier: string, parent: Module): Promise<unknown> {
+    const found = this.#find(specifier, parent.filename, 'import', parent)
+    if (typeof found !== 'string')
+      return 'default' in Object(found.exports) ? found.exports : withDefault(found.exports)
+    // In an import cycle, the module that closes the cycle continues with bindings that are initialized later.
+    if (!this.#isWaitingFor(found, parent.filename)) {
+      parent.awaited.add(found)
+      try {
+        await this.#load(found, 'import', parent).evaluation
+      } finally {
+        parent.awaited.delete(found)
+      }
+    }
+    const module = this.#load(found, 'import', parent)
+    // TypeScript's CommonJS output honours the mark `__esModule`, and Node's ES modules do not.
+    const exports = Object(module.exports)
+    const hasOwnDefault = exports.__esModule && 'default' in exports && !parent.isNativeEsm
+    return module.hasEsExports || hasOwnDefault ? exports : withDefault(module.exports)
+  }
+
+  #isWaitingFor(path: string, other: string): boolean {
+    return (
+      path === other ||
+      [...(this.#registry[path]?.awaited ?? [])].some(next => this.#isWaitingFor(next, other))
+    )
+  }
+
+  #requireFor(from: string, parent: Module) {
+    const require = (specifier: string) => {
+      const found = this.#find(specifier, from, 'require', parent)
+      if (typeof found !== 'string') return found.exports
+      const { exports, hasEsExports } = this.#load(found, 'require', parent)
+      return hasEsExports ? (Object(exports)['module.exports'] ?? exports) : exports
+    }
+    const resolve = (specifier: string, options?: { paths?: string[] }) =>
+      options === undefined
+        ? this.#compiler.resolve(specifier, from, 'require')
+        : context.run(undefined, () => createRequire(from).resolve(specifier, options))
+    const { path, isMain } = this.#program
+    return Object.assign(require, {
+      resolve,
+      cache: this.#registry,
+      extensions: {},
+      main: isMain ? this.#registry[path] : undefined,
+    })
+  }
+
+  /** Returns node:module with a `createRequire` that loads into this process. */
+  #nodeModuleFor(parent: Module): unknown {
+    const create = (from: string | URL) =>
+      this.#requireFor(`${from}`.startsWith('file:') ? fileURLToPath(from) : `${from}`, parent)
+    return new Proxy(nodeModule, {
+      get: (target, key) => (key === 'createRequire' ? create : Reflect.get(target, key)),
+    })
+  }
+}
+
+/** Returns the namespace with which an ES module imports a CommonJS module: its properties, and itself as `default`. */
+function withDefault(exports: unknown): unknown {
+  const target = Object(exports)
+  // A proxy may not replace a frozen property.
+  if (Object.getOwnPropertyDescriptor(target, 'default')?.writable === false)
+    return { ...target, default: exports }
+  return new Proxy(target, {
+    get(_, key) {
+      if (key === 'default') return exports
+      // A module that exports a promise must not be awaited by the import itself.
+      return key === 'then' ? undefined : target[key]
+    },
+  })
+}

@@ -1,0 +1,63 @@
+import { EventEmitter } from 'node:events'
+import { createRequire, isBuiltin } from 'node:module'
+import { getOrInsert } from '@vivarium/platform/internal/base'
+import { context } from '../actor.ts'
+import { ownLocation } from './compiler.ts'
+
+/** Vivarium's libraries keep their state in their clients, and the test must see the same classes as the programs. */
+const ownLibraries = /^(@?vivarium\/|kafkajs$)/
+/** These packages extend objects of the runtime. Each further copy would wrap the previous copy, and never be freed. */
+const polyfills = /^(reflect-metadata|source-map-support|core-js)(\/|$)/
+
+/** The names of the kafkajs adapter in the package `vivarium`, and as a package of its own. */
+const adapterNames = ['vivarium/kafkajs', '@vivarium/kafkajs']
+
+const loaded = new Map<string, unknown>()
+
+/** Whether all processes use the same copy of a module. */
+export function isShared(specifier: string): boolean {
+  return isBuiltin(specifier) || ownLibraries.test(specifier) || polyfills.test(specifier)
+}
+
+export function loadShared(specifier: string, from: string): unknown {
+  return getOrInsert(loaded, `${from}\0${specifier}`, () =>
+    context.run(undefined, () => {
+      // The real kafkajs needs real sockets, so a program gets the adapter instead, if that is installed.
+      const adapter = specifier === 'kafkajs' ? adapterNames.find(isInstalled) : undefined
+      return adapter === undefined ? createRequire(from)(specifier) : createRequire(ownLocation)(adapter)
+    }),
+  )
+}
+
+function isInstalled(name: string): boolean {
+  try {
+    createRequire(ownLocation).resolve(name)
+    return true
+  } catch (error) {
+    if (/MODULE_NOT_FOUND|NOT_EXPORTED/.test(Object(error).code)) return false
+    throw error
+  }
+}
+
+/** Replaces the worker thread in which pino runs a transport, such as pino-pretty, with the standard output. */
+class OutputTransport extends EventEmitter {
+  write(line: string): boolean {
+    return process.stdout.write(line)
+  }
+
+  flush(done?: () => void): void {
+    if (done !== undefined) process.nextTick(done)
+  }
+
+  end(): void {
+    process.nextTick(() => this.emit('close'))
+  }
+
+  // There is no buffer to flush, and no thread that could keep the process alive.
+  flushSync(): void {}
+  ref(): void {}
+  unref(): void {}
+}
+
+/** Packages that cannot run in a simulation, and whose replacement does not change what a program does. */
+export const substitutes: ReadonlyMap<string, unknown> = new Map([['thread-stream', OutputTransport]])

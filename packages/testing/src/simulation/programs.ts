@@ -1,0 +1,89 @@
+import { isAbsolute } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { type Actor, firstLine } from './actor.ts'
+import { globalObjectOf } from './interception/globals.ts'
+import { Compiler } from './modules/compiler.ts'
+import { Loader, type ProgramModule } from './modules/loader.ts'
+import { checkNames } from './options.ts'
+
+/** The addresses and the identity of a simulated process. */
+export interface ProcessContext {
+  readonly bootstrapServers: string[]
+  readonly zookeeperConnect: string
+  /** Counts the instances of the program from 1. A restarted process keeps its number. */
+  readonly instance: number
+}
+
+export type Program = (context: ProcessContext) => unknown
+
+type Environment = Readonly<Record<string, string>>
+
+/** The options of a program that is given as a module. */
+export interface ModuleOptions<Exports> {
+  /** The number of processes that run the program at the same time. Default: 1. */
+  instances?: number
+  /** Variables to add to `process.env`, of which each process has its own copy. */
+  env?: Environment | ((context: ProcessContext) => Environment)
+  /**
+   * The exports that the program gets instead of some modules, such as `{ pg: { Pool }, './db.ts': database }`. A
+   * path is relative to the program's module.
+   */
+  mocks?: Readonly<Record<string, unknown>>
+  /** Starts a program whose module only exports functions. It is called in each process, with fresh exports. */
+  start?: (exports: Exports, context: ProcessContext) => unknown
+}
+
+/** Checks the arguments of `sim.process`, and returns the function that runs the program in a new process. */
+export function mainOf(
+  program: Program | URL | string,
+  options: ModuleOptions<unknown>,
+): (actor: Actor, context: ProcessContext) => unknown {
+  checkNames('sim.process: unknown option', Object.keys(options), ['instances', 'env', 'mocks', 'start'])
+  if (typeof program === 'function') {
+    const misplaced = Object.keys(options).find(name => name !== 'instances')
+    if (misplaced !== undefined)
+      throw new TypeError(
+        `sim.process: the option ${misplaced} needs the URL of a module instead of a function`,
+      )
+    return (_, context) => program(context)
+  }
+  const { env, start } = options
+  if (start !== undefined && typeof start !== 'function')
+    throw new TypeError('sim.process: start must be a function, such as ({ main }) => main()')
+  const module = findModule(`${program}`, options)
+  const inherited = { ...process.env }
+  return async (actor, context) => {
+    actor.env = { ...inherited, ...(typeof env === 'function' ? env(context) : env) }
+    actor.argv = module.isMain ? [process.execPath, module.path] : process.argv.slice(0, 2)
+    const exports = await new Loader(module, globalObjectOf(actor)).start()
+    await start?.(exports, context)
+  }
+}
+
+function findModule(location: string, { mocks = {}, start }: ModuleOptions<unknown>): ProgramModule {
+  const entry = toPath(location)
+  if (!isAbsolute(entry))
+    throw new TypeError(
+      `sim.process takes a function, or the URL or absolute path of a module, such as new URL('./main.ts', import.meta.url), but got ${location}`,
+    )
+  const resolve = (specifier: string, what: string) => {
+    try {
+      return Compiler.of(entry).resolve(specifier, entry, 'import')
+    } catch (cause) {
+      throw new Error(`sim.process cannot find ${what}: ${firstLine(cause)}`, { cause })
+    }
+  }
+  const keyOf = (name: string) =>
+    name.startsWith('.') || isAbsolute(name)
+      ? resolve(name, `the mocked module ${name}, relative to ${entry}`)
+      : name.replace(/^node:/, '')
+  return {
+    path: resolve(entry, "the program's module"),
+    isMain: start === undefined,
+    mocks: new Map(Object.entries(mocks).map(([name, exports]) => [keyOf(toPath(name)), exports])),
+  }
+}
+
+function toPath(location: string): string {
+  return location.startsWith('file:') ? fileURLToPath(location) : location
+}

@@ -1,0 +1,60 @@
+import { Fifo } from '@vivarium/platform'
+import type { Actor } from '../actor.ts'
+
+/**
+ * `work`: an operation of a program. `life`: a process starts, resumes or exits. `notice`: a consequence of a fault
+ * that a program may not have noticed, such as an expired session.
+ */
+type Kind = 'work' | 'life' | 'notice' | 'fault'
+
+export interface TimelineEvent {
+  readonly atMs: number
+  /** The pid of the process that the event concerns. */
+  readonly pid: number
+  readonly kind: Kind
+  readonly line: string
+}
+
+/** The text of an event is computed only for a failure, when its outcome is known. An empty text drops the event. */
+type Entry = Omit<TimelineEvent, 'line'> & { readonly text: () => string }
+
+const maxEntries = 200_000
+
+/** The events of a run. */
+export class History {
+  readonly #entries = new Fifo<Entry>()
+  #events: TimelineEvent[] | null = null
+  #dropped = 0
+  /** The time at which the test began. */
+  startMs = 0
+
+  add({ run, pid }: Actor, kind: Kind, text: () => string): void {
+    if (this.#entries.length === maxEntries) {
+      this.#entries.shift()
+      this.#dropped++
+    }
+    this.#entries.push({ atMs: run.world.nowMs - this.startMs, pid, kind, text })
+  }
+
+  /** Ends the recording, and returns the events. */
+  finish(): TimelineEvent[] {
+    if (this.#events !== null) return this.#events
+    this.#events = this.#entries
+      .takeAll()
+      .map(({ text, ...entry }) => ({ ...entry, line: text() }))
+      .filter(({ line }) => line !== '')
+    if (this.#dropped > 0)
+      this.#events.unshift({
+        atMs: 0,
+        pid: 0,
+        kind: 'notice',
+        line: `the first ${this.#dropped} events were not kept`,
+      })
+    return this.#events
+  }
+
+  /** Whether two runs had the same events at the same times. Ends both recordings. */
+  equals(other: History): boolean {
+    return JSON.stringify(this.finish()) === JSON.stringify(other.finish())
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * Chooses the events that explain a failure, out of the thousands that a run may have.
+ *
+ * Idle polls are folded first. If the remaining events fit on a screen, all of them are shown. Otherwise, the lines
+ * are given out in this order: faults; notices and restarts; operations on the values in which the failed assertion's
+ * actual and expected results differ; operations next to a fault; other operations on the same values, which shows
+ * work that was repeated; and the end of the run.
+ */
+import { inspect } from 'node:util'
+import { getOrInsert } from '@vivarium/platform/internal/base'
+import type { TimelineEvent } from './history.ts'
+
+interface Row extends TimelineEvent {
+  /** The number of later, equal events that this row stands for. */
+  repeats: number
+}
+
+const maxRows = 45
+/** The number of different operations that one round of a polling loop may have. */
+const maxPollLength = 3
+/** A word that occurs in more rows does not identify a record. */
+const maxRowsPerWord = 12
+
+export function fullTimeline(events: readonly TimelineEvent[]): string[] {
+  return events.map(format)
+}
+
+export function relevantTimeline(events: readonly TimelineEvent[], error: unknown): string[] {
+  const rows = foldPolls(events)
+  const shown = rows.length <= maxRows ? new Set(rows) : select(rows, error)
+  const lines: string[] = []
+  let omitted = 0
+  for (const row of rows) {
+    if (!shown.has(row)) {
+      omitted += 1 + row.repeats
+      continue
+    }
+    if (omitted > 0) lines.push(`${' '.repeat(14)}… ${omitted} more`)
+    omitted = 0
+    lines.push(format(row) + (row.repeats > 0 ? ` (${row.repeats + 1} times)` : ''))
+  }
+  return lines
+}
+
+function format({ atMs, kind, line }: TimelineEvent): string {
+  return `${(atMs / 1_000).toFixed(3).padStart(9)} s ${kind === 'fault' ? '!' : ' '} ${line}`
+}
+
+/** Folds the operations that a process repeats with the same outcome, until it does something else. */
+function foldPolls(events: readonly TimelineEvent[]): Row[] {
+  const rows: Row[] = []
+  const loops = new Map<number, Row[]>()
+  for (const event of events) {
+    // The first repetition after a fault or a restart may be the bug.
+    if (event.kind !== 'work') loops.clear()
+    const loop = getOrInsert(loops, event.pid, () => [])
+    const equal = loop.find(({ line }) => line === event.line)
+    // A loop repeats its operations in the same order, so the operation must already have occurred twice.
+    const second = loop.findLast(({ line }) => line === event.line)
+    const target = second !== equal || second === loop.at(-1) ? second : undefined
+    if (target !== undefined) {
+      target.repeats++
+      continue
+    }
+    if (equal === undefined && loop.some(({ repeats }) => repeats > 0)) loop.length = 0
+    const row = { ...event, repeats: 0 }
+    rows.push(row)
+    if (loop.push(row) > 2 * maxPollLength) loop.shift()
+  }
+  return rows
+}
+
+function select(rows: readonly Row[], error: unknown): Set<Row> {
+  const rowsByWord = new Map<string, Row[]>()
+  for (const row of rows)
+    for (const word of new Set(wordsOf(row.line))) getOrInsert(rowsByWord, word, () => []).push(row)
+  const mentioning = (words: readonly string[]) => words.map(word => rowsByWord.get(word) ?? [])
+  const isRare = (group: readonly Row[]) => group.length <= maxRowsPerWord
+
+  const faults = rows.filter(({ kind }) => kind === 'fault')
+  const shown = new Set([...faults, ...rows.slice(-2)])
+  const show = (candidates: readonly Row[], limit: number) => {
+    const added = [...new Set(candidates)]
+      .filter(row => !shown.has(row))
+      .slice(0, Math.min(limit, Math.max(0, maxRows - shown.size)))
+    for (const row of added) shown.add(row)
+    return added
+  }
+  const isWork = ({ kind }: Row) => kind === 'work'
+  const before = (row: Row) => rows.slice(0, rows.indexOf(row)).filter(isWork)
+  const after = (row: Row) => rows.slice(rows.indexOf(row)).filter(isWork)
+  const ofProcess = (list: Row[], { pid }: Row) => list.filter(row => row.pid === pid)
+
+  const notices = show(
+    rows.filter(({ kind }) => kind === 'notice'),
+    6,
+  )
+  const restarts = show(
+    rows.filter(({ kind, atMs }) => kind === 'life' && atMs >= (faults[0]?.atMs ?? 0)),
+    6,
+  )
+  show(mentioning(suspectWords(error)).filter(isRare).flat(), 12)
+  const nearFaults = faults.flatMap(fault => [
+    ...ofProcess(before(fault), fault).slice(-3),
+    ...ofProcess(after(fault), fault).slice(0, 3),
+    // The last commit determines where the next owner of a partition continues.
+    ...ofProcess(before(fault), fault)
+      .filter(({ line }) => line.includes(' committed '))
+      .slice(-1),
+  ])
+  show(nearFaults, 14)
+  // Only the words in quotes, arguments and paths are data. The other words describe the operation.
+  const valuesIn = ({ line }: Row) => wordsOf(line.match(/'[^']*'|(?<=\w)\(.*\)|\/\S+/g)?.join(' ') ?? '')
+  show(
+    mentioning([...faults, ...nearFaults].flatMap(valuesIn))
+      .filter(isRare)
+      .flat(),
+    8,
+  )
+  show(
+    restarts.flatMap(row => ofProcess(after(row), row).slice(0, 3)),
+    9,
+  )
+  // Another process may take over the work, or change the state that the struck process relies on.
+  show(
+    [...notices, ...faults].flatMap(row =>
+      after(row)
+        .filter(({ pid }) => pid !== row.pid)
+        .slice(0, 4),
+    ),
+    10,
+  )
+  show(rows.slice(-maxRows).reverse(), faults.length === 0 ? 20 : 3)
+  return shown
+}
+
+/** Splits a text into words that may identify a value, such as `order-17` or `/flags`. */
+function wordsOf(text: string): string[] {
+  return (
+    text
+      .replace(/(offsets?|version) \d+( to \d+)?|\d+ (records?|more)|[\d.]+ s\b|#\d+/g, '')
+      .match(/[\p{L}\p{N}_/@-]+/gu) ?? []
+  )
+}
+
+/** Returns the words that occur more often in one side of a failed comparison, or else the words of the message. */
+function suspectWords(error: unknown): string[] {
+  const { actual, expected } = Object(error).matcherResult ?? Object(error)
+  if (typeof actual === 'number') return []
+  if (actual === undefined || typeof actual === 'boolean')
+    return wordsOf(`${Object(error).message ?? ''}`).filter(word => /[\d/]/.test(word))
+  const surplus = new Map<string, number>()
+  for (const [side, sign] of [
+    [actual, 1],
+    [expected, -1],
+  ]) {
+    // Whole lines are compared, so that a wrong value in a map also yields its key.
+    const text =
+      typeof side === 'string' ? side : inspect(side, { depth: 6, maxArrayLength: 10_000, compact: false })
+    for (const line of text.split(/,?\n/)) surplus.set(line, (surplus.get(line) ?? 0) + sign)
+  }
+  return [...surplus].filter(([, count]) => count !== 0).flatMap(([line]) => wordsOf(line))
+}

@@ -1,0 +1,130 @@
+// HTTP, timeouts and the thread pool in a simulation, and the timelines of failures.
+import assert from 'node:assert/strict'
+import { pbkdf2 } from 'node:crypto'
+import { createServer } from 'node:http'
+import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { brotliCompress, gunzip, gzip } from 'node:zlib'
+import { type Simulation, simulate } from '@vivarium/testing'
+import { ZooKeeper } from '@vivarium/zookeeper-client'
+
+const calm = { brokers: 0, runs: 1 }
+/** Nothing listens here, and no request gets that far. */
+const origin = 'http://127.0.0.1:4'
+
+test('jobs of the thread pool finish in the order of the simulation, however long they really take', () =>
+  simulate(calm, async () => {
+    const finished: string[] = []
+    await Promise.all([
+      promisify(pbkdf2)('a', 'b', 50_000, 8, 'sha256').then(() => finished.push('slow')),
+      crypto.subtle.digest('SHA-256', Buffer.from('a')).then(() => finished.push('quick')),
+      sleep(1).then(() => finished.push('timer')),
+    ])
+    assert.deepEqual(finished, ['slow', 'quick', 'timer'])
+    const text = 'abc'.repeat(50_000)
+    assert.equal(`${await promisify(gunzip)(await promisify(gzip)(text))}`, text)
+    assert.ok((await promisify(brotliCompress)('a')).length > 0)
+    await assert.rejects(promisify(gunzip)('not gzip'), /incorrect header/)
+  }))
+
+for (const way of ['sim.wrap', 'sim.http', 'a stubbed fetch'])
+  test(`a call through ${way} times out while it is delayed, and still takes effect`, async t => {
+    let charges = 0
+    const charge = async (..._: unknown[]) => Response.json(++charges)
+    if (way === 'a stubbed fetch') t.mock.method(globalThis, 'fetch', charge)
+    const simulation = simulate({ brokers: 0, faults: ['delay'] }, async sim => {
+      charges = 0
+      if (way === 'sim.http') sim.http(origin, charge)
+      const call = way === 'sim.wrap' ? sim.wrap('charge', charge) : fetch
+      const attempt = () => call(origin, { signal: AbortSignal.timeout(500) })
+      sim.process('billing', () => attempt().catch(attempt))
+      await sim.elapse(1_000)
+      assert.equal(charges, 1)
+    })
+    await assert.rejects(simulation, /2 !== 1.*stopped waiting for .*TimeoutError/s)
+  })
+
+test('a fault rejects fetch as a network error does', async () => {
+  const seen = new Set<string>()
+  await simulate({ brokers: 0, runs: 2, faults: ['error'] }, async sim => {
+    assert.throws(() => sim.http(`${origin}/path`, () => new Response()), /an origin without a path/)
+    sim.http(origin, () => new Response())
+    sim.process('app', () => fetch(origin).catch(error => seen.add(`${error} ${error.cause.code}`)))
+    await sim.elapse(500)
+  })
+  assert.deepEqual([...seen], ['TypeError: fetch failed ECONNREFUSED'])
+})
+
+test('the test reaches the server of a process by the name of the process, until the process exits', () =>
+  simulate(calm, async sim => {
+    // This name keeps the request on the machine even if the interception fails.
+    sim.process('localhost', () =>
+      createServer((request, response) =>
+        request.url === '/exit' ? process.exit(0) : request.pipe(response),
+      ).listen(5, '127.0.0.1'),
+    )
+    await sim.elapse(100)
+    const post = (path: string) =>
+      fetch(`http://localhost:5${path}`, { method: 'POST', body: 'hello' }).then(
+        response => response.text(),
+        error => error.cause.code,
+      )
+    assert.deepEqual(
+      [await post('/'), await post('/exit'), await post('/')],
+      ['hello', 'ECONNRESET', 'ECONNREFUSED'],
+    )
+  }))
+
+test('a loop that awaits only an unwrapped fake is ended and named', () =>
+  assert.rejects(
+    simulate(calm, sim => {
+      const reports = { write: () => 1 }
+      sim.process('reporter', async () => {
+        for (;;) await reports.write()
+      })
+      return sim.elapse(1_000)
+    }),
+    /reporter#1 is in a loop at .*simulated-io\.test\.ts:\d+.*sim\.wrap/,
+  ))
+
+test('the timeline shows values, failed reads and expired sessions, and folds idle polls', async () => {
+  const simulation = simulate({ brokers: 0, faults: ['disconnect'] }, async sim => {
+    let failures = 0
+    sim.process('app', async ({ zookeeperConnect }) => {
+      const zk = await ZooKeeper.connect(zookeeperConnect)
+      await zk.create('/flags', 'off')
+      await zk.setData('/flags', 'on')
+      for (; ; await sleep(100)) await zk.getData('/flags').catch(() => failures++)
+    })
+    await sim.elapse(10_000)
+    assert.equal(failures, 0)
+  })
+  await assert.rejects(simulation, ({ message }: Error) => {
+    for (const line of [
+      /set \/flags to 'on'/,
+      /read \/flags: 'on' \(\d+ times\)/,
+      /read \/flags \(failed: no response\)/,
+      /session of app#1 expired/,
+    ])
+      assert.match(message, line)
+    return true
+  })
+})
+
+test('a long timeline shows the value that the assertion is about, and a replay can show everything', async () => {
+  const orders = Array.from({ length: 200 }, (_, index) => `order-${index}`)
+  const scenario = async (sim: Simulation) => {
+    const stored: string[] = []
+    const store = sim.wrap('store', (order: string) => order !== 'order-77' && stored.push(order) > 0)
+    sim.process('app', async () => {
+      for (const order of orders) await store(order)
+    })
+    await sim.elapse(2_000)
+    assert.deepEqual(stored, orders)
+  }
+  const { message, seed } = await simulate(calm, scenario).catch(error => error)
+  assert.match(message, /… \d+ more\n.*store\('order-77'\), which returned false\n +… \d+ more/)
+  const replayed = await simulate({ ...calm, seed, timeline: 'full' }, scenario).catch(error => error)
+  assert.equal(replayed.message.match(/called store/g).length, orders.length)
+})
