@@ -99,9 +99,11 @@ describe('the clients and the test kit', { skip: without('toolchains') }, () => 
 
   test('work in Bun', async () => {
     assert.deepEqual(await run(tool('@oven/*/bin/bun'), ['main.cjs']), ['done'])
+    assert.equal((await run(tool('@oven/*/bin/bun'), ['streams.cjs'])).at(-1), '"a"')
   })
 
   test('work in Deno', async () => {
     assert.deepEqual(await run(tool('@deno/*/deno'), ['run', '--allow-all', 'main.cjs']), ['done'])
+    assert.equal((await run(tool('@deno/*/deno'), ['run', '--allow-all', 'streams.cjs'])).at(-1), '"a"')
   })
 })

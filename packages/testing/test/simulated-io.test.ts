@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { pbkdf2 } from 'node:crypto'
 import { createServer } from 'node:http'
+import { createRequire } from 'node:module'
+import { Kafka } from 'kafkajs'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -75,6 +77,22 @@ test('the test reaches the server of a process by the name of the process, until
       ['hello', 'ECONNRESET', 'ECONNREFUSED'],
     )
   }))
+
+test('kafkajs and node-zookeeper-client reach the simulated cluster', () => {
+  const { createClient } = createRequire(import.meta.url)('node-zookeeper-client')
+  return simulate({ brokers: 1, runs: 4 }, async sim => {
+    await sim.createTopic('brokers')
+    sim.process('app', async () => {
+      const zk = createClient('127.0.0.1:4')
+      zk.connect()
+      const ids = await promisify(zk.getChildren.bind(zk))('/brokers/ids')
+      const producer = new Kafka({ brokers: ['127.0.0.1:4'] }).producer()
+      await producer.connect()
+      await producer.send({ topic: 'brokers', messages: [{ value: `${ids}` }] })
+    })
+    assert.equal((await sim.consume('brokers', { count: 1 }))[0]!.value, '1')
+  })
+})
 
 test('a loop that awaits only an unwrapped fake is ended and named', () =>
   assert.rejects(

@@ -89,6 +89,7 @@ test('the modules of earlier runs are garbage collected', async () => {
   const main = project({
     'main.mjs': `import report from 'report'
     const state = globalThis.state = {}; setInterval(() => state, 100); process.stdout.on('error', () => state)
+    const { cwd } = process; process.cwd = () => state && cwd()
     report(new WeakRef(state))`,
   })
   const states: WeakRef<object>[] = []

@@ -67,7 +67,34 @@ test('clocks are simulated in the sandbox', () =>
     expect([Date.now() - before[0], Math.round(performance.now() - before[1])]).toEqual([60_000, 60_000])
   }))
 
+test('a module is loaded afresh for each start', () =>
+  simulate({ brokers: 1, runs: 1 }, async sim => {
+    const reports = []
+    sim.http('http://127.0.0.1:4', async request => Response.json(reports.push(await request.text())))
+    await sim.produce('orders', ['a'])
+    sim.process('service', { env: { REPORTS: 'http://127.0.0.1:4' } }, require.resolve('./service.mjs'))
+    await sim.until(() => reports.length >= 2)
+    expect(reports.slice(0, 2)).toEqual(['a 2023', 'a 2023'])
+  }))
+
+const cache = new Set()
+
+test('state that outlives a run is named', () =>
+  expect(
+    simulate({ brokers: 0 }, async sim => {
+      sim.process('program', () => cache.add(cache.size))
+      await sim.elapse(100)
+      expect(cache.size).toBe(1)
+    }),
+  ).rejects.toThrow(/cannot judge.*:\n {2}cache in \S+\nPass/s))
+
 test.each([
+  [
+    /program#1 is in a loop/,
+    async () => {
+      for (;;) await 1
+    },
+  ],
   [/program#1 crashed: Error: boom/, () => void Promise.reject(new Error('boom'))],
   [/program#1 crashed: Error: boom/, () => process.nextTick(() => fail(new Error('boom')))],
   [/used fs.watch at .*simulation-with-jest/, () => fs.watch(__filename).close()],

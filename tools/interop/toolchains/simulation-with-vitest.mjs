@@ -38,7 +38,38 @@ test('a bug is found, and its seed replays it', async () => {
   expect(replayed.cause.message).toBe(found.cause.message)
 })
 
+test('a module is loaded afresh for each start', () =>
+  simulate({ brokers: 1, runs: 1 }, async sim => {
+    const reports = []
+    sim.http('http://127.0.0.1:4', async request => Response.json(reports.push(await request.text())))
+    await sim.produce('orders', ['a'])
+    sim.process(
+      'service',
+      { env: { REPORTS: 'http://127.0.0.1:4' } },
+      new URL('./service.mjs', import.meta.url),
+    )
+    await sim.until(() => reports.length >= 2)
+    expect(reports.slice(0, 2)).toEqual(['a 2023', 'a 2023'])
+  }))
+
+const cache = new Set()
+
+test('state that outlives a run is named', () =>
+  expect(
+    simulate({ brokers: 0 }, async sim => {
+      sim.process('program', () => cache.add(cache.size))
+      await sim.elapse(100)
+      expect(cache.size).toBe(1)
+    }),
+  ).rejects.toThrow(/cannot judge.*:\n {2}cache in \S+\nPass/s))
+
 test.each([
+  [
+    /program#1 is in a loop/,
+    async () => {
+      for (;;) await 1
+    },
+  ],
   [/program#1 crashed: Error: boom/, () => void Promise.reject(new Error('boom'))],
   [/program#1 crashed: SyntaxError/, () => setTimeout(() => JSON.parse('{'), 10)],
   [/program#1 used .* at .*simulation\.test\.mjs/, () => watch(import.meta.filename).close()],

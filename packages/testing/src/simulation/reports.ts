@@ -17,12 +17,10 @@ export function sharedStateNote(variables: readonly string[]): string {
   ].join('\n')
 }
 
-export function unrepeatableNote(randomPackages: ReadonlySet<string>): string {
-  const cause =
-    randomPackages.size > 0
-      ? `These packages keep random numbers or clocks from outside the run: ${[...randomPackages].join(', ')}.`
-      : "Look for state that outlives a run, for generated keys, and for references to Date.now, Math.random or crypto's functions that a module took while it was loaded."
-  return `A second run with this seed went differently, so the seed may not replay the failure. ${cause} ${useModule}`
+export const unrepeatableNote = `A second run with this seed went differently, so the seed may not replay the failure. Look for state that outlives a run, for generated keys, and for references to Date.now, Math.random or crypto's functions that a module took while it was loaded. ${useModule}`
+
+export function randomPackagesNote(names: ReadonlySet<string>): string {
+  return `The replay may differ, because these packages keep random numbers or clocks from outside the run: ${[...names].join(', ')}. They follow the seed if you pass the program's module to sim.process.`
 }
 
 /** Reports that the run without faults has passed at first, and has failed when it was repeated. */

@@ -150,7 +150,11 @@ export class Servers {
   }
 
   /** Returns the replicas of a partition on the running brokers, except for the broker on one host. */
-  replicasOf(topic: string, index: number, exceptHost?: string) {
+  replicasOf(
+    topic: string,
+    index: number,
+    exceptHost?: string,
+  ): { isLeader: boolean; log: { logEndOffset: number } }[] {
     return this.all.flatMap(({ running, machine }) =>
       running instanceof KafkaBroker && machine.host !== exceptHost
         ? (running.replicas.partition(topic, index) ?? [])

@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { intercept } from './interception/intercept.ts'
 import { type CheckedOptions, checkOptions, type SimulationOptions } from './options.ts'
 import { formatSeed, type Plan, Planner, parseSeed, simplerPlans } from './plan.ts'
-import { cannotJudge, failureOf, sharedStateNote, unrepeatableNote } from './reports.ts'
+import { cannotJudge, failureOf, randomPackagesNote, sharedStateNote, unrepeatableNote } from './reports.ts'
 import { Run } from './run.ts'
 import { SharedState } from './shared-state.ts'
 import { type Simulation, simulationOf } from './simulation.ts'
@@ -76,8 +76,9 @@ async function explain(failed: Run, which: string, execute: Execute, state: Shar
   const simplest = await shrink(failed, execute)
   const again = await execute(simplest.faults.struckPlan)
   const notes = changed.length > 0 ? [sharedStateNote(changed)] : []
-  if (again.failure === null || !again.history.equals(simplest.history))
-    notes.push(unrepeatableNote(state.randomPackages))
+  if (again.failure === null || !again.history.equals(simplest.history)) notes.push(unrepeatableNote)
+  if (failed.sharesModules && state.randomPackages.size > 0)
+    notes.push(randomPackagesNote(state.randomPackages))
   return failureOf(simplest, which, notes)
 }
 

@@ -15,6 +15,7 @@ import type { HttpHandler } from './http/services.ts'
 import { type CallFault, callFaults, checkInteger, checkNames } from './options.ts'
 import { paceOf } from './plan.ts'
 import { type ModuleOptions, mainOf, type Program } from './programs.ts'
+import { noteSharedFunctions } from './modules/shared-modules.ts'
 import { Waits } from './waits.ts'
 import { type Wrapped, wrap } from './wrap.ts'
 
@@ -136,6 +137,8 @@ export function simulationOf(test: Actor): Simulation {
       programs.add(name)
       run.http.hosts.add(name.toLowerCase())
       if (typeof program === 'function') run.sharesModules = true
+      // The earliest note has the original functions, so it is restored last.
+      else run.cleanups.unshift(noteSharedFunctions())
       for (let instance = 1; instance <= instances; instance++)
         void run.supervisor.add(name, `${name}#${instance}`, actor =>
           main(actor, { bootstrapServers: [...bootstrapServers], zookeeperConnect, instance }),

@@ -6,7 +6,7 @@
  * exception from a hook does not reach the loop, so the hook asks V8 to terminate the running JavaScript, which
  * empties the microtask queue and returns to the event loop.
  */
-import { promiseHooks } from 'node:v8'
+import v8 from 'node:v8'
 import { type Actor, context, currentActor } from '../actor.ts'
 import { errorAtCaller } from './real-io.ts'
 
@@ -18,7 +18,7 @@ const checkInterval = 10_000
 export function watchForEndlessLoops(): () => void {
   let microtasks = 0
   let suspect: { actor: Actor; event: number; since: number } | null = null
-  return promiseHooks.onAfter(() => {
+  return v8.promiseHooks.onAfter(() => {
     if (++microtasks % checkInterval !== 0) return
     const actor = currentActor()
     if (actor === undefined) return
@@ -33,7 +33,7 @@ export function watchForEndlessLoops(): () => void {
 
 /** The loop is on the stack only while it creates a promise, and not between two microtasks. */
 function reportAtNextPromise(actor: Actor): void {
-  const stop = promiseHooks.onInit(() => {
+  const stop = v8.promiseHooks.onInit(() => {
     stop()
     actor.run.refuse(
       errorAtCaller(

@@ -14,6 +14,7 @@
  *     simulated    timers, clocks, random numbers                  timers.ts, clocks.ts
  *                  signals, exit, environment, output, globals     process-object.ts, globals.ts
  *                  HTTP requests, `listen`                         http-clients.ts, http-servers.ts
+ *                  sockets of kafkajs and node-zookeeper-client    foreign-clients.ts
  *     real, while  file operations, on a copy-on-write disk        files.ts
  *     time stands  compression, cryptography                       thread-pool.ts
  *     refused      other sockets, DNS, child processes, workers    real-io.ts
@@ -37,6 +38,7 @@ import { context, currentActor } from '../actor.ts'
 import { interceptClocks, interceptCrypto, interceptMonitors, interceptRandom } from './clocks.ts'
 import { watchForEndlessLoops } from './endless-loops.ts'
 import { interceptFiles } from './files.ts'
+import { interceptForeignClients } from './foreign-clients.ts'
 import { interceptGlobals } from './globals.ts'
 import { interceptHttpClients } from './http-clients.ts'
 import { interceptServers } from './http-servers.ts'
@@ -100,6 +102,7 @@ export function intercept(): () => void {
       // These parts make exceptions to the refusals of `interceptIo`, so they must come after it.
       interceptServers,
       interceptHttpClients,
+      interceptForeignClients,
     ])
       part(patches)
     syncImports()

@@ -12,7 +12,7 @@ const tools =
   /node:internal\/(modules|assert|util|errors|source_map)|jest-(runtime|resolve)|@jest.transform|module-runner|vite-node/
 const fileChange = /\b(writeFile|appendFile|mkdir|rm|rmdir|unlink|rename|copyFile|truncate)\b.*\(node:/
 
-function callers(): string[] {
+export function callers(): string[] {
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 40
   const { stack = '' } = new Error()

@@ -52,3 +52,19 @@ export function fieldsAfterParameters({ template }: Babel) {
   // `pre` runs before any other plugin has changed the classes.
   return { visitor: {}, pre: ({ path }: { path: Program }) => path.traverse({ Class: moveInitializers }) }
 }
+
+/**
+ * Code to append to a compiled module, where it replaces two helpers of Babel so that decorators behave as with
+ * TypeScript's `experimentalDecorators`. Babel's own helpers pass a descriptor to the decorator of a field, which
+ * NestJS takes for the index of a parameter, and throw when that field is initialized.
+ */
+export const decoratorHelpers = `
+function _applyDecoratedDescriptor(target, key, decorators, descriptor) {
+  const given = 'initializer' in descriptor ? undefined : descriptor
+  const result = decorators.reduceRight((last, decorate) => decorate(target, key, last) || last, given)
+  if (given !== undefined) Object.defineProperty(target, key, result)
+  return descriptor
+}
+function _initializerWarningHelper(field, self) {
+  return field.initializer?.call(self)
+}`

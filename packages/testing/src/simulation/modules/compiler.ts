@@ -5,7 +5,7 @@ import { runInThisContext } from 'node:vm'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { createJiti, Jiti } from 'jiti'
 import { context, realGlobal } from '../actor.ts'
-import { fieldsAfterParameters } from './class-fields.ts'
+import { decoratorHelpers, fieldsAfterParameters } from './class-fields.ts'
 
 /** The way in which a module is asked for. Packages may export different files for the two. */
 export type LoadKind = 'import' | 'require'
@@ -44,10 +44,6 @@ export const ownLocation = import.meta.url ?? __filename
 /** A call of `import()` in CommonJS, as opposed to a method with that name. */
 const dynamicImport = /(?<=(?:await|return|=>?)\s*)\bimport\(|(?<![.\w$])import\((?=['"`])/g
 
-/** Babel initializes a decorated class field with a helper that only throws. A later declaration replaces that helper. */
-const fieldInitializer =
-  'function _initializerWarningHelper(field, self) { return field?.initializer?.call(self) }'
-
 const compiledModules = new Map<string, CompiledModule>()
 const compilers = new Map<string, Compiler>()
 
@@ -77,12 +73,21 @@ export class Compiler {
   resolve(specifier: string, parent: string, kind: LoadKind): string {
     return cached(this.#resolved, `${kind} ${dirname(parent)}\0${specifier}`, () => {
       const asNode = () => createRequire(parent).resolve(specifier)
-      if (kind === 'require' && parent.includes('node_modules')) return asNode()
-      const url = this.#jiti.esmResolve(specifier, {
-        parentURL: pathToFileURL(parent).href,
-        conditions: ['node', kind],
-        try: true,
-      })
+      const asJiti = (condition: LoadKind) =>
+        this.#jiti.esmResolve(specifier, {
+          parentURL: pathToFileURL(parent).href,
+          conditions: ['node', condition],
+          try: true,
+        })
+      if (kind === 'require' && parent.includes('node_modules')) {
+        try {
+          return asNode()
+        } catch (error) {
+          // jiti also finds TypeScript files, path aliases, and packages that export only an ES module.
+          if (!/MODULE_NOT_FOUND|NOT_EXPORTED|NOT_DEFINED/.test(Object(error).code)) throw error
+        }
+      }
+      const url = asJiti(kind) ?? asJiti('import')
       if (url === undefined) return asNode()
       return url.startsWith('node:') ? url : realpathSync(fileURLToPath(url))
     })
@@ -128,7 +133,7 @@ export class Compiler {
       hasEsExports: code.includes('Object.defineProperty(exports, "__esModule"'),
       isNativeEsm,
       bind: toFunction(
-        `${code.replace(/\bimport\.meta\b/g, 'importMeta')}\n${fieldInitializer}`,
+        `${code.replace(/\bimport\.meta\b/g, 'importMeta')}\n${ts ? decoratorHelpers : ''}`,
         path,
         async,
       ),

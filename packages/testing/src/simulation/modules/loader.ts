@@ -68,7 +68,8 @@ export class Loader {
     if (substitutes.has(name)) return { exports: substitutes.get(name) }
     if (name === 'module') return { exports: this.#nodeModuleFor(parent) }
     if (isShared(specifier)) return { exports: loadShared(specifier, from) }
-    const path = this.#compiler.resolve(specifier, from, kind)
+    // In production, the imports of a file that is compiled to CommonJS are calls of `require`.
+    const path = this.#compiler.resolve(specifier, from, parent.isNativeEsm ? kind : 'require')
     if (mocks.has(path)) return { exports: mocks.get(path) }
     return isBuiltin(path) || path.endsWith('.node') ? { exports: loadShared(path, from) } : path
   }

@@ -61,3 +61,19 @@ class OutputTransport extends EventEmitter {
 
 /** Packages that cannot run in a simulation, and whose replacement does not change what a program does. */
 export const substitutes: ReadonlyMap<string, unknown> = new Map([['thread-stream', OutputTransport]])
+
+/**
+ * Notes the functions of Node that packages commonly wrap while they load, and returns a function that restores them.
+ * Without that, each run would add a wrapper that keeps the modules of the run in memory.
+ */
+export function noteSharedFunctions(): () => void {
+  const targets = [process, console, ...['fs', 'http', 'https'].map(name => process.getBuiltinModule(name)!)]
+  const functions = targets.flatMap(target =>
+    Object.entries(Object.getOwnPropertyDescriptors(target))
+      .filter(([, { value }]) => typeof value === 'function')
+      .map(([key, { value }]) => ({ target, key, value })),
+  )
+  return () => {
+    for (const { target, key, value } of functions) Reflect.set(target, key, value)
+  }
+}
