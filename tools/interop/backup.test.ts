@@ -1,4 +1,4 @@
-// Backups of real processes, on SeaweedFS. The figures in docs/guides/backup.md come from here.
+// Backs up real processes to SeaweedFS, restores them, and reports the costs.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -27,6 +27,7 @@ export async function teller(
   options: ClusterOptions,
   transactionalId: string,
   isOpen: () => boolean,
+  maxTransferMs = 100,
 ): Promise<number[]> {
   await using cluster = new Cluster(options)
   const { random, clock } = cluster
@@ -42,7 +43,7 @@ export async function teller(
     try {
       const startMs = await producer.transaction(async transaction => {
         await transaction.send([entry(-amount)])
-        await cluster.pause(random.below(100))
+        await cluster.pause(random.below(maxTransferMs))
         if (random.below(10) === 0) throw new RangeError('declined')
         await transaction.send([entry(amount)])
         return clock.monotonicMs()

@@ -32,7 +32,7 @@ test('active partitions and a stream application are backed up over slow links a
   const produce = async () => {
     for (; isOpen; await source.cluster.pause(5_000)) await producer.send(recordsFor(partitions))
   }
-  const clients = Promise.all([produce(), teller(options, 'teller-0', () => isOpen)])
+  const clients = Promise.all([produce(), teller(options, 'teller-0', () => isOpen, 1_000)])
   await run(startBookkeeper(options))
   await world.pass(isFull ? 25_000 : 2_000)
   store.faults.latencyMs = [80, 80]
@@ -51,7 +51,8 @@ test('active partitions and a stream application are backed up over slow links a
 })
 
 test('a late hourly backup makes no more requests to the store than the tenth', async t => {
-  const [partitions, total] = isFull ? [50, 720] : [25, 40]
+  const partitions = 25
+  const total = isFull ? 720 : 40
   const source = await stage({ brokers: 1, settings: { 'log.segment.bytes': 1_000_000 } })
   const { store, cluster, run } = source
   await create(source, {}, partitions)

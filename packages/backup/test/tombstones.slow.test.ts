@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Producer } from '@vivarium/kafka-client'
 import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
 import { create, restartAll, write } from '../../test-support/src/simulation/stage-topic.ts'
 import { takeBackup } from '../src/internal.ts'
@@ -94,4 +95,15 @@ test('ordinary compaction between two backups does not make the second backup co
   await source.world.pass(3_000)
   const segments = await segmentsOfNextBackup()
   assert.deepEqual([segments[0], segments[1]!.hasGaps], [first, true])
+})
+
+test('other topics wait until a compacted topic has reached a consistent cut', async () => {
+  const source = await withSecret()
+  await write(source, 3, () => ({ key: 'k1', value: 'newer' }))
+  await source.run(source.admin.createTopics([{ name: 'plain', partitions: 1 }]))
+  await source.world.pass(3_000)
+  const producer = new Producer(source.cluster)
+  beforeRequests(source, api => api === 'ListOffsets' && producer.send([{ topic: 'plain', value: 'x' }]))
+  const { topics } = (await source.backUp()).backup
+  assert.equal(topics.find(({ name }) => name === 'plain')!.partitions[0]!.segments.length, 1)
 })

@@ -7,7 +7,7 @@ import { inParallel, largeTransfers, smallTransfers } from '../parallel.ts'
 import { type Backup, partitionsOf, type SavedTopic, sizeOf } from '../repository/format.ts'
 import type { Generation } from '../repository/generation.ts'
 import { partitionKey } from '../repository/object-names.ts'
-import { type Cut, isCompacted, type Selection, takeCut } from './cut.ts'
+import { type Cut, type CutTopic, isCompacted, type Selection, takeCut } from './cut.ts'
 import { PartitionCopy } from './partition-copy.ts'
 
 /** The copies of all partitions, which advance together from one cut to the next. */
@@ -42,12 +42,6 @@ export class ClusterCopy {
     const sizes = await localSizes(cluster)
     const cut = await takeCut(this.#connections, selection)
     const tasks = this.#partitionsOf(cut)
-    // Topics that lose records quickly are copied first, so that their success does not depend on the cluster's size.
-    const urgencyOf = ({ topic }: (typeof tasks)[number]) =>
-      this.#volatileTopics.has(topic.name) || topic.name.endsWith('-repartition')
-        ? 2
-        : Number(isCompacted(topic))
-    tasks.sort((a, b) => urgencyOf(b) - urgencyOf(a))
 
     const expectedBytes = tasks.reduce(
       (sum, { name, copy }) => sum + Math.max(0, (sizes.get(name) ?? 0) - sizeOf([copy.chain])),
@@ -66,7 +60,12 @@ export class ClusterCopy {
       overtaken = name
       this.#volatileTopics.add(topic.name)
     }
-    await inParallel(tasks, extend, smallTransfers)
+    // Topics that lose records are copied first, and the round ends as soon as they need a later cut. Their next
+    // attempt then follows within seconds, however long the rest of the cluster would take.
+    for (const stage of Object.values(Object.groupBy(tasks, ({ topic }) => this.#stageOf(topic)))) {
+      await inParallel(stage!, extend, smallTransfers)
+      if (overtaken !== null) break
+    }
     return { cut, overtaken }
   }
 
@@ -84,6 +83,11 @@ export class ClusterCopy {
         return { startOffset, endOffset, pages, segments }
       }),
     }))
+  }
+
+  #stageOf(topic: CutTopic): number {
+    if (this.#volatileTopics.has(topic.name) || topic.name.endsWith('-repartition')) return 0
+    return isCompacted(topic) ? 1 : 2
   }
 
   #partitionsOf({ topics }: Cut) {

@@ -21,7 +21,8 @@ import { readRestoreMarkers } from '../restore-markers.ts'
 import { isSaved } from '../znodes/kafka-znodes.ts'
 import { ClusterCopy } from './cluster-copy.ts'
 
-const maxRounds = 20
+const maxRounds = 40
+const maxZnodesAgeMs = 60_000
 /** Slightly less than a day, so that every daily backup checks its objects. */
 const objectCheckIntervalMs = 23 * 3_600_000
 /** Up to this many segments, or a few for each partition, a listing adds little to the cost of a backup. */
@@ -101,7 +102,7 @@ async function copyUntilConsistent(
   copy: ClusterCopy,
   { excludedZnodes = [], excludedTopics = [] }: BackupOptions,
 ) {
-  const { zk, chroot, reporter } = connections
+  const { cluster, zk, chroot, reporter } = connections
   const saveZnodes = async () => {
     const { zxid, znodes } = await zk.snapshot('/', path => isSaved(path, chroot, excludedZnodes))
     const stored = await generation.storeZnodes(znodes)
@@ -113,6 +114,7 @@ async function copyUntilConsistent(
     restores: await readRestoreMarkers(connections),
   }
   let znodes = await saveZnodes()
+  let znodesSavedMs = cluster.clock.monotonicMs()
   for (let round = 1; ; round++) {
     const { cut, overtaken } = await copy.copyRound(selection)
     if (overtaken === null) {
@@ -125,8 +127,11 @@ async function copyUntilConsistent(
       throw new BackupError(
         `${overtaken} loses records faster than they are copied. Fix: raise --throttle, raise the topic's retention or min.compaction.lag.ms, or use --exclude-topic`,
       )
-    // The first round may have taken hours, and the znodes should be about as old as the cut.
-    if (round === 1) znodes = await saveZnodes()
+    // A round may have taken hours, and the znodes should be about as old as the cut.
+    if (round === 1 || cluster.clock.monotonicMs() - znodesSavedMs > maxZnodesAgeMs) {
+      znodes = await saveZnodes()
+      znodesSavedMs = cluster.clock.monotonicMs()
+    }
   }
 }
 
