@@ -476,6 +476,7 @@ export declare const brokerKeys: {
     readonly 'controller.socket.timeout.ms': $platform.ConfigKey<number>;
     readonly 'auto.leader.rebalance.enable': $platform.ConfigKey<boolean>;
     readonly 'vivarium.rebalance.throttled.rate': $platform.ConfigKey<number>;
+    readonly 'vivarium.rebalance.max.disk.percent': $platform.ConfigKey<number>;
     readonly 'vivarium.auto.rebalance.enable': $platform.ConfigKey<boolean>;
     readonly 'vivarium.auto.rebalance.broker.timeout.ms': $platform.ConfigKey<number>;
     readonly 'leader.imbalance.per.broker.percentage': $platform.ConfigKey<number>;
