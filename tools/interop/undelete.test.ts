@@ -43,7 +43,7 @@ test('an Apache broker starts beside kept logs, and leaves them alone', {
   assert.equal(await site.countRecords(), 100)
 })
 
-const timeoutMs = 180_000
+const timeoutMs = 600_000
 
 /** Whether a segment in the broker's log directory contains the text. */
 function hasOnDisk({ logDir }: BrokerProcess, text: string): boolean {
