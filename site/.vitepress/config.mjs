@@ -52,6 +52,8 @@ export default defineConfig({
   cacheDir: '.cache/vite',
   outDir: 'dist',
   metaChunk: true,
+  // Guides link to servers that run on the reader's machine.
+  ignoreDeadLinks: 'localhostLinks',
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   markdown: {
     anchor: { slugify },

@@ -20,7 +20,7 @@ const withoutSite = !existsSync(built) && 'the site has not been built: run `npm
 
 /** Everyday questions, each with the pages that answer it. */
 const questions: Readonly<Record<string, RegExp>> = {
-  'how do I install': /guides\/(install|deployment)/,
+  'how do I install': /guides\/(install|deployment|kubernetes)/,
   'which ports are used': /files-and-ports/,
   'leader election': /zookeeper-client|coordination/,
   'service discovery': /zookeeper-client|coordination/,
@@ -35,11 +35,11 @@ const questions: Readonly<Record<string, RegExp>> = {
   'consumer lag': /metrics/,
   'prometheus grafana': /metrics/,
   'renew certificates': /security/,
-  'add a broker': /resizing/,
+  'add a broker': /resizing|kubernetes/,
   'restore a backup': /backup/,
   'undelete a topic': /undelete/,
   'disk is full': /disks/,
-  'rolling upgrade': /rolling-restarts|upgrading/,
+  'rolling upgrade': /rolling-restarts|upgrading|kubernetes/,
 }
 
 describe('the site of the manual', { skip: withoutBrowser || withoutSite }, () => {
