@@ -16,3 +16,10 @@ test('a canary partition fails every check from the moment its record is overdue
   availability.noteArrival(1)
   assert.deepEqual(availability.check(10_000), { checks: 10, failures: 4 })
 })
+
+test('the wait for the very first record is not counted, unless it lasts for half a minute', () => {
+  const availability = new Availability()
+  availability.noteAttempt(0, 1)
+  assert.deepEqual(availability.check(4_000), { checks: 0, failures: 0 })
+  assert.deepEqual(availability.check(30_000), { checks: 1, failures: 1 })
+})

@@ -1,5 +1,7 @@
 /** A partition counts as unavailable while a canary record has been on its way for longer than this. */
 const overdueMs = 2_000
+/** The first record also waits for the new topic, the connections and a producer id. That is not an outage. */
+const warmUpMs = 30_000
 
 /**
  * Counts how often the canary's partitions were available. The counters only grow, so any two samples give the
@@ -8,6 +10,7 @@ const overdueMs = 2_000
 export class Availability {
   /** For each partition, the time since which the canary has waited for a record, or null if it is not waiting. */
   #waitingSinceMs: (number | null)[] = []
+  #hasSeenRecord = false
   #checks = 0
   #failures = 0
 
@@ -21,13 +24,16 @@ export class Availability {
 
   noteArrival(partition: number): void {
     this.#waitingSinceMs[partition] = null
+    this.#hasSeenRecord = true
   }
 
   /** Checks every partition once, and returns the totals. Call it at regular intervals. */
   check(nowMs: number): { checks: number; failures: number } {
     for (const sinceMs of this.#waitingSinceMs) {
+      const waitedMs = sinceMs === null ? 0 : nowMs - sinceMs
+      if (!this.#hasSeenRecord && waitedMs < warmUpMs) continue
       this.#checks++
-      if (sinceMs !== null && nowMs - sinceMs > overdueMs) this.#failures++
+      if (waitedMs > overdueMs) this.#failures++
     }
     return { checks: this.#checks, failures: this.#failures }
   }
