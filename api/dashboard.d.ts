@@ -65,6 +65,7 @@ export interface Snapshot extends Live {
     allowsSilences?: boolean | undefined;
     lacks?: Part | undefined;
     hasRegistry?: boolean;
+    restartCommand?: string | undefined;
     isReadOnly: boolean;
     me: Me;
     nowMs: number;
@@ -246,6 +247,7 @@ export declare const schema: $zod.z.ZodObject<{
         url: $zod.z.ZodURL;
         production: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
     }, $zod.z.core.$strict>>>;
+    restartCommand: $zod.z.ZodOptional<$zod.z.ZodString>;
     readOnly: $zod.z.ZodDefault<$zod.z.ZodBoolean>;
     allowsSilences: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
     tls: $zod.z.ZodOptional<$zod.z.ZodObject<{

@@ -121,6 +121,11 @@ export interface BrokersRecord {
     underReplicated: Trouble;
     underMinIsr: Trouble;
     stalled?: Trouble;
+    awaitingIsrShrink?: number;
+    canary?: {
+        checks: number;
+        failures: number;
+    };
     error?: string;
     notPreferred: number;
     singleCopy?: Trouble;
@@ -170,6 +175,15 @@ export interface GroupRecord {
         offset: number;
     }[];
     stalledMs?: number;
+    trend?: {
+        direction: 'growing' | 'steady' | 'shrinking';
+        writtenPerSecond: number;
+        readPerSecond: number;
+    };
+    topicLags?: {
+        topic: string;
+        lag: number;
+    }[];
     lagging?: string[];
     unsubscribed?: string[];
     attempts?: readonly Attempts[];
@@ -623,6 +637,10 @@ export declare const schema: $zod.z.ZodObject<{
         name: $zod.z.ZodString;
         metrics: $zod.z.ZodOptional<$zod.z.ZodURL>;
     }, $zod.z.core.$strict>>>;
+    otherBrokers: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        metrics: $zod.z.ZodOptional<$zod.z.ZodString>;
+        logAddress: $zod.z.ZodOptional<$zod.z.ZodString>;
+    }, $zod.z.core.$strict>>;
     canary: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
     replicationFactor: $zod.z.ZodOptional<$zod.z.ZodNumber>;
     stateDirectory: $zod.z.ZodString;
