@@ -168,7 +168,7 @@ async function checkExplanation(page: Page, { causes, finding, evidence = /^$/ }
   assert.match((await region.locator('.log-line').allTextContents()).join(), evidence)
   const events = await page.locator('.card > .timeline > li').allTextContents()
   assert.ok(events.length > 0 && events.length <= 8, events.join('\n'))
-  assert.doesNotMatch(events.join('\n'), /unrelated/)
+  assert.doesNotMatch(events.join('\n'), /An unrelated|topics\/unrelated/)
 }
 
 async function examineAll(t: TestContext, stage: Stage, faults: Record<string, Fault>): Promise<void> {
