@@ -85,8 +85,12 @@ export function pathWarning({ key, path, where }: DirectorySetting): string | nu
 
 /** Names the directory, its setting and the fix if `error` is a disk problem. Returns any other error unchanged. */
 export function explainDiskError(error: Error, settings: readonly DirectorySetting[]): Error {
-  const { code = '', path } = error as NodeJS.ErrnoException
-  const setting = typeof path === 'string' && settings.find(directory => isWithin(path, directory.path))
+  const { code = '', path, syscall } = error as NodeJS.ErrnoException
+  if (typeof path !== 'string') return error
+  // Creating a directory may also fail at one of its missing parents.
+  const setting =
+    settings.find(directory => isWithin(path, directory.path)) ??
+    settings.find(directory => syscall === 'mkdir' && isWithin(directory.path, path))
   return setting && code in problems ? explained(setting, code, error) : error
 }
 

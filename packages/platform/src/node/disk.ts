@@ -78,7 +78,19 @@ export const nodeDisk: Disk = {
   },
   removeTree: path => rm(path, { force: true, recursive: true, maxRetries: isWindows ? 10 : 0 }),
   makeDirectory: async path => {
-    await mkdir(path, { recursive: true })
+    try {
+      await mkdir(path, { recursive: true })
+    } catch (error) {
+      // Node's recursive mkdir reports ENOENT in place of errors such as EROFS. A plain mkdir of the directory
+      // that could not be created reveals the cause.
+      const { code, path: failedPath } = error as NodeJS.ErrnoException
+      if (code !== 'ENOENT' || failedPath === undefined) throw error
+      await mkdir(failedPath).catch((cause: NodeJS.ErrnoException) => {
+        // A dangling symbolic link exists, but ENOENT describes it better.
+        throw cause.code === 'EEXIST' ? error : cause
+      })
+      await mkdir(path, { recursive: true })
+    }
   },
   list: path =>
     readdir(path)
