@@ -17,4 +17,6 @@ zkServer | cub | task) exec $start "$name" "$@" ;;
 vivarium) ;;
 *) set -- "$name" "$@" ;;
 esac
+# A server that listens on `localhost` must bind 127.0.0.1, because clients without an IPv6 network do not try ::1.
+export NODE_OPTIONS="--dns-result-order=ipv4first ${NODE_OPTIONS:-}"
 exec node /opt/vivarium/node_modules/.bin/vivarium "$@"

@@ -1,5 +1,6 @@
 // The entry point of the container image: writes a server's configuration from the environment, and runs the server in this
 // process. Any other command, such as `bash -c …`, replaces this process.
+import { setDefaultResultOrder } from 'node:dns'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { delimiter, dirname, join, resolve } from 'node:path'
@@ -18,6 +19,10 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
     if (handled === signal) process.nextTick(() => process.off(signal, stop))
   })
 }
+
+// In Docker, `localhost` resolves to ::1 first, but clients without an IPv6 network try only 127.0.0.1. So a
+// listener with a host name must bind the IPv4 address, as it does in Java.
+setDefaultResultOrder('ipv4first')
 
 const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : null)
 const mountPoints = (read('/proc/self/mounts') ?? '').split('\n').map(line => line.split(' ')[1] ?? '/')
