@@ -50,11 +50,15 @@ describe('the image on Docker', { skip }, () => {
     assert.equal(await sandbox.run('curl --silent --fail localhost:8081/subjects'), '[]')
     await sandbox.run('echo kept | kcat -b 127.0.0.1:9092 -P -t orders')
 
+    // The monitor starts before the servers, and rightly reports them if they are slow to start.
+    const floodedAt = new Date().toISOString()
     await sandbox.run(
       `${compose} exec -T registry bash -c 'for _ in {1..70}; do exec {fd}<>/dev/tcp/zookeeper/2181; done; sleep 5'`,
     )
     await sandbox.until('kcat -b 127.0.0.1:9092 -C -e -t zookeeper-logs | grep "Too many connections"')
-    const fired = await sandbox.until(`${compose} logs monitor | grep -oE '(Log|TooMany)\\w+ is firing'`)
+    const fired = await sandbox.until(
+      `${compose} logs --since ${floodedAt} monitor | grep -oE '(Log|TooMany)\\w+ is firing'`,
+    )
     assert.equal(fired, 'TooManyConnections is firing')
 
     await sandbox.run(`${compose} down; ${compose} up --wait --no-build`)

@@ -56,7 +56,7 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
   after(() => sandbox?.[Symbol.asyncDispose]())
 
   test('a declared user reaches a declared topic through the node ports, once the user has ACLs', async () => {
-    const kcat = `kcat -q -m 60 -b ${nodeAddress}:30094 -t orders -X security.protocol=SASL_SSL -X ssl.ca.location=ca.crt \
+    const kcat = `kcat -m 60 -b ${nodeAddress}:30094 -t orders -X security.protocol=SASL_SSL -X ssl.ca.location=ca.crt \
       -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=billing -X sasl.password=${quote(password)}`
     await assert.rejects(sandbox.run(`echo refused | ${kcat} -P`), /authorization failed/)
     await tool(

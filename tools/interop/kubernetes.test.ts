@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { startKubernetes } from './engines/kubernetes.ts'
 import { Release } from './engines/release.ts'
 import { prepareEngines, type Sandbox } from './engines/sandbox.ts'
+import { quote } from './site/shell.ts'
 
 const skip = await prepareEngines('kubernetes', 'helm')
 const rounds = Number(process.env.ROUNDS ?? 5)
@@ -46,20 +47,31 @@ describe('the chart on Kubernetes', { skip }, () => {
     )
   })
 
-  test('a killed ZooKeeper pod raises one alert', async t => {
-    const startMs = Date.now()
+  test('a killed ZooKeeper pod raises one alert notification', async t => {
+    const printPosts = `require('http').createServer(async (request, response) => {
+      console.log(String(Buffer.concat(await request.toArray())))
+      response.end()
+    }).listen(8000)`
+    await sandbox.run(
+      `kubectl --namespace default run pager --image vivarium --image-pull-policy Never --port 8000 --expose -- node --eval ${quote(printPosts)}`,
+    )
+    await release.helm('upgrade', {
+      monitor: { alerts: { receivers: [{ url: 'http://pager.default:8000/' }] } },
+    })
+    for (const monitor of ['kafka-monitor-0', 'kafka-monitor-1'])
+      await sandbox.until(`kubectl logs ${monitor} | grep 'alerts go to' | grep -v nobody`)
+    const killedAt = new Date().toISOString()
     await sandbox.run(`
       container=$(kubectl get pod kafka-zookeeper-0 --output jsonpath='{.status.containerStatuses[0].containerID}')
       ctr --namespace k8s.io tasks kill --signal KILL $(basename $container)`)
-    await sandbox.until(
-      `${release.consume('alerts-history')} | jq -c 'select(.ts >= ${startMs} and .state == "firing")' | grep zookeeper-0`,
-    )
+    // A notification holds an alert together with its consequences, such as ServerDown with QuorumAtRisk.
+    const filter = `[.alerts[] | select(.status == "firing" and .startsAt >= "${killedAt}") | .annotations.summary] | select(length > 0)`
+    const printNotifications = `kubectl --namespace default logs pager | jq -c ${quote(filter)}`
+    await sandbox.until(`${printNotifications} | grep zookeeper-0`)
     await delay(alertWindowMs)
-    const alerts = (await release.alertsSince(startMs)).map(
-      ({ rule, annotations }) => `${rule}: ${annotations.summary}`,
-    )
-    t.diagnostic(alerts.join('\n'))
-    assert.equal(alerts.length, 1)
+    const notifications = await sandbox.run(printNotifications)
+    t.diagnostic(notifications)
+    assert.equal(notifications.split('\n').length, 1)
     await release.untilRolledOut()
   })
 
@@ -109,11 +121,11 @@ describe('the chart on Kubernetes', { skip }, () => {
   test('rolling restarts of each StatefulSet fail no write, and raise no critical alert', async t => {
     const startMs = Date.now()
     const report = await release.underLoad('restarts', async () => {
-      for (let round = 0; round < rounds; round++)
-        for (const component of ['zookeeper', 'broker', 'monitor']) {
-          await sandbox.run(`kubectl rollout restart statefulset/kafka-${component}`)
-          await release.untilRolledOut()
-        }
+      for (let round = 0; round < rounds; round++) {
+        // The StatefulSets roll at the same time, as they do for a new image.
+        await sandbox.run('kubectl rollout restart statefulset/kafka-{zookeeper,broker,monitor}')
+        await release.untilRolledOut()
+      }
     })
     t.diagnostic(report)
     // The loss of the quorum is one of the critical alerts.

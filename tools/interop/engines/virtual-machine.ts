@@ -40,7 +40,8 @@ export class VirtualMachine implements AsyncDisposable {
       monitor: 'none',
       // This kernel has NVMe and ext4 built in, so it needs no initrd.
       kernel: globSync(program('qemu', 'boot', 'vmlinuz-*'))[0]!,
-      append: 'root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet mitigations=off no_timer_check',
+      append:
+        'root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet mitigations=off no_timer_check systemd.default_timeout_start_sec=1800 systemd.service_watchdogs=0',
       drive: 'file=disk,format=raw,if=none,id=disk,cache=unsafe',
       device: 'nvme,drive=disk,serial=1',
     }
@@ -113,7 +114,7 @@ async function buildDisk(folder: string): Promise<void> {
 
     units=root/etc/systemd/system
     cp ${quote(root)}/deploy/systemd/*.service $units/
-    for unit in docker.service docker.socket containerd.service getty.target timers.target; do ln -sf /dev/null $units/$unit; done
+    for unit in docker.service docker.socket containerd.service systemd-logind.service getty.target timers.target; do ln -sf /dev/null $units/$unit; done
     printf '[Service]\\nExecStart=/usr/local/bin/commands\\n' >$units/commands.service
     ln -s ../commands.service $units/multi-user.target.wants/
 
