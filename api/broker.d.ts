@@ -24,7 +24,10 @@ export interface AssignmentStart {
     shift: number;
     firstPartition: number;
 }
+export declare class BackgroundTasks {
+}
 export interface Broker extends BrokerWorld {
+    readonly tasks: BackgroundTasks;
     readonly id: number;
     readonly clusterId: string;
     readonly epoch: number;

@@ -78,6 +78,7 @@ export interface CompactedGroup {
     baseOffsets: readonly number[];
     isUnchanged?: boolean;
     deleteHorizonMs?: number;
+    expiredTo?: number | undefined;
 }
 export interface CompactionBudget {
     mapBytes: number;
@@ -105,6 +106,7 @@ export interface CompactionJob extends CompactionBudget {
     indexSizeBytes: number;
     indexIntervalBytes: number;
     deleteRetentionMs: number;
+    keepsExpired?: boolean;
 }
 export declare class DirectoryStore implements ObjectStore {
     readonly address: string;
@@ -153,6 +155,7 @@ export interface KnownState {
     logStartOffset: number;
     highWatermark: number;
     cleanedTo: number;
+    expiredTo?: number | undefined;
 }
 export declare class LeaderEpochs {
     constructor(entries?: readonly EpochStart[]);
@@ -189,6 +192,7 @@ export interface LogContext extends LogWorld {
     saveRecoveryPoints(): Promise<void>;
     saveStartOffsets(): Promise<void>;
     saveCleanedOffsets(): Promise<void>;
+    saveExpiredOffsets?(): Promise<void>;
     onFailure(error: Error, log?: {
         readonly topic: string;
         readonly partition: number;
@@ -344,7 +348,7 @@ export declare class OpenFiles {
 }
 export declare class PageCache {
 }
-export declare class PartitionLog extends RepairableLog {
+export declare class PartitionLog extends AppendableLog {
     remoteEndOffset: number;
     isUncleanable: boolean;
     static open(context: LogContext, name: {
@@ -451,8 +455,6 @@ export interface RemoteSegment {
     readonly brokerId: number;
     readonly createdMs: number;
 }
-export declare class RepairableLog extends VerifiedLog {
-}
 export interface S3Settings {
     readonly bucket: string;
     readonly region: string | null;
@@ -549,8 +551,6 @@ export interface TopicLogConfig {
     maxCompactionLagMs: number;
     deleteRetentionMs: number;
     localRetention?: LocalRetention | null;
-}
-export declare class VerifiedLog extends AppendableLog {
 }
 export declare class WorkQueue {
 }

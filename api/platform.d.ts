@@ -40,6 +40,7 @@ export declare class ConfigError extends Error {
         problem: string;
         fix: string;
         cause?: unknown;
+        isTransient?: boolean;
     });
 }
 export interface ConfigKey<T> {
@@ -107,6 +108,7 @@ export interface Disk {
         totalBytes: number;
         usableBytes: number;
     }>;
+    fileSystemId?(path: string): Promise<string>;
     lock(path: string): Promise<FileLock>;
     isolated?(timeoutMs: number): FileAccess;
     fileId?(path: string): Promise<string>;

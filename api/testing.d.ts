@@ -84,6 +84,7 @@ export interface Ends {
     cut: () => void;
     seen: (request: string) => void;
 }
+export type Environment = Readonly<Record<string, string>>;
 export interface Fault {
     error?: string;
     delayMs?: number;
@@ -105,6 +106,7 @@ export interface GroupState {
     members: string[];
     lag: number;
 }
+export type HttpHandler = (request: Request) => Response | Promise<Response>;
 export declare class KafkaDialect implements Dialect {
     client: string;
     read(frame: Buffer): SeenRequest;
@@ -135,6 +137,12 @@ export declare abstract class Member<Request extends string = string> implements
     inject(request: Request, fault: Fault): () => void;
     recover(): Promise<void>;
     gate(wire: Wire): RequestGate;
+}
+export interface ModuleOptions<Exports> {
+    instances?: number;
+    env?: Environment | ((context: ProcessContext) => Environment);
+    mocks?: Readonly<Record<string, unknown>>;
+    start?: (exports: Exports, context: ProcessContext) => unknown;
 }
 export declare class MovableClock implements $platform.Clock {
     constructor();
@@ -201,6 +209,8 @@ export interface ServerPorts {
 }
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 export interface Simulation {
+    process(name: string, module: URL | string): void;
+    process<Exports = any>(name: string, options: ModuleOptions<Exports>, module: URL | string): void;
     process(name: string, program: Program): void;
     process(name: string, options: {
         instances?: number;
@@ -208,6 +218,9 @@ export interface Simulation {
     wrap<T extends object>(name: string, target: T, options?: {
         faults?: readonly CallFault[];
     }): Wrapped<T>;
+    http(origin: string, handler: HttpHandler, options?: {
+        faults?: readonly CallFault[];
+    }): void;
     createTopic(name: string, options?: NewTopic): Promise<void>;
     produce(topic: string, records: readonly (NewRecord | string | Uint8Array)[]): Promise<void>;
     consume(topic: string, options?: ReadOptions & {
@@ -231,6 +244,7 @@ export interface SimulationOptions {
     runs?: number;
     faults?: readonly FaultName[];
     seed?: string | undefined;
+    timeline?: 'relevant' | 'full';
 }
 export interface StoredRecord<T = string> {
     partition: number;
