@@ -50,11 +50,22 @@ export async function commitOffsets(
   for (const offset of accepted) refuse(offset, code)
   return topics.map(({ name, partitions }) => ({
     name,
-    partitions: partitions.map(({ partitionIndex }) => ({
+    partitions: partitions.map(({ partitionIndex, committedOffset }) => ({
       partitionIndex,
       errorCode:
         errors.get(partitionKey({ topic: name, partition: partitionIndex })) ??
-        errorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        codeForUnknownPartition(broker, name, committedOffset),
     })),
   }))
+}
+
+/**
+ * A commit for a partition that does not exist is refused, with one exception: offset 0 in an empty topic that
+ * an undelete has just deleted to free the name. Java's consumer postpones its rebalance until its automatic
+ * commit succeeds. It would keep retrying until the undeleted topic is back, and then overwrite the restored
+ * offset with 0. We acknowledge that commit without storing it, as if it had arrived just before the deletion.
+ */
+function codeForUnknownPartition({ keptTopics }: Broker, topic: string, offset: number): number {
+  const isForReplacedTopic = offset === 0 && keptTopics.reservations.isReplacing(topic)
+  return isForReplacedTopic ? errorCode.NONE : errorCode.UNKNOWN_TOPIC_OR_PARTITION
 }

@@ -1,4 +1,4 @@
-import { errorCode } from '@vivarium/kafka-protocol'
+import { errorCode, ZERO_UUID } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { UndeleteHost } from './host.ts'
 
@@ -23,6 +23,11 @@ export class NameReservations {
 
   has(name: string): boolean {
     return this.#reservations.has(name)
+  }
+
+  /** Whether an undelete is replacing an empty topic of this name. */
+  isReplacing(name: string): boolean {
+    return (this.#reservations.get(name)?.replacedTopicId ?? ZERO_UUID) !== ZERO_UUID
   }
 
   /** Starts or renews a reservation, or ends it if `durationMs` is 0. Returns an error code. */
