@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { pbkdf2 } from 'node:crypto'
 import { createServer } from 'node:http'
 import { createRequire } from 'node:module'
-import { Kafka } from 'kafkajs'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { brotliCompress, gunzip, gzip } from 'node:zlib'
 import { type Simulation, simulate } from '@vivarium/testing'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { Kafka } from 'kafkajs'
 
 const calm = { brokers: 0, runs: 1 }
 /** Nothing listens here, and no request gets that far. */

@@ -8,11 +8,16 @@ export { permission } from './own-tool-requests.ts'
 
 /** Reserves the name of a topic that is being undeleted; see `undelete/name-reservations.ts`. */
 export default forOwnTools(
-  handler(reserveTopicName, [0, 0], ({ name, replacedTopicId, durationMs }, _context, { keptTopics, groups }) => {
-    const errorMessage = topicNameProblem(name)
-    if (errorMessage !== null) return { errorCode: errorCode.INVALID_TOPIC_EXCEPTION, errorMessage }
-    // The undelete must not read the kept offsets before this coordinator has saved its part of them.
-    if (durationMs > 0 && groups.hasPendingDeletion(name)) return { errorCode: errorCode.COORDINATOR_LOAD_IN_PROGRESS }
-    return { errorCode: keptTopics.reservations.reserve(name, replacedTopicId, durationMs) }
-  }),
+  handler(
+    reserveTopicName,
+    [0, 0],
+    ({ name, replacedTopicId, durationMs }, _context, { keptTopics, groups }) => {
+      const errorMessage = topicNameProblem(name)
+      if (errorMessage !== null) return { errorCode: errorCode.INVALID_TOPIC_EXCEPTION, errorMessage }
+      // The undelete must not read the kept offsets before this coordinator has saved its part of them.
+      if (durationMs > 0 && groups.hasPendingDeletion(name))
+        return { errorCode: errorCode.COORDINATOR_LOAD_IN_PROGRESS }
+      return { errorCode: keptTopics.reservations.reserve(name, replacedTopicId, durationMs) }
+    },
+  ),
 )

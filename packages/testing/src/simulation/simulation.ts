@@ -12,10 +12,10 @@ import {
 } from '../records.ts'
 import { type Actor, currentActor } from './actor.ts'
 import type { HttpHandler } from './http/services.ts'
+import { noteSharedFunctions } from './modules/shared-modules.ts'
 import { type CallFault, callFaults, checkInteger, checkNames } from './options.ts'
 import { paceOf } from './plan.ts'
 import { type ModuleOptions, mainOf, type Program } from './programs.ts'
-import { noteSharedFunctions } from './modules/shared-modules.ts'
 import { Waits } from './waits.ts'
 import { type Wrapped, wrap } from './wrap.ts'
 
