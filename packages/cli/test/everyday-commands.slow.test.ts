@@ -144,7 +144,7 @@ test('every command takes the same names of servers', async () => {
 test('a command keeps its exit code when its output pipe is closed at once', async t => {
   const place = join(cluster.folder, 'backups')
   for (const entry of readdirSync(place, { recursive: true, withFileTypes: true }))
-    if (entry.isFile() && entry.parentPath.endsWith('znodes'))
+    if (entry.isFile() && entry.name.startsWith('znodes.'))
       writeFileSync(join(entry.parentPath, entry.name), 'damaged')
   const verdicts: [exitCode: number, ...argv: string[]][] = [
     [1, 'ok-to-stop', '1', '2'],

@@ -55,12 +55,14 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     file: `${source}/rules/presence.ts`,
     right: '  delete stops[name]\n',
     wrong: '',
-    also: [{ file: `${source}/rules/presence.ts`, right: 'if (started.test(message))', wrong: 'if (false)' }],
+    also: [
+      { file: `${source}/rules/presence.ts`, right: 'if (startMessage.test(message))', wrong: 'if (false)' },
+    ],
   },
   'counts transaction markers as lag': {
     file: `${source}/rules/group-history.ts`,
-    right: 'partition.next ?? 0',
-    wrong: '0',
+    right: 'Math.max(committed, start, next)',
+    wrong: 'Math.max(committed, start)',
   },
   'lets a member retry one record for a quarter of an hour': {
     file: `${source}/rules/progress.ts`,
