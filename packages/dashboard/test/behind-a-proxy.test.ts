@@ -55,7 +55,7 @@ async function send(port: number, path: string, headers: Record<string, string> 
 const origin = 'http://tools.example.org:81'
 const host = 'tools.example.org:81'
 
-test('without a public URL, each refusal of a proxied request names that setting', async t => {
+test('if publicUrl is not set, the error for a rejected proxy request suggests setting it', async t => {
   const { port } = await start(t, {})
   assert.match((await send(port, '/api/topics', { origin }, 'POST')).text, /publicUrl/)
   assert.match((await send(port, '/', { host })).text, /publicUrl/)
@@ -87,7 +87,7 @@ test('the public URL may have an underscore in its host, and opens without a fin
     )
 })
 
-test('logins and their cookies stay below the public URL', async t => {
+test('the login flow and the session cookie use the path of the public URL', async t => {
   const publicUrl = 'https://tools.example.org/kafka'
   const { port } = await start(t, { publicUrl }, { people: {} })
   const { headers } = await send(port, '/logout', { origin: 'https://tools.example.org' }, 'POST')

@@ -23,7 +23,7 @@ function failure(entries: Remembered[], error = 'ECONNREFUSED', down = brokerDow
   return failureOf(episode, { entries, events: [], vivariumServers: new Set(['ours']) })
 }
 
-test('a killed broker’s evidence is the end of its log, and not what it or other servers logged nearby', () => {
+test('the evidence for a killed broker is the abrupt end of its log, not unrelated entries from the same time', () => {
   const entries = [
     entry(-90, 'broker-1', 'INFO', '[KafkaServer id=1] shutting down'),
     entry(-80, 'broker-1', 'INFO', '[KafkaServer id=1] started'),
@@ -42,7 +42,7 @@ test('a killed broker’s evidence is the end of its log, and not what it or oth
   assert.equal(evidenceFor(brokerDown, entries), null)
 })
 
-test('a shutdown, a hang, a network fault and a lost registration are told apart', () => {
+test('the diagnosis distinguishes a shutdown, a hang, a network fault and a lost registration', () => {
   const routine = (...times: number[]) => times.map(at => entry(at, 'broker-1', 'INFO', 'Rolled'))
   const timeout = 'no response within 3000 ms'
   assert.equal(
@@ -55,14 +55,14 @@ test('a shutdown, a hang, a network fault and a lost registration are told apart
   assert.equal(failure(routine(-5), 'authentication failed'), null)
 })
 
-test('a process is called killed only if its log would have shown a shutdown', () => {
+test('a process is reported as killed only if a graceful shutdown would have appeared in its log', () => {
   const kindOf = (server: string) =>
     failure([entry(-5, server, 'INFO', 'Snapshotting')], 'ECONNREFUSED', alert('ServerDown', { server }))
       ?.kind
   assert.deepEqual([kindOf('ours'), kindOf('apache'), failure([])?.kind], ['killed', 'exited', 'exited'])
 })
 
-test('the last entry before a silence outlasts a flood of warnings', () => {
+test('a server’s last entry before its log falls silent is kept despite a flood of warnings', () => {
   const logs = new NotableLogs()
   logs.add({ ...entry(0, 'broker-1', 'INFO', 'last before the crash'), id: 'last' })
   logs.add({ ...entry(9, 'broker-1', 'INFO', 'starting'), id: 'next' })
@@ -74,7 +74,7 @@ test('the last entry before a silence outlasts a flood of warnings', () => {
   )
 })
 
-test('the evidence is the reason of the failure, not the loudest or the nearest entry', () => {
+test('the log entry that explains a failure is chosen as evidence over more severe or closer entries', () => {
   const noise = [0, 1, 2].map(seconds => entry(seconds, 'broker-2', 'WARN', 'Error in fetch from replica 1'))
   const reason = entry(
     -8,
@@ -106,14 +106,14 @@ test('the entry that raised an alert is its evidence, whatever else that server 
   }
 })
 
-test('an election shortly before is no evidence for a slow disk', () => {
+test('a recent election is not chosen as evidence for a slow disk', () => {
   const fsync = entry(0, 'host2', 'WARN', 'fsync-ing the write ahead log in SyncThread:2 took 1700ms')
   const election = entry(-9, 'host2', 'INFO', 'Have quorum of supporters, sids: [[2, 1]]')
   const evidence = evidenceFor(alert('DiskSlow', { server: 'host2' }), [election, fsync])
   assert.equal(evidence?.message, fsync.message)
 })
 
-test('entries about something else are no evidence', () => {
+test('log entries unrelated to the alert are not chosen as evidence', () => {
   const old = entry(-150, 'broker-1', 'ERROR', 'No space left on device')
   assert.equal(failure([old, entry(0, 'server-1', 'WARN', 'Too many connections')])?.entry, null)
   const stuck = alert('ConsumerStuck', { group: 'billing' })
@@ -129,7 +129,7 @@ test('a configuration change that every broker logs is one event', () => {
   )
 })
 
-test('restarts and elections are found, also if no sample saw the process down', () => {
+test('restarts and elections are detected even if no sample shows the process as down', () => {
   const server = (ts: number, role: string, uptime: number) =>
     ({ ts, server: 'server-1', role, values: { uptime } }) as unknown as MetricsRecord
   const servers = [
@@ -148,7 +148,7 @@ test('restarts and elections are found, also if no sample saw the process down',
   ])
 })
 
-test('entries rank by what they say, by their server and level, and then by their distance', () => {
+test('log entries are ranked by message, server and level, and then by closeness in time', () => {
   const ranked = [
     entry(9, 'other', 'WARN', 'The certificate has expired'),
     entry(10, 'other', 'WARN', 'OutOfMemoryError'),
@@ -174,7 +174,7 @@ test('entries rank by what they say, by their server and level, and then by thei
   )
 })
 
-test('a repeated entry is shown once: the first since the start, or else the last, with a bounded stack', () => {
+test('a repeated log entry is shown once, preferably its first occurrence in the incident, with a truncated stack', () => {
   const shown = (...times: number[]) =>
     rankLogs(
       times.map(at => entry(at, 's', 'WARN', 'x', 's'.repeat(2_001))),
@@ -192,7 +192,7 @@ test('a repeated entry is shown once: the first since the start, or else the las
   assert.deepEqual(shown(-9, -8, -7), [{ ...expected, ts: startsAt - 7_000 }])
 })
 
-test('only the entries of its own server have raised an alert', () => {
+test('only log entries from the alert’s own server count as having triggered the alert', () => {
   const entries = ['host1', 'host2'].map(server =>
     entry(0, server, 'INFO', 'Expiring session 0x1, timeout of 4000ms exceeded'),
   )
@@ -203,7 +203,7 @@ test('only the entries of its own server have raised an alert', () => {
   )
 })
 
-test('a configuration change names its entity', () => {
+test('a configuration change event names the entity that was changed', () => {
   const entries = ['', 'Quoting: '].map((prefix, at) =>
     entry(at * 9, 'b', 'INFO', `${prefix}Processing override for entityPath: topics/orders with`),
   )

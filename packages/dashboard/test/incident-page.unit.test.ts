@@ -89,7 +89,7 @@ test('an unknown incident is not found', async t => {
     await assert.rejects(pageOf(t, [], { id }), { status: 404, message: /There is no incident/ })
 })
 
-test('the causes of an alert are those that held while it fired, except for blips', async t => {
+test('the causes of an alert are the conditions active while it fired, except for very brief conditions', async t => {
   const causesOf = async (...others: AlertRecord[][]) =>
     (await pageOf(t, [episode('UnderMinIsr', 0, 10, 100), ...others].flat())).causes
       .map(({ rule }) => rule)
@@ -115,7 +115,7 @@ test('the causes of an alert are those that held while it fired, except for blip
   )
 })
 
-test('the page covers the time from before the first cause until after the end, or until now', async t => {
+test('an incident’s time range starts before the first cause and extends past the end, or to now if still open', async t => {
   const timesOf = async (records: AlertRecord[], options = {}) => {
     const { range, isOpen, endsAt } = await pageOf(t, records, options)
     return [seconds(range.from), seconds(range.to), isOpen, endsAt && seconds(endsAt)]
@@ -147,7 +147,7 @@ test('the page shows the worst value with which the alert has fired', async t =>
   assert.match(impact!, /5 of 40/)
 })
 
-test('an outage that has spread while its alert fired is shown at its widest afterwards', async t => {
+test('a past outage is shown with the peak number of affected partitions', async t => {
   const spreading = (rule: string) =>
     episode(rule, 0, 5, 30).map(one => (one.state === 'resolved' ? { ...one, peak: 40 } : one))
   assert.match((await pageOf(t, spreading('OfflinePartitions'))).impact!, /fail on 40 partitions/)
@@ -155,7 +155,7 @@ test('an outage that has spread while its alert fired is shown at its widest aft
     assert.equal((await pageOf(t, spreading(rule))).alert.value, 1, rule)
 })
 
-test('the timeline keeps the changes nearest to start and end, and counts the others', async t => {
+test('a long timeline keeps the events closest to the incident’s start and end, and counts the omitted events', async t => {
   const range = (from: number, length: number) => Array.from({ length }, (_, i) => from + i)
   const changes = [500, ...range(960, 30), ...range(100, 30)]
   const { timeline, omitted } = await pageOf(t, episode('BrokerDown', 0, 5, 1_000), {
@@ -169,7 +169,7 @@ test('the timeline keeps the changes nearest to start and end, and counts the ot
   assert.equal(omitted, 3)
 })
 
-test('the page of a stuck consumer links to its record', async t => {
+test('the incident page of a stuck consumer links to the blocking record', async t => {
   const recordOf = async (rule: string, summary: string) =>
     (await pageOf(t, episode(rule, 0, 5, 9, { annotations: { summary } }))).record
   const summary = 'billing is stuck at offset 42 of shop.orders-v2-11 with a lag of 70'
@@ -208,7 +208,7 @@ test('an outage that is over is stated in the past tense with its duration, alth
   assert.equal((await pageOf(t, brokerDown(60))).present, null)
 })
 
-test('the present impact comes from the newest sample, and is shown for as long as the outage outlasts the alert', async t => {
+test('the current impact comes from the newest sample, and stays visible if the outage outlasts the alert', async t => {
   const records = [...brokerDown(20), ...episode('OfflinePartitions', 0, 15, null, { value: 9 })]
   const { present } = await pageOf(t, records, { now: 30, isOpen: true, sample: { offline: { count: 2 } } })
   assert.deepEqual(present, { text: 'Reads and writes fail on 2 of 40 partitions', isOutage: true })
@@ -223,7 +223,7 @@ test('writes count as failing while a dead follower is still in the ISR', async 
   assert.equal(present?.text, 'Writes with acks=all time out on 4 of 40 partitions')
 })
 
-test('a lost quorum is a cause beside the failed broker, but an election is not', async t => {
+test('a lost quorum is listed as a cause along with the failed broker, but a normal election is not', async t => {
   for (const rule of ['ControllerQuorumLost', 'NoLeader']) {
     const causesWith = async (quorum: AlertRecord[]) =>
       (
@@ -234,7 +234,7 @@ test('a lost quorum is a cause beside the failed broker, but an election is not'
   }
 })
 
-test('the key events tell the story of this incident, without earlier restarts or other alerts', async t => {
+test('the key events of an incident exclude earlier restarts and unrelated alerts', async t => {
   const records = [
     ...brokerDown(60),
     ...episode('OfflinePartitions', 1, null, 12),
@@ -257,7 +257,7 @@ test('the key events tell the story of this incident, without earlier restarts o
   )
 })
 
-test('the advice offers a restart command only if the deployment has one, and ends with the incident', async t => {
+test('a restart command is suggested only if it is configured, and no advice is given after the incident', async t => {
   const commandsOf = async (end: number | null, restartCommand: string | undefined) => {
     const incident = await pageOf(t, brokerDown(end), { isOpen: true })
     return stepsFor(incident, incident.failures, { restartCommand, mayAdminister: true }).map(
@@ -269,7 +269,7 @@ test('the advice offers a restart command only if the deployment has one, and en
   assert.deepEqual(await commandsOf(60, 'restart {name}'), [])
 })
 
-test('the page of a resolved alert shows an outage that its remaining cause has led to since', async t => {
+test('the page of a resolved alert shows a later outage if a cause that is still active led to that outage', async t => {
   const records = [
     ...episode('LeaderChanged', 0, 1, 20),
     ...episode('ServerDown', 0, 3, null),
@@ -286,7 +286,7 @@ test('the failure of a standalone ZooKeeper server is an outage', async t => {
   assert.equal(present?.isOutage, true)
 })
 
-test('a broker is not called killed if its log was already unreadable', async t => {
+test('a broker is not reported as killed if its log was already unreadable', async t => {
   const down = brokerDown(null).map(record => ({ ...record, labels: { broker: 's' } }))
   const kindWith = async (others: AlertRecord[]) =>
     (await pageOf(t, [...down, ...others], { isOpen: true, logged: [-170] })).failures[0]?.kind

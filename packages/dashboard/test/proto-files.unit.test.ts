@@ -29,7 +29,7 @@ async function load(t: TestContext, files: Record<string, string>) {
   }
 }
 
-test('custom options are accepted, also if the file that defines them is missing', async t => {
+test('custom options are accepted even if the file that defines them is missing', async t => {
   const { warnings, decode } = await load(t, {
     'order.proto': `import "google/protobuf/descriptor.proto";
       extend google.protobuf.FieldOptions { bool personal = 50000; }
@@ -41,7 +41,7 @@ test('custom options are accepted, also if the file that defines them is missing
   assert.equal(decode('shop.User', 10, 1, 0x78), '{"name":"x"}')
 })
 
-test('a bad file costs only its own formats, and the log and its records name it', async t => {
+test('an invalid .proto file does not affect other files, and is named in the log and in decoding errors', async t => {
   const { warnings, decode } = await load(t, {
     'bad.proto': 'message Bad { string = 1; }',
     'needy.proto': 'import "gone.proto"; message Needy { Gone gone = 1; }',
@@ -54,7 +54,7 @@ test('a bad file costs only its own formats, and the log and its records name it
   assert.match(warnings[1]!, /^needy\.proto .*gone\.proto is missing/)
 })
 
-test('imports are found below any root, and an Any holds a message of any file', async t => {
+test('imports resolve from any root directory, and an Any field can hold a message from another file', async t => {
   const { warnings, decode } = await load(t, {
     'src/common/id.proto': 'message Id { string id = 1; }',
     'src/a.proto': `import "common/id.proto"; import "google/protobuf/any.proto"; import "google/protobuf/timestamp.proto";
@@ -69,7 +69,7 @@ test('imports are found below any root, and an Any holds a message of any file',
   })
 })
 
-test('a file of your own may have the name of a well-known one', async t => {
+test('a user’s .proto file may have the same name as a well-known Protobuf file', async t => {
   const { warnings, decode } = await load(t, {
     'wrappers.proto': 'message StringValue { string own = 1; }',
     'a.proto': 'import "wrappers.proto"; message A { StringValue id = 1; }',
@@ -78,7 +78,7 @@ test('a file of your own may have the name of a well-known one', async t => {
   assert.equal(decode('shop.A', 10, 3, 10, 1, 0x78), '{"id":{"own":"x"}}')
 })
 
-test('every kind of field survives the way from JSON and back, and a wrong value is refused by name', () => {
+test('every field type round-trips through JSON, and the error for an invalid value names the field', () => {
   const codec = protobufCodec(
     `syntax = "proto3"; import "google/protobuf/wrappers.proto"; import "google/protobuf/any.proto";
     message All { enum E { A = 0; B = 1; } message In { uint64 big_number = 1; }

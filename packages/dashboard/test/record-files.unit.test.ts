@@ -161,7 +161,7 @@ test('times are shown and typed in a time zone, also when its clocks change', ()
   assert.deepEqual([instantOf('', 'UTC'), instantOf('0002-01-01T00:00', 'UTC')], [null, null])
 })
 
-test('an object with a field text or base64 is unwrapped only in a line of an export', async () => {
+test('an import unwraps objects with a text or base64 field only if the line comes from an export', async () => {
   for (const part of [{ text: 'hello' }, { base64: 'aGk=' }, { text: '*a*', format: 'markdown' }]) {
     const line = { key: part, value: part, headers: [['h', part]] }
     const json = { text: JSON.stringify(part) }

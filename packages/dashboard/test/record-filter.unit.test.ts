@@ -171,7 +171,7 @@ test('a field may be named like a type, a namespace or a reserved word of CEL', 
     assert.ok(new Filter(search).matches(record), search)
 })
 
-test('an id matches only as a whole', () => {
+test('a search for an id does not match part of a longer id', () => {
   const finds = (id: string, key: string, value: string, header = '') =>
     new Filter('', id).matches(
       recordOf({ key: Buffer.from(key), value: Buffer.from(value), headers: [['h', Buffer.from(header)]] }),

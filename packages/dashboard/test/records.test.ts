@@ -524,7 +524,7 @@ test('a body that is not declared as JSON is refused instead of ignored', async 
   assert.match(await response.text(), /content-type: application\/json/)
 })
 
-test('a replay resumes at the given offsets, and one that fails says where to resume', async () => {
+test('a replay resumes at the given offsets, and a failed replay reports where to resume', async () => {
   const back = { value: 'back', headers: [['__dlq.errors.topic', 'resumed']] } as const
   await topicWith('resumed')
   await topicWith('resuming', [back, back, back])
@@ -539,7 +539,7 @@ test('a replay resumes at the given offsets, and one that fails says where to re
   assert.deepEqual((await replay('resuming', { resumeAt })).resume!.resumeAt, resumeAt)
 })
 
-test('single records are copied in the given order, or not at all', async () => {
+test('individually selected records are copied in the given order, or not at all', async () => {
   await topicWith('picked', [{ value: 'a' }, { value: 'b' }])
   await topicWith('picks')
   const copy = (status: number, ...offsets: number[]) =>

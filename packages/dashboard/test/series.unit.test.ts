@@ -83,7 +83,7 @@ test('a topic is skewed if one partition has three times the records of the othe
     assert.equal(skewOf(counts), null, `${counts}`)
 })
 
-test('availability is the share of the canary’s successful checks, without the step in which the monitor restarted', () => {
+test('availability is the fraction of successful canary checks, ignoring the interval of a monitor restart', () => {
   const samples = [
     [0, 0],
     [10, 0],

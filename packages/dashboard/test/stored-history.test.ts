@@ -95,7 +95,7 @@ test('charts of a past hour have its rates and its leaders', async () => {
   assert.deepEqual(leaders.at(-1)?.server, 'server-2')
 })
 
-test('the line of a server has no gaps, wherever the range begins', async () => {
+test('a server’s chart line has no gaps, wherever the time range begins', async () => {
   for (const shiftMs of [0, 7_000, 13_000]) {
     const from = nightMs + hourMs / 4 + shiftMs
     const { samples, stepMs } = await past.charts({ from, to: from + 1.5 * hourMs })
@@ -150,7 +150,7 @@ function loadIncidentPage(history: History, range: { from: number; to: number })
   ])
 }
 
-test('an open page reads a past time only once', async t => {
+test('repeated requests for a past time range read from Kafka only once', async t => {
   const requests = t.mock.method(client, 'broker')
   const range = { from: nightMs + 600_000, to: nightMs + 900_000 }
   const load = () => Promise.all([loadIncidentPage(past, range), past.group('shop', range)])
@@ -161,7 +161,7 @@ test('an open page reads a past time only once', async t => {
   assert.equal(requests.mock.callCount(), 0)
 })
 
-test('a time that memory covers is not read from the cluster at all', async t => {
+test('a time range that is held in memory is not read from Kafka', async t => {
   const recent = new RecentHistory(nightMs)
   recent.addTransition({ id: 'first', ts: nightMs } as AlertRecord)
   for (let ts = nightMs; ts < nightMs + hourMs; ts += 6_000) {

@@ -43,7 +43,7 @@ test('an import keeps partitions and timestamps only on request', async () => {
   assert.deepEqual((await importFile('x', { as: 'lines' })).first, plain)
 })
 
-test('an import refuses a record whose bytes it would have to guess', async () => {
+test('an import rejects a record whose original bytes cannot be reconstructed', async () => {
   const int32 = { format: 'int32', raw: 'AAAABw==' }
   // biome-ignore format: a table
   const refusals: [file: string | object, RegExp][] = [
@@ -88,7 +88,7 @@ test('an import sends bounded batches, skips uncommitted records, and stops when
   await assert.rejects(importFile('value\nx', {}, cancelled), { name: 'AbortError' })
 })
 
-test('an import names up to ten fields that it leaves out, and the first ambiguous line', async () => {
+test('an import reports up to ten ignored fields, and the first ambiguous line', async () => {
   const noticesOf = async (file: string | object, options = {}) =>
     (await importFile(file, options)).notices.join()
   assert.match(
@@ -113,7 +113,7 @@ test('an import names up to ten fields that it leaves out, and the first ambiguo
   assert.match(await noticesOf(file, { as: 'jsonl' }), /^Line 3 .*Left out: "x"/)
 })
 
-test('the delimiter of a table is the first outside quotes, or the one that its hint names', async () => {
+test('the CSV delimiter is taken from the file’s hint, or else is the first delimiter outside quotes', async () => {
   for (const file of [
     '"a,b";value\n1;x',
     'SEP=|\na,b|value\n1|x',
@@ -153,7 +153,7 @@ test('a transfer reports its progress, and ends as done, failed or cancelled', a
   assert.equal((await outcomeOf(() => AbortSignal.abort().throwIfAborted()))[0], 'failed')
 })
 
-test('users see and cancel only their own transfers; eight may run, and a hundred are remembered', async () => {
+test('users see and cancel only their own transfers, and the numbers of running and finished transfers are limited', async () => {
   const list = new TransferList()
   const ann = { user: 'ann', topic: 'orders' }
   const oldest = list.start('replay', ann)
@@ -242,7 +242,7 @@ async function copyLetter(
   return `${copy.topic}-${copy.partition} ${copy.value}`
 }
 
-test('only a dead letter without key and value, and with a whole position, stands for its original', async () => {
+test('a dead letter is resolved to its original record only if it has no key or value and a complete source position', async () => {
   const at = { partition: '1', offset: '70' }
   assert.equal(await copyLetter(at), 'orders-1 1:70')
   assert.equal(
@@ -259,7 +259,7 @@ test('only a dead letter without key and value, and with a whole position, stand
   assert.equal(await copyLetter(at, {}, { to: 'copy', withoutErrors: true }), 'copy-undefined 1:70')
 })
 
-test('headers open no topic to a user, and masked records are not copied', async () => {
+test('dead-letter headers cannot bypass a user’s topic restrictions, and masked records are not copied', async () => {
   const closed = { status: 403, message: 'The topic secret is not open to you' }
   await assert.rejects(copyLetter({ topic: 'secret' }), closed)
   await assert.rejects(

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { Hono } from 'hono'
 import { WebFiles } from '../src/server/web-server/web-files.ts'
 
-test('a page loads whatever its name contains, and only a missing file is a 404', async t => {
+test('a page loads whatever characters its path contains, and only a missing static file returns 404', async t => {
   const folder = await mkdtemp(join(tmpdir(), 'web-files-'))
   t.after(() => rm(folder, { recursive: true }))
   await mkdir(join(folder, 'web', 'assets'), { recursive: true })

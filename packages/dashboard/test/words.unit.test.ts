@@ -119,7 +119,7 @@ test('a chart has a gap where a server was not seen', () => {
   )
 })
 
-test('an informational alert needs no attention, and an unknown time of leadership is not stated', () => {
+test('the health summary ignores informational alerts, and omits the leader’s uptime if it is unknown', () => {
   const notice = { state: 'firing', rule: 'LogsNotCollected', severity: 'info', annotations: { summary: '' } }
   assert.deepEqual(texts(cluster({ alerts: [notice] })), texts(cluster()))
   assert.equal(healthOf(cluster(), 0)[0]!.detail, 'server-1 leads')

@@ -54,7 +54,7 @@ export interface FlowNode {
   hosts?: number | undefined
   /** Groups and applications: the monitor's verdict; null if it has none yet. */
   verdict?: GroupVerdict | null | undefined
-  /** Groups and applications: the status and the total lag that the list of groups shows. */
+  /** Only for groups and applications: the status and total lag, as shown in the list of consumer groups. */
   status?: GroupStatus | undefined
   lag?: number | undefined
   /** Applications: whether it is one of `@vivarium/streams` that is running. */

@@ -1,4 +1,5 @@
-// Kafka allows the group ids ``, `.` and `..`, which URLs cannot have as a segment, even percent-encoded. They get a prefix.
+// Kafka allows the empty string, `.` and `..` as group ids, but a URL cannot have them as a path segment,
+// even percent-encoded. These three ids therefore get a prefix in URLs.
 
 const prefix = '\u0001'
 const dotSegments = ['', '.', '..']

@@ -28,7 +28,8 @@ export function statusOf(sample: Sample | null | undefined): GroupStatus {
   if (verdict === 'stuck') return verdict
   if (stalledMs) return 'stalled'
   if (verdict === 'empty') return verdict
-  // The lag of a periodic job grows between its runs.
+  // A group without members may be a periodic job whose lag grows between runs, so it counts as empty unless
+  // it is consuming.
   if (trend?.direction === 'growing')
     return members === 0 && trend.readPerSecond === 0 ? 'empty' : 'falling-behind'
   return trend?.direction === 'shrinking' ? 'catching-up' : verdict

@@ -22,7 +22,9 @@ export interface PastGroup {
   }[]
 }
 
-/** Something that happened, for the marks in charts and the timeline of an incident. */
+/**
+ * An event such as an alert, restart or election. Events appear as marks in charts and in incident timelines.
+ */
 export interface ClusterEvent {
   ts: number
   kind: 'alert' | 'resolved' | 'down' | 'restart' | 'election' | 'config'

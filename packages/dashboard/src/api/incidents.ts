@@ -2,7 +2,7 @@ import type { AlertRecord } from '@vivarium/monitor'
 import type { ClusterEvent, TimeRange } from './history.ts'
 import type { LogEntry } from './logs.ts'
 
-/** The first log entry of its kind, and the number of all in that time. */
+/** Represents similar log entries in a timeline: a single example entry, and the number of occurrences. */
 export interface LogEvent extends Omit<LogEntry, 'stack'> {
   stack?: string | undefined
   kind: 'log'
@@ -22,7 +22,7 @@ export interface Failure {
    * - `unregistered`: it responds, but is not a member of the cluster.
    */
   kind: 'error' | 'shutdown' | 'killed' | 'exited' | 'frozen' | 'unreachable' | 'unregistered'
-  /** The time of its last log entry before the failure; null if no entry is known. */
+  /** The time of the process's last log entry before the failure; null if no entry is known. */
   logEndsAt: number | null
   /** The entry that shows the error or the shutdown. */
   entry: LogEvent | null
@@ -32,35 +32,46 @@ export interface Failure {
 export interface IncidentStatus {
   alert: AlertRecord
   isOpen: boolean
-  /** null while it is open, and if its end is not on record. */
+  /** The time at which the alert ended; null if the alert is still open, or if its end was not recorded. */
   endsAt: number | null
   /** The impact on clients at its worst; null if none is known. */
   impact: string | null
-  /** The most fundamental first. An alert that nothing explains is its own cause. */
+  /**
+   * The alerts that caused this alert, with the root cause first. If no other alert explains this alert, the
+   * list contains the alert itself.
+   */
   causes: AlertRecord[]
-  /** The fingerprints of the causes that still hold. */
+  /** The fingerprints of the alerts in `causes` that are still open. */
   openCauses: string[]
   /** The present impact on clients. null once the alert, its causes and the outage are all over. */
   present: { text: string; isOutage: boolean } | null
-  /** The worst impact in the past tense, and how long it lasted. null if no impact is known, or if the present is the worst. */
+  /**
+   * Describes the worst impact on clients in the past tense, with its duration. null if no impact is known,
+   * or if the present impact is the worst so far.
+   */
   worst: { text: string; isOutage: boolean; startsAt: number; durationMs: number | null } | null
 }
 
-/** `isKey` marks the events, eight at most, that tell the story of this incident. */
+/**
+ * An event in an incident's timeline. `isKey` marks the most important events, of which there are at most
+ * eight.
+ */
 export type TimelineEvent = (ClusterEvent | LogEvent) & { isKey?: boolean | undefined }
 
 /** An incident, and what happened around it. */
 export interface Incident extends IncidentStatus {
-  /** An entry for each cause that is a failed process, if the kind of the failure is known. */
+  /**
+   * How each failed server or broker among the causes has failed. Failures of an unknown kind are omitted.
+   */
   failures: Failure[]
-  /** The log entry that shows the reason; null if no entry bears on a cause. */
+  /** The log entry that shows the reason for the incident; null if no relevant entry was found. */
   evidence: LogEvent | null
   /** The record at which a group is or was stuck. */
   record: { topic: string; partition: number; offset: number } | null
-  /** The time that timeline and charts cover. */
+  /** The time range that the timeline and the charts cover. */
   range: TimeRange
-  /** Oldest first. */
+  /** The events around the incident, oldest first. */
   timeline: TimelineEvent[]
-  /** Number of events and kinds of log entries that the timeline leaves out. */
+  /** The number of events omitted from the timeline. Similar log entries count as a single event. */
   omitted: number
 }

@@ -76,10 +76,10 @@ export interface Snapshot extends Live {
   production?: boolean | undefined
   otherClusters?: OtherCluster[] | undefined
   allowsSilences?: boolean | undefined
-  /** The part that the cluster does not have. */
+  /** Set if the cluster runs without Kafka or without ZooKeeper, and names the missing component. */
   lacks?: Part | undefined
   hasRegistry?: boolean
-  /** As in dashboard.json. */
+  /** The `restartCommand` setting of dashboard.json. */
   restartCommand?: string | undefined
   isReadOnly: boolean
   me: Me
@@ -90,7 +90,10 @@ export interface Snapshot extends Live {
   maxAgeMs?: number
   /** Reason why the topics of the monitor cannot be read; null if they can. */
   trouble: string | null
-  /** Set while the topics are stale, so that logs and charts come from the monitor itself; `problem` says why they do not. */
+  /**
+   * Set while the monitor's topics are stale. The dashboard then fetches logs and charts directly from the
+   * monitor. If that fails too, `problem` contains the reason.
+   */
   bypass?: { problem: string | null }
   samples: Sample[]
   throughput: ThroughputSample[]
@@ -109,7 +112,10 @@ export interface Update extends Partial<Live> {
 
 /** `Live` without its long lists, for `brief=true`. GET /api/lag, /api/history/alerts and /api/history/charts have the rest. */
 export interface Brief extends Omit<Live, 'groups'> {
-  /** The groups of the user's programs by verdict: all are counted, the first named. `stalled` ones are not stuck yet. */
+  /**
+   * For each verdict, the number of application consumer groups and the first few group names. `stalled`
+   * groups have stopped committing, but do not count as stuck yet.
+   */
   consumers: Partial<Record<GroupVerdict | 'stalled', BrokersRecord['offline']>>
   /** Number of alerts that are left out, because there are many alike: by state and rule, such as `firing GroupEmpty`. */
   unlisted: Record<string, number>

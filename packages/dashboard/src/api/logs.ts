@@ -9,7 +9,7 @@ export interface LogKind {
   class: string
   /** The newest message. */
   message: string
-  /** The first line of its stack trace, which often has the reason. */
+  /** The first line of the entry's stack trace, which often states the cause of the error. */
   reason?: string | undefined
   servers: string[]
   count: number
@@ -24,7 +24,7 @@ export interface LogPage {
   entries: number
   sinceMs: number | null
   kinds: LogKind[]
-  /** Number of kinds that match, including the kinds beyond `count`. */
+  /** The total number of matching kinds of log entries, before the `count` limit is applied. */
   found: number
 }
 
@@ -35,7 +35,10 @@ const fields = {
   level: levels,
   search: z.string().default(''),
   server: z.string().default(''),
-  /** The maximum number of kinds or entries in the response. The default is 500 kinds, or 300 entries. */
+  /**
+   * The maximum number of rows in the response. The default is 500 if log entries are grouped by kind, and
+   * 300 otherwise.
+   */
   count: z.coerce.number<string>().int().min(1).max(500).optional(),
   /** The time to look at, in milliseconds since the Unix epoch. Without it, the newest entries are meant. */
   ...optionalRange,

@@ -23,9 +23,15 @@ export interface BusyTopic {
   bytesPerSecond: number | null
 }
 
-/** `lag` is that of all groups; the last two count partitions. */
+/**
+ * Cluster-wide time series. `lag` is the total lag of all groups; `offline` and `underReplicated` are
+ * partition counts.
+ */
 export interface ClusterSeries extends Series<'recordsIn' | 'lag' | 'offline' | 'underReplicated'> {
-  /** The share of successful checks of the canary, from 0 to 1: in the whole time, and for each of `times`. Missing without a canary. */
+  /**
+   * The fraction of canary checks that succeeded, from 0 to 1: over the whole range, and at each point in
+   * `times`. Absent if no canary runs.
+   */
   availability?: { overall: number; values: (number | null)[] } | undefined
   /** All have the same `times` as the cluster. */
   brokers: { id: number; values: BrokerSeries['values'] }[]

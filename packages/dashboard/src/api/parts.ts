@@ -1,7 +1,7 @@
 /** A cluster may be Kafka without ZooKeeper, or an ensemble without Kafka. */
 export type Part = 'Kafka' | 'ZooKeeper'
 
-/** The first segments of the paths, of pages and below /api, that are about each part. */
+/** The pages and API routes that belong to Kafka and to ZooKeeper, identified by their first path segment. */
 const sections: Readonly<Record<Part, readonly string[]>> = {
   Kafka: [
     'brokers',

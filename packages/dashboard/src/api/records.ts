@@ -105,7 +105,10 @@ export const recordSelection = z.object({
     .default(''),
   /** Words, or an expression in CEL. */
   search: z.string().max(1000).default(''),
-  /** Only records that have this text as their whole key, or as a whole header, field or word. */
+  /**
+   * Selects the records in which this text is the entire key, an entire header or field value, or a whole
+   * word.
+   */
   id: z.string().max(maxIdLength).optional(),
   /** `true`: only the latest committed record of each key, unless that is a tombstone. */
   latest: flag,

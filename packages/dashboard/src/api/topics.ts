@@ -13,7 +13,10 @@ export interface TopicRow {
   sizeBytes: number | null
   /** Records written per second; null until there are two measurements. */
   recordsPerSecond: number | null
-  /** Only with `configs=true`, and if the dashboard may describe the topic's configuration. −1 means no limit. */
+  /**
+   * Present if the request has `configs=true` and the dashboard is authorized to describe the topic's
+   * configuration. −1 means no limit.
+   */
   retention?: { cleanupPolicy: string; ms: number; bytes: number } | undefined
 }
 
@@ -28,10 +31,13 @@ export interface DeletedTopic {
 }
 
 export interface DeletedTopics {
-  /** The 200 most recently deleted topics, and the number of all. */
+  /** The 200 most recently deleted topics. `total` counts all deleted topics that are still kept. */
   topics: DeletedTopic[]
   total: number
-  /** Why the brokers do not list deleted topics; null if they do. Apache's brokers keep none. */
+  /**
+   * The reason why deleted topics could not be listed, or null on success. For example, Apache Kafka does not
+   * keep deleted topics.
+   */
   problem: string | null
 }
 
@@ -109,5 +115,5 @@ export const topicChange = z.strictObject({
 })
 export type TopicChange = z.output<typeof topicChange>
 
-/** Several deleted topics may have the same name. */
+/** An undelete request identifies the topic by id, because several deleted topics may have the same name. */
 export const topicToUndelete = z.strictObject({ topicId: z.string().min(1).max(64) })

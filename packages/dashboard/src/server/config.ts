@@ -17,7 +17,10 @@ const schema = z.strictObject({
     .optional(),
   /** URL at which the monitor serves its status (`http` in monitor.json), so that alerts, logs, charts and silences work while the brokers are down. */
   monitor: z.url({ protocol: /^https?$/, error: 'is not an http or https URL' }).optional(),
-  /** `http.token` of monitor.json, which a monitor on another machine needs unless it checks client certificates. */
+  /**
+   * The value of `http.token` in monitor.json. A monitor on another machine requires this token, unless it
+   * authenticates clients by certificate.
+   */
   monitorToken: z
     .string()
     .regex(/^[\x20-\x7e]+$/, 'must be printable ASCII')
@@ -37,13 +40,19 @@ const schema = z.strictObject({
     )
     .max(100)
     .optional(),
-  /** The command that the incident page suggests for starting a failed server or broker. `{name}` stands for its name. It is never run. */
+  /**
+   * The command that the incident page suggests for starting a failed server or broker. `{name}` is replaced
+   * by the process name. The dashboard only displays the command and never runs it.
+   */
   restartCommand: z.string().min(1).max(5_000).optional(),
   /** Refuses all requests that change something. */
   readOnly: z.boolean().default(false),
   /** Exempts silences and acknowledgements from `readOnly`. */
   allowsSilences: z.boolean().optional(),
-  /** Certificate and key of the page, as PEM strings or files. Without them, the connection is not encrypted. */
+  /**
+   * The dashboard's TLS certificate and key, as PEM strings or files. Without them, connections are not
+   * encrypted.
+   */
   tls: z.strictObject({ certificate: z.string(), key: z.string() }).optional(),
   /** Whether the page asks for its token. Default: only if `host` is reachable from other machines. */
   asksForToken: z.boolean().optional(),

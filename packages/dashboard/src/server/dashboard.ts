@@ -78,7 +78,10 @@ export class Dashboard {
   readonly #recent = new RecentHistory()
   readonly #monitor: MonitorClient | null
   readonly #feed: MonitorFeed
-  /** The brokers with the monitor's topics, and the watched ones. Usually they are the same. */
+  /**
+   * `#store` is the cluster that stores the monitor's topics, and `#cluster` is the monitored cluster. They
+   * are usually the same.
+   */
   readonly #store: Cluster
   readonly #cluster: Cluster
   readonly #lacks: Part | undefined

@@ -87,7 +87,7 @@ function Page() {
     case 'flow':
       return <Flow />
     case 'schemas':
-      // The first message says whether there is a registry.
+      // Wait for the first live snapshot, which says whether a schema registry is configured.
       if (live.value === null) return <PageHead title="Schemas" />
       return name === undefined ? <Schemas /> : <Subject key={name} name={name} />
     case 'access':
@@ -136,7 +136,10 @@ function Freshness() {
   )
 }
 
-/** Says where logs and charts come from while Kafka does not deliver them, or that they are frozen. */
+/**
+ * A banner shown while Kafka does not deliver the monitor's records. It says whether logs and charts come
+ * directly from the monitor or have stopped updating.
+ */
 function Bypass() {
   if (bypass.value === undefined || freshness.value.kind !== 'live') return null
   const { problem } = bypass.value

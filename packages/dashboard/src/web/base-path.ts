@@ -12,7 +12,8 @@ export function isBelowBase({ pathname }: { pathname: string }): boolean {
   return `${pathname}/`.startsWith(`${basePath}/`)
 }
 
-// Components write paths from the dashboard's root. Resolving them here covers every link, image and form.
+// Components use paths relative to the dashboard's root. This hook adds the proxy's base path to every link,
+// image and form.
 if (basePath !== '') {
   const next = options.vnode
   options.vnode = vnode => {

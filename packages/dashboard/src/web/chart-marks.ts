@@ -33,14 +33,15 @@ export function stopsAndStartsOf(names: readonly string[]): Concern {
   return ({ kind, subject = '' }) => (kind === 'down' || kind === 'restart') && names.includes(subject)
 }
 
-/** The events of the chosen time. All charts of a page share one request. */
+/** Returns the events in the selected time range. All charts on a page share one request. */
 export function useMarks(): readonly ClusterEvent[] {
   const chosen = range.value
   const key = chosen?.key ?? ''
   useEffect(() => {
     if (polling?.key !== key) {
       const stop = repeat(chosen?.everyMs ?? liveEveryMs, async () => {
-        // The request for the chart's own data fails, too, and shows the reason.
+        // Errors are ignored here, because the request for the chart's data fails in the same way and
+        // displays the error.
         const events = await ask(api.history.events.$get({ query: chosen?.bounds() ?? lastHour })).catch(
           () => null,
         )

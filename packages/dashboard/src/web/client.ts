@@ -10,7 +10,10 @@ const reconnectMs = 3_000
 /** The server's API, with its types. */
 export const api = withEncodedParams(hc<Api>(resolve('/api')))
 
-/** Hono's client puts parameters into the path as they are, but the name of a group, subject or user may contain `/`, `#` or `%`. */
+/**
+ * Wraps Hono's client to percent-encode path parameters, because the name of a group, subject or user may
+ * contain `/`, `#` or `%`.
+ */
 function withEncodedParams<T extends object>(client: T): T {
   return new Proxy(client, {
     get: (target, name) => {
@@ -44,7 +47,10 @@ export async function ask<T>(answer: Promise<Answer<T>>): Promise<T> {
   return response.json()
 }
 
-/** The server's reason for an error status. A proxy sends a page of its own instead, such as while the dashboard restarts. */
+/**
+ * Builds an error from a failed response. Falls back to the status code if the body is not the dashboard's
+ * JSON, as with a proxy's error page.
+ */
 export async function refusalOf(response: Answer<unknown>): Promise<Error> {
   const content = (await response.json().catch(() => null)) as { error?: string } | null
   return new Error(content?.error ?? `The dashboard or its proxy answered with status ${response.status}.`)
@@ -60,7 +66,8 @@ export function listen(
   const open = () => {
     events = new EventSource(url)
     for (const [name, handler] of Object.entries(handlers)) events.addEventListener(name, handler)
-    // The browser reconnects by itself, but not after an error status, such as a proxy's 502. It does not tell the status.
+    // EventSource does not reconnect after an HTTP error, such as a proxy's 502, so reconnect here. It also
+    // hides the status code, so a separate request checks whether the login has expired.
     events.addEventListener('error', () => {
       if (events.readyState !== events.CLOSED) return
       fetch(resolve('/icon.svg')).then(askForLogin, () => {})

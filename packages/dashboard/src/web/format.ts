@@ -46,7 +46,7 @@ export function percent(share: number): string {
   return share > 0 && share < 0.005 ? '<1%' : `${Math.round(share * 100)}%`
 }
 
-/** `99.95%` for 0.9995. Rounds down, so that only an availability without any failure reads 100%. */
+/** Formats 0.9995 as `99.95%`. Rounds down, so that 100% is shown only if no check has failed. */
 export function availability(share: number): string {
   return `${Math.floor(share * 10_000 + 1e-9) / 100}%`
 }

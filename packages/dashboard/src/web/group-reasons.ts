@@ -12,7 +12,8 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
   const partitions = subscribedOf(group)
   const waiting = partitions.filter(partition => (lagOf(partition) ?? 0) > 0)
   const lag = sumOf(waiting)
-  // The monitor's sample, whose lag the page shows, is some seconds older than the offsets.
+  // The page shows the lag from the monitor's sample, which is a few seconds old. Do not claim "no lag" while
+  // that sample still has lag.
   if (lag === 0) return look?.lag ? [] : ['The group has no lag.']
   const reasons: string[] = []
   const orphans = waiting.filter(({ reader }) => reader === null)
@@ -28,15 +29,16 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
       `${named([fullest])} has ${percent(lagOf(fullest)! / lag)} of the lag: its keys occur more often, or its records take longer.`,
     )
   const oldest = oldestOf(partitions)
-  // The page shows the monitor's time lag as a figure, if the monitor has reported it.
+  // Omit this sentence if the monitor has reported a time lag, because the page already shows that value.
   if (oldest !== null && look?.oldestMs === undefined)
     reasons.push(`The oldest unconsumed record has waited for ${span(nowMs - oldest)}.`)
   return reasons
 }
 
 /**
- * The partitions in which a group may be stuck on a record: those that the monitor names, or, if its members have stalled, crashed or were
- * stopped, those whose next record has waited longest. A share group has no single next record.
+ * Returns the partitions in which a record may be blocking the group. Partitions that the monitor reports as
+ * stuck take precedence. Otherwise, if the members have stalled or left, returns the partitions whose next
+ * record has waited longest. Returns nothing for a share group, which has no single next record.
  */
 export function stalledPartitions(group: GroupDetails): GroupPartition[] {
   const { look, members, isQueue } = group

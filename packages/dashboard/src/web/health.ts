@@ -14,7 +14,7 @@ export interface Statement {
   state: State
   text: string
   detail: string
-  /** A shorter `text` for a tile, whose figure already has the numbers. */
+  /** A shorter version of `text` for overview tiles, which show the numbers separately. */
   note?: string
   href: string
 }
@@ -64,7 +64,7 @@ export function partsOf(
   )
 }
 
-/** How clients fail now; null if they do not. */
+/** Describes the current outage from the clients' point of view; null if there is no outage. */
 export function outageIn({ alerts, brokers: record }: Brief): string | null {
   return outageOf(presentConditions(alerts, record), record?.partitions ?? 0)
 }
@@ -141,7 +141,7 @@ function brokers({ brokers: record }: Brief): Finding {
   if (all.length === 0) return finding('bad', 'No broker is reachable', 'The Alerts page has the reason')
   const down = all.filter(({ isUp }) => !isUp)
   const controller = all.find(({ isController, isUp }) => isController && isUp)
-  // With KRaft, the controllers have a statement of their own.
+  // With KRaft, a missing controller is reported in the status of the controller quorum instead.
   const lacksController = controller === undefined && record.quorum === undefined
   const named = controller === undefined ? '' : `broker-${controller.id} is the controller`
   const detail = lacksController ? 'No controller' : named
@@ -188,7 +188,10 @@ function partitions({ brokers: record }: Brief): Finding {
   return { state: 'good', text, detail: topicCount(record), href: '/topics' }
 }
 
-/** The first number is that of the Topics page and of `vivarium topics list`, which leave out the system topics. */
+/**
+ * Counts system topics separately, so that the topic count matches the Topics page and `vivarium topics
+ * list`.
+ */
 export function topicCount({ topics, systemTopics = 0 }: { topics: number; systemTopics?: number }): string {
   const own = counted(topics - systemTopics, 'topic')
   return systemTopics === 0 ? own : `${own} and ${counted(systemTopics, 'system topic')}`
@@ -196,7 +199,7 @@ export function topicCount({ topics, systemTopics = 0 }: { topics: number; syste
 
 function consumers({ consumers: byVerdict, brokers: record }: Brief): Finding {
   const { stuck, stalled, 'falling-behind': behind, empty } = byVerdict
-  // Without new records every group seems to keep up, and its samples may be old.
+  // While writes fail, no new records arrive and every group seems to keep up, so report the lag as unknown.
   if (record !== null && record.underMinIsr.count + (record.stalled?.count ?? 0) > 0 && stuck === undefined)
     return finding('unknown', 'The lag of consumer groups is not known', 'Writes and commits fail')
   if (stuck !== undefined)

@@ -1,4 +1,4 @@
-// Puts the findings about an incident into words, and derives the next steps from them. Pure.
+// Pure functions that describe the diagnosis of an incident and suggest the next steps.
 import { failedIn } from '@vivarium/monitor/silencing'
 import type { Failure, IncidentStatus } from '../api/incidents.ts'
 import { dateTime } from './format.ts'
@@ -11,7 +11,7 @@ export interface Step {
 }
 
 interface Deployment {
-  /** As in dashboard.json. */
+  /** The `restartCommand` setting of dashboard.json. */
   restartCommand: string | undefined
   /** Whether the user may change the cluster from the dashboard. */
   mayAdminister: boolean
@@ -50,7 +50,7 @@ const remedies: Record<Failure['kind'], (name: string) => string> = {
   unregistered: name => `If ${name} is not just starting, its log says why it cannot register.`,
 }
 
-/** Returns a step for each cause that still holds. */
+/** Returns a suggested action for each cause of the incident that is still active. */
 export function stepsFor(
   { causes, openCauses, present }: IncidentStatus,
   failures: readonly Failure[],
@@ -64,7 +64,8 @@ export function stepsFor(
     if (failure === undefined)
       return { text: cause.annotations.advice, action: actionFor(cause, mayAdminister) }
     const { kind, server } = failure
-    // The user pastes the command into a shell, so a name with special characters gets no command.
+    // The user pastes the restart command into a shell, so no command is offered if the server's name has
+    // special characters.
     const offersRestart = kind !== 'unreachable' && kind !== 'unregistered' && /^\w[\w.:-]*$/.test(server)
     return {
       text: remedies[kind](server),

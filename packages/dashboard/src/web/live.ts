@@ -14,12 +14,15 @@ const silentMs = 3_000
 /** The monitor writes to its topics every ten seconds. */
 const defaultMaxAgeMs = 20_000
 
-/** The latest snapshot, for the facts that updates do not change. */
+/**
+ * The latest full snapshot. It provides static information, such as the cluster name, that incremental
+ * updates omit.
+ */
 const setup = signal<Partial<BriefSnapshot>>({})
 export const cluster = computed(() => setup.value.cluster ?? '')
 export const isProduction = computed(() => setup.value.production ?? false)
 export const otherClusters = computed(() => setup.value.otherClusters ?? [])
-/** The part that the cluster does not have. */
+/** Names the missing component if the cluster runs without Kafka or without ZooKeeper. */
 export const lacks = computed(() => setup.value.lacks)
 export const restartCommand = computed(() => setup.value.restartCommand)
 export const me = computed((): Me => setup.value.me ?? { name: null, role: 'administer', canLogOut: false })
@@ -46,7 +49,7 @@ export function may(role: Exclude<Role, 'read'>): boolean {
   return !setup.value.isReadOnly && includesRole(me.value.role, role)
 }
 
-/** Why the page at this path does not apply; null if it does. */
+/** Returns the reason why a page is hidden for this cluster, or null if the page is available. */
 export function whyHidden(path: string): string | null {
   if (isAbout(lacks.value, path)) return `This cluster has no ${lacks.value}`
   return path === '/schemas' && setup.value.hasRegistry === false ? 'No schema registry is configured' : null
@@ -70,7 +73,10 @@ export function silenceOf(alert: Brief['alerts'][number]): Brief['silences'][num
   return live.value?.silences.find(({ key, until }) => until > nowMs.value && isSilencedBy(key, alert))
 }
 
-/** Its `note` is the name of the user, if users log in. */
+/**
+ * Returns the active acknowledgement of an alert. If logins are enabled, `note` names the user who
+ * acknowledged the alert.
+ */
 export function acknowledgementOf(alert: Brief['alerts'][number]): Brief['silences'][number] | undefined {
   return live.value?.silences.find(
     ({ key, until }) => until > nowMs.value && key === acknowledgementKey(alert),
@@ -82,7 +88,9 @@ export function unlistedLike({ state, rule }: Brief['alerts'][number]): number {
   return live.value?.unlisted[`${state} ${rule}`] ?? 0
 }
 
-/** The causes of the firing alerts that need attention: they are neither silenced nor merely informational. */
+/**
+ * The firing alerts that need attention, grouped by cause. Silenced and informational alerts are excluded.
+ */
 export const loud = computed(() =>
   entriesOf(firing.value.filter(alert => alert.severity !== 'info' && silenceOf(alert) === undefined)),
 )
@@ -128,7 +136,7 @@ function begin(snapshot: BriefSnapshot): void {
   take(rest)
 }
 
-/** Follows the live state. */
+/** Subscribes to the server's stream of live updates. */
 export function connect(): void {
   let heardMs = performance.now()
   const heard = () => {

@@ -4,7 +4,7 @@ import { basePath, isBelowBase, resolve } from './base-path.ts'
 
 // The address holds the state of the page: every view can be linked to, and the browser's Back button works as expected.
 
-// The dashboard was opened directly, not through its proxy.
+// If the dashboard was opened directly instead of through its proxy, add the base path to the URL.
 if (!isBelowBase(location)) history.replaceState(null, '', resolve(location.pathname + location.search))
 
 const url = signal(new URL(location.href))
@@ -18,7 +18,7 @@ export const path = computed(() =>
     .map(decoded),
 )
 
-/** A hand-written address may have a `%` that encodes nothing. */
+/** Decodes a URL segment. Invalid percent-encoding, as in a hand-typed URL, is left unchanged. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part)
@@ -33,7 +33,10 @@ export function param(name: string, fallback = ''): string {
   return params.value.get(name) ?? fallback
 }
 
-/** Opens another page, as a click on a link to it does. The chosen time range stays, unless the address or the page has its own. */
+/**
+ * Navigates to another page. The selected time range carries over, unless the URL specifies a range or leads
+ * to an incident page.
+ */
 export function go(href: string): void {
   const next = new URL(resolve(href), location.href)
   if (!next.searchParams.has('since') && !next.pathname.startsWith(`${basePath}/incidents/`))

@@ -2,7 +2,7 @@ import type { BrokersView } from '../api/live.ts'
 
 type Quorum = NonNullable<BrokersView['quorum']>
 
-/** Followers fetch twice a second. */
+/** Whether a voter has fetched recently. A healthy follower fetches twice a second. */
 export function isFetching({ silentMs }: Quorum['voters'][number]): boolean {
   return silentMs < 5_000
 }

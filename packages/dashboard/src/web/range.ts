@@ -27,7 +27,10 @@ export interface Range {
   bounds(): { from: string; to: string }
 }
 
-/** The time that a page is about, as that of an incident. A range in the address takes precedence. */
+/**
+ * A default time range set by the current page, such as the duration of an incident. A range in the URL takes
+ * precedence.
+ */
 export const pageRange: Signal<Range | null> = signal(null)
 
 /** null: live. */

@@ -19,9 +19,12 @@ import { type Condition, partitionCounts, presentConditions } from '../../api/co
 import type { IncidentStatus } from '../../api/incidents.ts'
 import { durationOf, type Episode } from './episodes.ts'
 
-/** A condition that held for less than this and never fired, such as an election, is not a cause. */
+/**
+ * A condition that never fired and lasted less than this, such as a quick election, does not count as the
+ * cause of an incident.
+ */
 const blipMs = 5_000
-/** An episode whose end is not on record is assumed to have lasted for this long. */
+/** The assumed duration of an alert episode whose end was not recorded. */
 export const assumedMs: number = 3_600_000
 
 interface Present {
@@ -29,7 +32,10 @@ interface Present {
   /** The pending and firing alerts. */
   alerts: readonly AlertRecord[]
   brokers: BrokersRecord | null
-  /** Whether ZooKeeper is a single server. It has no leader, so no other alert reports its outage. */
+  /**
+   * Whether ZooKeeper runs as a standalone server. A standalone server has no leader, so NoLeader does not
+   * report its outage.
+   */
   isStandalone: boolean
 }
 
@@ -52,7 +58,7 @@ export function diagnoseEpisode(own: Episode, all: readonly Episode[], now: Pres
     const { firedAt, startsAt, rule } = other.alert
     if (endOf(other) < firedMs) return false
     if (firedAt !== null || other.isOpen) return true
-    // A quorum that found a leader before its alert fired has only held an election.
+    // If the quorum found a leader before the alert fired, this was a normal election and is not a cause.
     if (rule === 'ControllerQuorumLost' || rule === 'NoLeader') return false
     return startsAt <= firedMs || endOf(other) - startsAt >= blipMs
   }
@@ -97,7 +103,7 @@ function causesOf(
   const noLeader = others.find(({ rule }) => rule === 'NoLeader')
   const needsFailover = [...causes, ...effects].some(({ rule }) => rule === 'OfflinePartitions')
   if (noLeader !== undefined && needsFailover && brokers?.quorum === undefined) causes.push(noLeader)
-  // A process in a crash loop has several episodes.
+  // A process in a crash loop raises the same alert several times, so remove the duplicates.
   return Array.from(Map.groupBy(causes, cause => cause.fingerprint).values(), ([first]) => first!)
 }
 
@@ -118,7 +124,8 @@ function presentOf(
   )
   const impact = impactOf(conditions, brokers?.partitions ?? 0)
   if (impact !== null) return { text: impact.text, isOutage: impact.isOutage }
-  // An alert about partitions may be a moment older than the sample that shows their recovery.
+  // Ignore open alerts about partitions: the newest sample shows that the partitions have recovered, and
+  // alerts resolve slightly later.
   const remaining = open.find(({ rule }) => !partitionCounts.has(rule))
   return {
     text: remaining === undefined ? 'All partitions have recovered' : plainSummary(remaining),
@@ -136,7 +143,7 @@ function worstOf(
     brokers?.partitions ?? 0,
     'past',
   )
-  // While the incident lasts, only an outage deserves a second statement beside the present impact.
+  // While the incident is ongoing, report the worst past impact only if that impact was an outage.
   if (impact === null || (present !== null && !impact.isOutage)) return null
   const episodes = involved.filter(({ alert }) => alert.rule === impact.rule)
   return {

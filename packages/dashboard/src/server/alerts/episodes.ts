@@ -4,10 +4,10 @@ import { partitionCounts } from '../../api/conditions.ts'
 
 /** An alert from the moment at which its condition became true until its end. */
 export interface Episode {
-  /** The record with the highest value, among the records with which the alert fired. */
+  /** The alert record with the highest value while the alert was firing. */
   alert: AlertRecord
   isOpen: boolean
-  /** null while the episode is open, and if its end is not on record. */
+  /** The end time; null if the episode is still open, or if its end was not recorded. */
   endsAt: number | null
 }
 
@@ -26,7 +26,8 @@ export function episodesOf(
     let alert = records.reduce((worst, record) => (weight(record) > weight(worst) ? record : worst))
     const countIn = partitionCounts.get(alert.rule)
     if (countIn !== undefined) {
-      // An outage may spread to more partitions without a transition. The samples and the resolution tell how far.
+      // An outage can spread to more partitions without a new alert record. Take the peak partition count
+      // from the samples and from the record that resolved the alert.
       const { startsAt } = alert
       const during = samples.filter(({ ts }) => ts >= startsAt && (isOpen || ts < (endsAt ?? 0)))
       const peak = Math.max(...records.map(record => record.peak ?? 0), ...during.map(countIn))
@@ -37,7 +38,10 @@ export function episodesOf(
   return episodes
 }
 
-/** Returns the time during which at least one of the episodes held; null if the end of an episode is not on record. */
+/**
+ * Returns the total time during which at least one episode was active; null if the end of an episode was not
+ * recorded.
+ */
 export function durationOf(episodes: readonly Episode[], nowMs: number): number | null {
   let totalMs = 0
   let coveredUntilMs = 0

@@ -28,21 +28,24 @@ const fatalExit =
 const expiredCertificate = /certificate.*expired|CERT_HAS_EXPIRED/i
 const processGone = /ECONNREFUSED/
 const noResponse = /ETIMEDOUT|E(HOST|NET)UNREACH|within \d+ ms/
-/** A fatal error is logged within this time of the moment at which the process stops responding. */
+/** A fatal error explains a failure only if it was logged within this time of the process going down. */
 const fatalWithinMs = 30_000
 const maxShutdownMs = 5 * 60_000
-/** The monitor notices within this time that a process is back. */
+/** The maximum time that the monitor needs to notice that a process is up again. */
 const noticedWithinMs = 10_000
 
 export interface Observations {
-  /** Both lists are ordered by time. */
+  /** The log entries and the events are both sorted by time. */
   entries: readonly Remembered[]
   events: readonly ClusterEvent[]
   /** The ZooKeeper servers that log a graceful shutdown. Apache's servers log nothing when they are stopped. */
   vivariumServers: ReadonlySet<string>
 }
 
-/** Returns null if the alert is not about a failed process, or if nothing is known beyond its summary. */
+/**
+ * Determines how the alert's server or broker failed. Returns null if the alert is not about a failed
+ * process, or if there is no evidence.
+ */
 export function failureOf(
   { alert, endsAt }: Episode,
   { entries, events, vivariumServers }: Observations,

@@ -10,15 +10,17 @@ import { keyEventsOf } from './key-events.ts'
 import { configEvents, evidenceFor, rankLogs } from './log-evidence.ts'
 
 const minuteMs = 60_000
-/** Transitions this long before and after the start of an alert are searched for its causes and effects. */
+/**
+ * The causes and effects of an alert are searched for within this time before and after the alert's start.
+ */
 const searchedMs = 60 * minuteMs
 const maxRangeMs = 30 * 24 * 60 * minuteMs
-/** Log entries are read until this long after the start. */
+/** How long after the start of an alert log entries are still included in its incident. */
 const loggedMs = 10 * minuteMs
 const maxEvents = 60
 const maxLogKinds = 25
 
-/** Puts together what the monitor has recorded around an alert. */
+/** Builds incident reports from the alerts, samples and logs that the monitor has recorded. */
 export class Incidents {
   readonly #history: History
   readonly #live: LiveState
@@ -28,7 +30,9 @@ export class Incidents {
     this.#live = live
   }
 
-  /** `id` is a fingerprint and the start of its alert, joined by a hyphen. */
+  /**
+   * Returns the status of an incident. `id` is the alert's fingerprint and start time, joined by a hyphen.
+   */
   async diagnose(id: string): Promise<IncidentStatus> {
     return (await this.#diagnose(id)).status
   }
@@ -39,7 +43,8 @@ export class Incidents {
     const missing = new RequestError(404, `There is no incident ${id}. Alerts are kept for 30 days`)
     if (Number.isNaN(startsAt)) throw missing
     const range = { from: Math.max(0, startsAt - searchedMs), to: startsAt + searchedMs }
-    // An alert that began earlier and overlaps this alert is either open, or has a later transition.
+    // Transitions before this alert's start are not needed: any older alert that overlaps it is either still
+    // open or has a later transition.
     const transitions = await this.#history.transitions(range, startsAt)
     const hasEnded = episodesOf(transitions, []).get(id)?.endsAt != null
     const later =
@@ -61,7 +66,7 @@ export class Incidents {
     const { alert, causes, present, endsAt } = diagnosis.status
     const nowMs = Date.now()
     const startsAt = Math.min(...causes.map(cause => cause.startsAt))
-    // The rules about groups take minutes to be sure.
+    // Alerts about consumer groups take minutes to detect a problem, so their time range starts earlier.
     const from = startsAt - (alert.labels.group === undefined ? 3 : 12) * minuteMs
     const endMs = present === null ? (endsAt ?? alert.startsAt + assumedMs) + minuteMs : nowMs
     const range = { from, to: Math.max(startsAt, Math.min(endMs, nowMs, from + maxRangeMs)) }
@@ -101,7 +106,10 @@ export class Incidents {
   }
 }
 
-/** Returns the servers whose logs the monitor had stopped getting before an incident. The end of such a log proves nothing. */
+/**
+ * Returns the servers whose logs were already unreadable or silent before the incident. For these servers, a
+ * log that ends abruptly is no evidence of a crash.
+ */
 function unreadLogs(open: readonly AlertRecord[], startsAt: number): Set<string | undefined> {
   const earlier = open.filter(({ firedAt }) => firedAt !== null && firedAt < startsAt)
   return new Set(
@@ -111,7 +119,10 @@ function unreadLogs(open: readonly AlertRecord[], startsAt: number): Set<string 
   )
 }
 
-/** The summary still names the record when the group has long moved on. */
+/**
+ * Parses the position of the blocking record from a ConsumerStuck summary, which remains available after the
+ * group has moved on.
+ */
 function stuckRecordOf({ rule, annotations }: AlertRecord): Incident['record'] {
   const found = / at offset (\d+) of ([\w.-]+)-(\d+) with a lag of \d+$/.exec(annotations.summary)
   if (rule !== 'ConsumerStuck' || found === null) return null

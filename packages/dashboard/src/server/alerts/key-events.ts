@@ -1,4 +1,4 @@
-// Chooses the few events that tell the story of an incident. Pure.
+// Pure functions that select the most important events of an incident.
 import { episodeOf, impactOf, isLasting, isOutage } from '@vivarium/monitor/internal'
 import { failedIn } from '@vivarium/monitor/silencing'
 import type { ClusterEvent } from '../../api/history.ts'
@@ -7,9 +7,14 @@ import type { Diagnosis } from './diagnosis.ts'
 import type { Episode } from './episodes.ts'
 
 const maxKeyEvents = 8
-/** A sample has the time at which its scrape began, which is earlier than the alert that the sample raises. */
+/**
+ * Allows for the duration of a scrape. A sample is timestamped when its scrape begins, so it is older than
+ * the alert that it raises.
+ */
 const scrapeMs = 4_000
-/** An election belongs to a failure if it follows within this time, or ends the outage. */
+/**
+ * An election is attributed to a failure if the election follows within this time, or if it ends the outage.
+ */
 const failoverMs = 30_000
 
 /** `events` are ordered by time. Returns the key events, the most important first. */
@@ -74,7 +79,10 @@ function stopAndStartOf({ alert }: Episode, events: readonly ClusterEvent[]): Cl
   return [stop, start].filter(event => event !== undefined)
 }
 
-/** Returns the beginning and the end of the outage. A short outage fires no alert, so it has no other events. */
+/**
+ * Returns events for the start and end of the outage. Without them, an outage too short to fire an alert
+ * would be missing from the timeline.
+ */
 function outageEvents(outages: readonly Episode[], partitions: number): ClusterEvent[] {
   if (outages.length === 0) return []
   const ts = Math.min(...outages.map(({ alert }) => alert.startsAt))

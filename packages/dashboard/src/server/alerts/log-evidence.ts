@@ -6,20 +6,25 @@ import { subjectOf } from '../history/events.ts'
 import type { Remembered } from '../history/log-kinds.ts'
 import { configChange, isWarningOrWorse, stateChange } from '../history/notable-logs.ts'
 
-// Chooses the log entries that belong on the page of an incident. Pure.
+// Pure functions that select the log entries for an incident page.
 
-/** The rules for which the state changes of a server are relevant. */
+/**
+ * Matches the names of availability alerts. For these alerts, log entries about a server's state changes are
+ * relevant.
+ */
 const availability = /Down|Leader|Quorum|Election|Controller|Isr|Replicated|Offline|Stalled/
-/** Reasons that end a process or lock clients out, whichever rule has noticed it. */
+/**
+ * Matches logged errors that crash a process or lock clients out. These errors are relevant to every alert.
+ */
 export const fatalReason: RegExp =
   /ENOSPC|No space left|EIO\b|Input\/output error|certificate.*expired|CERT_HAS_EXPIRED|out ?of ?memory/i
-/** Typical log messages for the alerts of these rules. */
+/** Maps alert rules to the log messages that typically accompany their alerts. */
 const wordings: readonly (readonly [rules: RegExp, entry: RegExp])[] = [
   [/Fsync|DiskSlow/, /fsync/i],
   [/ServerDown|NoLeader|Quorum/, /quorum|sufficient followers|following the leader|Cannot open channel/i],
   [/BrokerDown|Isr|Replicated|Offline|Stalled/, /Shrinking ISR|broker|replica/i],
 ]
-/** For the alerts of these rules, the warnings and errors of the affected server that show the reason. */
+/** Maps alert rules to the warnings and errors that explain the alert, if the affected server logs them. */
 const reasons: readonly (readonly [rules: RegExp, entry: RegExp])[] = [
   [/^(DiskSlow|LatencyHigh|LatencyPeak|OutstandingRequests)$/, /^fsync-ing|^Detected pause/],
   [/DiskFull$|^DiskReserveReached$/, /ENOSPC|No space left/i],
@@ -29,7 +34,9 @@ const reasons: readonly (readonly [rules: RegExp, entry: RegExp])[] = [
   [/^SessionLost$/, /session.*(expired|timed out)/i],
   [/^UnrecoverableError$/, /unrecoverable/i],
 ]
-/** The cause is logged before the alert begins, or while it is pending. */
+/**
+ * A log entry can explain an alert only if it was written within this time before or after the alert's start.
+ */
 const nearMs = 60_000
 const maxStack = 2_000
 
@@ -39,7 +46,8 @@ export function configEvents(entries: readonly Remembered[]): ClusterEvent[] {
   for (const { ts, message } of entries) {
     const entity = configChange.exec(message)?.[1]
     if (entity === undefined) continue
-    // Every broker logs it.
+    // Every broker logs the same configuration change, so merge entries that are close in time into a single
+    // event.
     if (ts - (lastMs.get(entity) ?? 0) > 2_000)
       events.push({ ts, kind: 'config', text: `The configuration of ${entity} changed` })
     lastMs.set(entity, ts)
@@ -58,7 +66,7 @@ export function eventOf(
   return { ...entry, kind: 'log', count, ...(stack && { stack: stack.slice(0, maxStack) }) }
 }
 
-/** Whether the alert's rule counts this log entry. */
+/** Whether this log entry is among the entries that triggered the alert. */
 function hasRaised({ rule, labels, annotations }: AlertRecord, entry: Remembered): boolean {
   if (labels.server !== entry.server) return false
   if (rule === 'NewError')
@@ -66,7 +74,10 @@ function hasRaised({ rule, labels, annotations }: AlertRecord, entry: Remembered
   return Object.hasOwn(logPatterns, rule) && logPatterns[rule]!.matches(entry as LogRecord & Remembered)
 }
 
-/** Returns the entry of the affected server that raised the alert or names its reason. Being near in time is not enough. */
+/**
+ * Returns the affected server's log entry that triggered or explains the alert. An entry that is merely close
+ * in time does not qualify.
+ */
 export function evidenceFor(cause: AlertRecord, entries: readonly Remembered[]): LogEvent | null {
   const reason = reasons.find(([rules]) => rules.test(cause.rule))?.[1]
   const distance = ({ ts }: Remembered) => Math.abs(ts - cause.startsAt)
@@ -77,7 +88,7 @@ export function evidenceFor(cause: AlertRecord, entries: readonly Remembered[]):
   return found[0] === undefined ? null : eventOf(found[0], found.length)
 }
 
-/** Returns one event for each kind of entry of each server, the most relevant first. */
+/** Groups similar log entries per server, and returns an event for each group, most relevant first. */
 export function rankLogs(entries: readonly Remembered[], causes: readonly AlertRecord[]): LogEvent[] {
   const startsAt = Math.min(...causes.map(cause => cause.startsAt))
   const subjects = causes.map(({ labels }) => labels.server ?? labels.broker)

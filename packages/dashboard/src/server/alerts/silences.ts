@@ -4,7 +4,10 @@ import type { MonitorClient } from '@vivarium/monitor/internal/client'
 import { RequestError } from '../http.ts'
 import { silencesTopic as topic } from '../users/user.ts'
 
-/** Stops notifications for some time. Tells the monitor both directly and through its topic: either is enough. */
+/**
+ * Manages silences, which suppress notifications for some time. Each change is sent to the monitor both over
+ * HTTP and through Kafka, and succeeds if either path works.
+ */
 export class Silences {
   readonly #producer: Producer
   readonly #monitor: MonitorClient | null

@@ -61,7 +61,8 @@ async function readCoordinator(cluster: Cluster, broker: number, found: GroupOff
       found.push({ id, committed: await groupProgress(cluster, id).catch(unlessDeleted) })
   }
   await Promise.all(Array.from({ length: concurrency }, work))
-  // While other groups have no coordinator, a Vivarium broker lists its own together with an error.
+  // If some groups have no coordinator, a Vivarium broker returns the groups that it coordinates together
+  // with an error code.
   if (code !== errorCode.NONE) throw new ServerError(code, 'listing groups')
 }
 

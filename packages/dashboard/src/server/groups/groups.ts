@@ -62,7 +62,10 @@ export class Groups {
     return groups.map(({ groupId }) => groupId)
   }
 
-  /** A page of groups, those that need attention first. `isOpen` and `isTopicOpen` tell which names may be shown. */
+  /**
+   * Returns a page of consumer groups, with unhealthy groups first. `isOpen` and `isTopicOpen` decide which
+   * groups and topics the user may see.
+   */
   async lag(
     query: LagQuery,
     isOpen: (id: string) => boolean,
@@ -299,7 +302,10 @@ export class Groups {
     return null
   }
 
-  /** Deletes the committed offsets in one topic. Kafka refuses while a member subscribes to it. */
+  /**
+   * Deletes a group's committed offsets for a topic. Kafka rejects the request while a member subscribes to
+   * the topic.
+   */
   async deleteOffsets(id: string, topic: string): Promise<void> {
     const [{ type, members }] = await this.#admin.describeConsumerGroups([id])
     if (type === 'share') {

@@ -2,8 +2,9 @@ import type { TimeRange } from '../../api/history.ts'
 
 const maxPoints = 160
 /**
- * The possible times between two points. With a fixed set of steps, and points at multiples of the step, a range
- * that slides or grows keeps most of its points. The monitor publishes a sample at least every six seconds.
+ * The allowed intervals between chart points. Points lie at multiples of the interval, so a time range that
+ * slides or grows can reuse most of its cached points. The smallest interval is six seconds, because the
+ * monitor publishes a sample at least that often.
  */
 const stepsMs = [
   ...[6, 10, 15, 30, 45].map(seconds => seconds * 1_000),
@@ -14,7 +15,10 @@ export function stepOf({ from, to }: TimeRange): number {
   return stepsMs.find(stepMs => stepMs * maxPoints >= to - from) ?? stepsMs.at(-1)!
 }
 
-/** Returns the times at which the points of a chart begin. The rates of the first point need a point before it. */
+/**
+ * Returns the start time of each point of a chart. An extra point precedes the range, so that rates can be
+ * computed for the first visible point.
+ */
 export function pointsOf({ from, to }: TimeRange, stepMs: number): number[] {
   const times: number[] = []
   for (let time = Math.max(0, from - (from % stepMs) - stepMs); time <= to; time += stepMs) times.push(time)

@@ -2,9 +2,13 @@ import type { AlertRecord, BrokerStatus, BrokersRecord, MetricsRecord } from '@v
 import { episodeOf, plainSummary } from '@vivarium/monitor/internal'
 import type { ClusterEvent } from '../../api/history.ts'
 
-// Finds what has happened between the monitor's records, which come oldest first. Pure.
+// Pure functions that detect events, such as restarts and elections, by comparing consecutive monitor
+// records. Input is sorted oldest first.
 
-/** A start time that is computed from an uptime varies with the time that the scrape took. */
+/**
+ * Tolerance for comparing process start times. A start time is computed from the reported uptime, so it
+ * varies with the duration of the scrape.
+ */
 const uptimeToleranceMs = 5_000
 
 /** Returns the server, broker, group or topic that an alert is about. */
@@ -73,7 +77,7 @@ export function brokerEvents(samples: readonly BrokersRecord[]): ClusterEvent[] 
         events.push({ ts, kind: 'down', subject: name, text: `${name} stopped responding` })
       else if (!before.isUp && now.isUp)
         events.push({ ts, kind: 'restart', subject: name, text: `${name} is back` })
-      // Counters start from zero with each process.
+      // A counter that has decreased means that the broker has restarted.
       else if ((now.counters?.reads ?? Infinity) < (before.counters?.reads ?? 0))
         events.push({ ts, kind: 'restart', subject: name, text: `${name} restarted` })
       if (now.isUp && now.isController && !before.isController)

@@ -20,11 +20,14 @@ import type { RecentHistory } from './recent-history.ts'
 import { sampleOf, throughputOf } from './samples.ts'
 import type { StoredHistory } from './stored-history.ts'
 
-/** How long a request waits for Kafka while that is impaired, and memory has a part of the answer. */
+/**
+ * The timeout for reading from an impaired Kafka cluster when part of the requested history is available in
+ * memory.
+ */
 const impairedTimeoutMs = 1_500
 /** The interval of the samples in memory. */
 const recentStepMs = 6_000
-/** Samples in memory that are further apart than this may have others between them in the topics. */
+/** If two samples in memory are further apart than this, the topics may contain samples that fill the gap. */
 const gapMs = 120_000
 const minSteps = 4
 const rememberedIncidents = 20
@@ -56,13 +59,14 @@ export class History {
     this.#isKafkaImpaired = isKafkaImpaired
   }
 
-  /** Without a range, the newest entries. */
+  /** Returns the log entries in a time range, or the newest entries if `range.to` is 0. */
   async logs(range: TimeRange): Promise<LogKinds> {
     const { logs, startedMs } = this.#recent
     if (range.to === 0) return logs
     const inMemory = logs.between(range)
     const memorySinceMs = Math.max(startedMs, logs.droppedUntilMs)
-    // Only the newest entries of a range are shown, and a full memory has as many entries as a read would return.
+    // The page shows only the newest entries of a range. If the in-memory buffer is full and the range ends
+    // now, reading the topic would add nothing.
     const hasNewest = logs.droppedUntilMs > 0 && range.to >= Date.now() - 1_000
     if (range.from >= memorySinceMs || hasNewest) return new LogKinds(inMemory)
     const older = { from: roundedDown(range.from, 10 * minuteMs), to: Math.min(range.to, memorySinceMs) }
@@ -96,8 +100,8 @@ export class History {
   }
 
   /**
-   * Returns all transitions of alerts, including conditions that never fired, oldest first. Transitions before
-   * `neededFrom` are included if memory has them, but are no reason to read the topic.
+   * Returns all alert transitions in the range, oldest first, including conditions that never fired. The
+   * topic is read only if the in-memory history does not reach back to `neededFrom`.
    */
   async transitions(range: TimeRange, neededFrom: number = range.from): Promise<AlertRecord[]> {
     const { transitions, transitionsSinceMs } = this.#recent
@@ -110,7 +114,7 @@ export class History {
     return distinct([...(stored ?? []), ...transitions], range)
   }
 
-  /** The samples of the brokers that memory has, oldest first. */
+  /** The broker samples held in memory, oldest first. */
   get recentBrokers(): readonly BrokersRecord[] {
     return this.#recent.brokers
   }
@@ -142,7 +146,7 @@ export class History {
     return this.#stored.group(id, range)
   }
 
-  /** Counters in the samples give the mean rate between them. */
+  /** Returns the chart data for a time range. Rates are computed from the counters of consecutive samples. */
   async charts(range: TimeRange): Promise<PastCharts> {
     const [servers, { samples: brokers }] = await Promise.all([this.#servers(range), this.brokers(range)])
     const before = new Map<string, MetricsRecord>()
@@ -155,7 +159,10 @@ export class History {
     return { stepMs: servers.stepMs, samples: within(samples, range), throughput: within(throughput, range) }
   }
 
-  /** Alerts, restarts and elections, oldest first. Without a range, those of the last hour that memory has. */
+  /**
+   * Returns alerts, restarts and elections, oldest first. If no range is given, returns the last hour's
+   * events from memory.
+   */
   async events(asked: TimeRange): Promise<ClusterEvent[]> {
     const recent = this.#recent
     const range = asked.to === 0 ? { from: Date.now() - hourMs, to: Date.now() + hourMs } : asked
@@ -181,17 +188,21 @@ export class History {
       Number.POSITIVE_INFINITY
     const older = { from: range.from, to: Math.min(range.to, memorySinceMs) }
     const stored = range.from < memorySinceMs ? await this.#unlessDown(read(older, stepMs), range) : null
-    // The rates of the first point need a sample before the range.
+    // Include samples just before the range, which are needed to compute the rates of the first point.
     const all = within([...(stored ?? []), ...recent], { from: range.from - 2 * stepMs, to: range.to })
     all.sort((a, b) => a.ts - b.ts)
     const steps = [...Map.groupBy(all, ({ ts }) => roundedDown(ts, stepMs)).values()]
-    // A cluster that is younger than a few steps would have no chart at all.
+    // A cluster that has only just started has too few points at this resolution, so chart every sample
+    // instead.
     const isYoung = steps.length < minSteps && (all[0]?.ts ?? 0) >= memorySinceMs
     if (isYoung) return { stepMs: recentStepMs, samples: within(recent, range) }
     return { stepMs, samples: steps.flatMap(pick) }
   }
 
-  /** null if Kafka does not answer, and memory reaches into the range. */
+  /**
+   * Awaits a read from Kafka. If Kafka is impaired and memory covers part of the range, a failed or slow read
+   * yields null instead of an error.
+   */
   #unlessDown<T>(reading: Promise<T>, { to }: TimeRange): Promise<T | null> {
     const oldest = this.#recent.servers[0] ?? this.#recent.brokers[0]
     if (oldest === undefined || oldest.ts > to) return reading
@@ -214,7 +225,10 @@ function distinct(transitions: readonly AlertRecord[], range: TimeRange): AlertR
   return [...byId.values()].sort((a, b) => a.ts - b.ts)
 }
 
-/** Memory has every sample of its time, so it misses no short outage. */
+/**
+ * Merges stored and in-memory samples. Where they overlap, the in-memory samples win, because their full
+ * resolution shows even short outages.
+ */
 function finest<T extends { ts: number }>(stored: readonly T[], recent: readonly T[]): T[] {
   return [...stored.filter(({ ts }) => ts < (recent[0]?.ts ?? Number.POSITIVE_INFINITY)), ...recent]
 }

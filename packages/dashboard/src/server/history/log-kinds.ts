@@ -46,7 +46,10 @@ export class LogKinds {
     this.keep(entryOf(record))
   }
 
-  /** An entry may arrive twice: from its topic, and from the monitor itself. */
+  /**
+   * Stores a log entry by its id, because the same entry may arrive both from Kafka and directly from the
+   * monitor.
+   */
   keep(entry: Remembered): void {
     this.#byId.set(entry.id, entry)
     this.#sorted = null
@@ -61,7 +64,7 @@ export class LogKinds {
     return this.#sorted
   }
 
-  /** Oldest first. */
+  /** Returns the log entries in a time range, oldest first. */
   between({ from, to }: TimeRange): Remembered[] {
     return this.#entries.filter(({ ts }) => ts >= from && ts <= to)
   }
@@ -96,7 +99,10 @@ export class LogKinds {
   }
 }
 
-/** Summarizes entries of one kind, which come oldest first. The last bar ends at `endMs`. */
+/**
+ * Summarizes similar log entries, which must be sorted oldest first. The histogram in the summary ends at
+ * `endMs`.
+ */
 function kindOf(alike: readonly Remembered[], endMs: number, barMs: number): LogKind {
   const { template, level, class: name, message, stack, ts: lastMs } = alike.at(-1)!
   const perMinute = Array<number>(bars).fill(0)

@@ -9,15 +9,18 @@ import type { LogRecord } from '@vivarium/monitor'
 import { logPatterns, shutdownMessage, startMessage } from '@vivarium/monitor/internal'
 import { LogKinds, type Remembered } from './log-kinds.ts'
 
-/** Apache's brokers and Vivarium's log this for each change of a dynamic config. */
+/** Matches the line that both Apache Kafka and Vivarium log when a dynamic configuration changes. */
 export const configChange: RegExp = /^Processing override for entityPath: (\S+)/
-/** Entries below WARN that still tell a part of the story. */
+/** Matches state changes that help to explain an incident, although they are logged below WARN. */
 export const stateChange: RegExp =
   /^Stopping: |shutting down|Shrinking ISR|^Shutdown called|Have quorum|Peer state changed: looking/i
 
 const notableMessages = [configChange, stateChange, shutdownMessage, startMessage]
 const rulePatterns = Object.values(logPatterns)
-/** A process that is down for less than this raises no alert. */
+/**
+ * The minimum gap after which a log counts as silent. Shorter downtimes raise no alert, so they need no
+ * evidence.
+ */
 const silenceMs = 3_000
 const maxAlikePerMinute = 20
 const maxCounters = 5_000

@@ -1,4 +1,7 @@
-/** An open page repeats its requests more often than this. */
+/**
+ * Cached results expire after this long without a request. An open page polls more often, so its results stay
+ * cached.
+ */
 const idleMs = 120_000
 
 /**

@@ -2,13 +2,16 @@ import type { AlertRecord, BrokersRecord, LogRecord, MetricsRecord } from '@viva
 import { entryOf, LogKinds } from './log-kinds.ts'
 import { NotableLogs } from './notable-logs.ts'
 
-/** Each holds about three hours of a small cluster. */
+/** These limits keep about three hours of history for a small cluster. */
 const maxServerSamples = 6_000
 const maxBrokerSamples = 1_800
 const maxTransitions = 2_000
-/** The values that charts and events need. A sample has hundreds. */
+/**
+ * The metrics that charts and events need. The hundreds of other metrics in a sample are dropped to save
+ * memory.
+ */
 const keptValues = ['uptime', 'packets_received', 'cnt_latency', 'sum_latency', 'num_alive_connections']
-/** Samples with the traffic of topics are large. */
+/** Per-topic traffic takes a lot of memory, so only this many of the newest samples keep it. */
 const maxWithTraffic = 150
 
 /** The monitor's latest records in memory, oldest first. Reading them costs the cluster nothing, and works while Kafka is down. */
@@ -18,9 +21,9 @@ export class RecentHistory {
   readonly brokers: BrokersRecord[] = []
   readonly transitions: AlertRecord[] = []
   readonly notableLogs = new NotableLogs()
-  /** Memory has received every log entry since this time. */
+  /** The time since which this history has been receiving log entries. */
   readonly startedMs: number
-  /** Memory has every transition since this time. */
+  /** The time since which `transitions` is complete. */
   transitionsSinceMs: number = Number.POSITIVE_INFINITY
 
   constructor(startedMs: number = Date.now()) {
@@ -46,7 +49,7 @@ export class RecentHistory {
     this.brokers[at] = rest
   }
 
-  /** The samples of the brokers that still include the traffic of topics. */
+  /** The newest broker samples, which still include per-topic traffic. */
   get brokersWithTraffic(): BrokersRecord[] {
     return this.brokers.slice(1 - maxWithTraffic)
   }
@@ -58,7 +61,7 @@ export class RecentHistory {
   }
 }
 
-/** Returns the oldest items if they were dropped to make room. */
+/** Appends an item to a bounded list, and returns the old items that were dropped to make room. */
 function append<T>(list: T[], item: T, max: number): T[] {
   list.push(item)
   return list.length > max * 1.1 ? list.splice(0, list.length - max) : []

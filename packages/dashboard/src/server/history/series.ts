@@ -63,7 +63,7 @@ function availabilityIn(steps: readonly Step[]): ClusterSeries['availability'] {
     if (now?.canary === undefined || before?.canary === undefined) return null
     const checks = now.canary.checks - before.canary.checks
     const failures = now.canary.failures - before.canary.failures
-    // The counters start from zero when the monitor restarts.
+    // Skip this interval if it has no checks, or if a restart of the monitor has reset the counters.
     if (checks <= 0 || failures < 0 || failures > checks) return null
     total.checks += checks
     total.failures += failures

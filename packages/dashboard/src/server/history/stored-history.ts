@@ -26,10 +26,10 @@ const readTimeoutMs = 30_000
 const publishedWithinMs = 10 * 60_000
 /** Ranges whose log entries stay in memory, so that a search in them is fast. */
 const rememberedRanges = 4
-/** Charts whose points stay in memory, and the number of points of each. */
+/** The maximum number of cached charts, and of cached points per chart. */
 const rememberedCharts = 32
 const rememberedPoints = 400
-/** The monitor publishes its samples in batches, so a point may still get samples for this long. */
+/** How long samples for a chart point may still arrive, because the monitor publishes samples in batches. */
 const settleMs = 15_000
 /** A point without samples is read again after this time, because the monitor publishes its backlog after an outage. */
 const recheckEmptyMs = 300_000
@@ -102,7 +102,10 @@ export class StoredHistory {
     )
   }
 
-  /** Returns the samples of all points in a range, oldest first. `chart` distinguishes the charts of one topic. */
+  /**
+   * Returns the samples for all chart points in a range, oldest first. `chart` is the cache key that
+   * distinguishes charts read from the same topic.
+   */
   async #points<T extends { ts: number }>(
     topic: string,
     chart: string,
@@ -140,7 +143,10 @@ export class StoredHistory {
     return [...points.values()].flat().sort((a, b) => a.ts - b.ts)
   }
 
-  /** Reads the sample that `pick` chooses within a step. Other records can lie in between, so a point may need several reads. */
+  /**
+   * Returns a function that reads one sample per chart point, chosen by `pick`. The partition also contains
+   * unrelated records, so a point may need several fetches.
+   */
   #pickingOne<T>(
     stepMs: number,
     key: Buffer | null,
@@ -159,12 +165,12 @@ export class StoredHistory {
     }
   }
 
-  /** The transitions of alerts in that time. One may be there twice. */
+  /** Returns the alert transitions in a time range. The result may contain duplicates. */
   transitions(range: TimeRange): Promise<AlertRecord[]> {
     return this.#between<AlertRecord>('alerts-history', range, maxAlerts)
   }
 
-  /** One sample of each server for every point of a chart, and one before the first. */
+  /** Returns a sample of each server for every chart point, including an extra point before the range. */
   servers(range: TimeRange, stepMs: number): Promise<MetricsRecord[]> {
     return this.#points('zookeeper-metrics', '', range, stepMs, async (position, time) => {
       const samples: MetricsRecord[] = []
@@ -174,7 +180,8 @@ export class StoredHistory {
         const count = (seen.get(sample.server) ?? 0) + 1
         seen.set(sample.server, count)
         if (count === 1) samples.push(sample)
-        // Samples of servers that do not answer are rarer, but by now there was a sample of each server.
+        // Unresponsive servers are sampled less often, but once any server has four samples, every server has
+        // appeared at least once.
         if (count === 4) break
       }
       return samples

@@ -38,7 +38,9 @@ const maxStatusAgeMs = 5_000
  * takes precedence over its topics, which are stale whenever the brokers are in trouble. Pure.
  */
 export class LiveState {
-  /** The names of the ZooKeeper servers that ran Vivarium when they last served. */
+  /**
+   * The names of the ZooKeeper servers that identified themselves as Vivarium when they were last serving.
+   */
   readonly vivariumServers: Set<string> = new Set()
   readonly #cluster: string
   readonly #isReadOnly: boolean
@@ -86,7 +88,10 @@ export class LiveState {
     return this.#servers.size === 0 ? this.#brokers === null : this.#samples.length === 0
   }
 
-  /** Without ZooKeeper there are only samples of brokers, whose interval grows by a millisecond for each partition. */
+  /**
+   * The extra time to wait for a sample in a cluster without ZooKeeper. Only brokers are sampled there, at an
+   * interval that grows by a millisecond per partition.
+   */
   get sampleDelayMs(): number {
     return this.#servers.size === 0 ? 6_000 + (this.#brokers?.partitions ?? 0) : 0
   }

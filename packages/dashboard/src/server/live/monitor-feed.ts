@@ -13,14 +13,17 @@ const fetchMaxWaitMs = 5_000
 const statusMs = 1_000
 /** Without a record for this long, the topics count as stale. */
 const staleMs = 15_000
-/** The topics reach further back than the journal, so they get this long to go first. */
+/**
+ * At startup, wait this long before reading the monitor's journal, so that the longer history in the topics
+ * loads first.
+ */
 const headStartMs = 5_000
 
 type Source = 'topic' | 'journal'
 
 export interface FeedOptions {
   cluster: Cluster
-  /** null if dashboard.json does not name the monitor. */
+  /** The client for the monitor's HTTP API; null if `monitor` is not set in dashboard.json. */
   monitor: MonitorClient | null
   state: LiveState
   recent: RecentHistory
@@ -29,7 +32,10 @@ export interface FeedOptions {
   signal: AbortSignal
 }
 
-/** Feeds the live state and the recent history from the monitor's topics, and from the monitor itself, which needs no Kafka. */
+/**
+ * Updates the live state and the recent history from two sources: the monitor's Kafka topics, and the
+ * monitor's HTTP API, which works while Kafka is down.
+ */
 export class MonitorFeed {
   readonly #options: FeedOptions
   /** The newest sample of each server and of the brokers. */
@@ -64,7 +70,10 @@ export class MonitorFeed {
     }
   }
 
-  /** Asks the monitor while a page is open, or the topics are stale. */
+  /**
+   * Polls the monitor over HTTP while a browser has the dashboard open, or while the monitor's topics are
+   * stale.
+   */
   async followMonitor(isPageOpen: () => boolean): Promise<void> {
     const { monitor, state, clock, log, signal } = this.#options
     const startedMs = clock.monotonicMs()
@@ -89,10 +98,10 @@ export class MonitorFeed {
     }
   }
 
-  /** Returns why the journal cannot be read, or null. */
+  /** Reads new entries from the monitor's journal. Returns an error message, or null on success. */
   async #readJournal(monitor: MonitorClient): Promise<string | null> {
     try {
-      // A longer backlog continues in the next round, so that the status stays fresh.
+      // Limit the journal pages per poll, so that a long backlog does not delay status updates.
       for (let pages = 0, hasMore = true; hasMore && pages < 8; pages++) {
         const page = await monitor.journal(this.#cursor)
         for (const entry of page.entries) this.#take(entry, 'journal')
@@ -149,7 +158,10 @@ export class MonitorFeed {
     }
   }
 
-  /** Both sources have the same samples. Within one, an earlier time is new, too: the monitor's clock was set back. */
+  /**
+   * Detects samples that have already arrived from the other source (topic or journal). An older timestamp
+   * from the same source still counts as new, because it means that the monitor's clock was set back.
+   */
   #isNew(key: string, ts: number, source: Source): boolean {
     const newest = this.#newest.get(key)
     if (newest !== undefined && newest.source !== source && ts <= newest.ts) return false

@@ -1,7 +1,9 @@
 import type { DiskLoad } from '@vivarium/broker/internal/planner'
 import type { LogDirectory } from '@vivarium/kafka-client'
 
-/** Plans fill a disk to at most this percentage, as the controller's plans do by default. */
+/**
+ * A reassignment plan may fill a disk up to this percentage. The controller uses the same limit by default.
+ */
 export const maxDiskPercent = 90
 
 /**

@@ -158,17 +158,19 @@ export class Moves {
     background(watch(), () => {})
   }
 
-  /** The brokers of the last metadata, except drained ones. */
+  /**
+   * Returns the brokers that may receive replicas: all brokers in the latest metadata that are not drained.
+   */
   async #targets(): Promise<Target[]> {
     const cluster = this.#cluster
     const { controllerId } = cluster
     const canDrain = (await cluster.connection(controllerId)).versions.has(rebalance.key)
     const drained = canDrain ? (await cluster.broker(controllerId, rebalance, {})).drained : []
-    // Without racks, replicas at least stay on different machines.
+    // If a broker has no rack, use its host as the rack, so that replicas are placed on different machines.
     const all = [...cluster.brokers].map(([id, { rack, host }]) => ({ id, rack: rack ?? host }))
     const targets = all.filter(({ id }) => !drained.includes(id))
     const reports = await Promise.allSettled(targets.map(({ id }) => this.#admin.describeLogDirs(id, null)))
-    // As with the sizes of partitions, the plan does without the figures of a broker that does not report them.
+    // If a broker does not report its log directories, plan without a disk limit for that broker.
     return reports.map((report, index) => ({
       ...targets[index]!,
       disks: report.status === 'fulfilled' ? disksOf(report.value) : [],

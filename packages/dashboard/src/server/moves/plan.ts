@@ -21,7 +21,8 @@ export function planBalance(partitions: Partitions, brokers: Brokers, by: 'size'
 export function planEmptying(partitions: Partitions, brokers: Brokers, broker: number): MovePlan {
   const others = brokers.filter(({ id }) => id !== broker)
   const planner = new Planner(partitions, others).drain([broker])
-  // A partition that already has a replica on every other broker stays for another reason than space.
+  // Report a lack of space only if another broker could have taken the replica, that is, if some broker does
+  // not host the partition yet.
   const stranded = planner
     .strandedOn([broker])
     .find(({ replicas }) => others.some(({ id }) => !replicas.includes(id)))

@@ -12,7 +12,7 @@ const maxPatterns = 100
 const loops = new Set(['all', 'exists', 'exists_one', 'filter'])
 /** These macros can double a value at each use, and so exhaust the memory. */
 const unboundedMacros = new Set(['map', 'bind'])
-/** CEL's constants, which would hide the fields of these names. */
+/** The names of CEL's built-in constants, which would shadow record fields with the same names. */
 const constants = new Set([
   ...['bool', 'bytes', 'double', 'int', 'list', 'map', 'null_type', 'string', 'type', 'uint'],
   ...['cel', 'google', 'optional'],
@@ -83,7 +83,10 @@ export function compileExpression(typed: string): (record: ScannedRecord) => boo
   }
 }
 
-/** Prefixes fields such as `namespace` and `package`, whose names CEL reserves but does not use. */
+/**
+ * Adds the prefix `value.` to field names that are reserved words in CEL, such as `namespace` and `package`,
+ * so that the expression parses.
+ */
 function withReservedWordsAsFields(source: string): string {
   try {
     environment.parse(source)
@@ -95,7 +98,10 @@ function withReservedWordsAsFields(source: string): string {
   }
 }
 
-/** The nodes below this one in which the name of a constant does not mean a field. */
+/**
+ * Returns the descendants of `node` in which a name such as `string` does not refer to a record field, as in
+ * `type(x) == string`.
+ */
 function nonFieldsBelow(node: ASTNode): ASTNode[] {
   if (node.op === '==' || node.op === '!=' || node.op === 'in') {
     const isTypeCall = (side: ASTNode) => side.op === 'call' && side.args[0] === 'type'

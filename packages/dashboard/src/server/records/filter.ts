@@ -20,7 +20,7 @@ export class Filter {
   #failures = 0
   #firstFailure = ''
 
-  /** Unless `id` is empty, only records that contain it as a whole match. */
+  /** If `id` is not empty, a record must also contain `id` as an entire key, header, field or word. */
   constructor(search: string, id = '') {
     const idTests = id === '' ? [] : [havingId(id)]
     this.requiredTexts = id === '' || id.includes('*') ? [] : [id]
@@ -95,7 +95,10 @@ function containing(word: string): Test {
     headers.some(([name, content]) => name.toLowerCase().includes(wanted) || has(content))
 }
 
-/** Matches a whole key, header or JSON field. In other text, the id must not be part of a longer one. */
+/**
+ * Matches records in which the id is an entire key, header or JSON field. In plain text, the id must appear
+ * as a whole word.
+ */
 function havingId(id: string): Test {
   const bytes = Buffer.from(id)
   const literal = id.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
@@ -132,14 +135,17 @@ function havingField(path: readonly string[], wanted: string): Test {
     const field = fieldOf(record)
     if (number === null || (typeof field !== 'number' && typeof field !== 'bigint'))
       return textOfField(field) === wanted
-    // The exact parse is slow, so the rounded numbers are compared first.
+    // Lossless parsing is slow, so compare the floating-point values first.
     return (
       Number(field) === Number(wanted) && normalizedNumber(textOfField(fieldOf(record.exact))!) === number
     )
   }
 }
 
-/** One text for all spellings of a JSON number, such as `10.50` and `1.05e1`; null for other text. */
+/**
+ * Returns a canonical form of a JSON number, so that `10.50` equals `1.05e1`. Returns null if the text is not
+ * a number.
+ */
 function normalizedNumber(text: string): string | null {
   const [, sign, whole, fraction = '', exponent = '0'] =
     /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text) ?? []

@@ -96,8 +96,8 @@ const page = 'docs/guides/record-browser.md'
 const maxDepth = 16
 
 /**
- * Reads the `.proto` files below a directory, and its `formats.json`. A file that cannot be compiled costs only its own formats. Rejects
- * with a ConfigError if `formats.json` is wrong.
+ * Loads the `.proto` files and the `formats.json` in a directory. A `.proto` file that does not compile is
+ * skipped, and the other files still load. Rejects with a ConfigError if `formats.json` is invalid.
  */
 export async function loadFormats(disk: Disk, directory: string | undefined, log: Log): Promise<Formats> {
   if (directory === undefined) return new Formats()
@@ -147,7 +147,7 @@ async function loadProtoFiles(disk: Disk, directory: string) {
       return []
     }
   })
-  // An `Any` may hold a message of any file.
+  // All files share one type registry, because an `Any` field may contain a message from any file.
   const registry = createRegistry(...types)
   const messages = types.map(
     (type): Format => ({
@@ -158,7 +158,10 @@ async function loadProtoFiles(disk: Disk, directory: string) {
   return { messages, problems }
 }
 
-/** The files by the names under which others import them. The directory need not be the root that those names start from. */
+/**
+ * Maps each import path to the source of its `.proto` file. Paths are matched by suffix, because the
+ * configured directory may differ from the import root.
+ */
 function importable(sources: ReadonlyMap<string, string>): Map<string, string> {
   const found = new Map(sources)
   for (const source of sources.values())

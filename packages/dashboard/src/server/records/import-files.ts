@@ -14,7 +14,10 @@ export interface FileRecord {
   transaction?: unknown
   /** Fields or columns that are no part of the record. */
   ignored?: readonly string[]
-  /** The line is not from an export, but its key or value has the shape of an exported one. */
+  /**
+   * True if the key or value looks like the wrapper that exports use, such as `{"text": …}`, although the
+   * line is not from an export.
+   */
   isAmbiguous?: boolean
 }
 
@@ -110,7 +113,8 @@ function jsonRecord(line: number, text: string): FileRecord {
     )
   if (record.isMasked === true) throw new Error(maskedProblem)
   const { key = null, value, headers = [], partition, ts, transaction } = record
-  // Elsewhere, `{"text": "hello"}` is the user's own JSON.
+  // Only exports wrap their contents. In other files, `{"text": "hello"}` is the user's own JSON and is
+  // imported unchanged.
   const isExport = 'offset' in record && 'size' in record
   return {
     line,

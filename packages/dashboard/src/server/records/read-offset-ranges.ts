@@ -9,7 +9,10 @@ export interface OffsetRange extends PartitionOffset {
   end: number
 }
 
-/** Reads each range to its end. The last records of a range may lie behind it. */
+/**
+ * Reads the records in each offset range. The last fetch of a range may include records beyond the range's
+ * end.
+ */
 export async function* readOffsetRanges(
   cluster: Cluster,
   ranges: readonly OffsetRange[],

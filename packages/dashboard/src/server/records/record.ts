@@ -33,7 +33,10 @@ export class ScannedRecord {
     this.#parse = parse
   }
 
-  /** The same record with its numbers as they are written, to show them. They cannot be used for arithmetic. */
+  /**
+   * The same record, parsed so that numbers keep all their digits. These numbers are for display and do not
+   * support arithmetic.
+   */
   get exact(): ScannedRecord {
     this.#exact ??= new ScannedRecord(this.metadata, this.visible, parseLossless)
     return this.#exact

@@ -6,11 +6,17 @@ import type { Silences } from '../alerts/silences.ts'
 import { RequestError } from '../http.ts'
 import { may, visitOf } from '../users/permissions.ts'
 
-/** An acknowledgement ends with its alert, and after this time at the latest. */
+/**
+ * The maximum lifetime of an acknowledgement. Normally, an acknowledgement ends earlier, when its alert
+ * resolves.
+ */
 const acknowledgedMinutes = 30 * 24 * 60
 
 export function incidentRoutes(incidents: Incidents, silences: Silences) {
-  /** The keys that acknowledge an alert, and those of its causes that the user may acknowledge. */
+  /**
+   * Returns the acknowledgement keys for an alert and for each of its causes that the user is allowed to
+   * acknowledge.
+   */
   const keysOf = async (c: Context, id: string) => {
     const { user } = visitOf(c)
     const { alert, causes, isOpen } = await incidents.diagnose(id)

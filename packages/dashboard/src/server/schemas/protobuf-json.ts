@@ -8,8 +8,9 @@ import {
 } from '@bufbuild/protobuf'
 import { type ReflectList, type ReflectMap, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
 
-// Converts messages to JSON and back, field by field under the names of the schema. Unlike Protobuf's own JSON mapping, this treats
-// well-known types like any others, so that a value which that mapping refuses, such as a timestamp in the year 10000, can be read.
+// Converts Protobuf messages to and from JSON, using the field names of the schema. Unlike the standard JSON
+// mapping, this module treats well-known types as ordinary messages. It can therefore show values that the
+// standard mapping rejects, such as a timestamp in the year 10000.
 
 const longs = [
   ScalarType.INT64,
@@ -104,7 +105,10 @@ export function encodeFromJson(type: DescMessage, json: unknown, registry: Regis
   return toBinary(type, messageOf(type, json, '').message)
 }
 
-/** Leaves a value that does not fit as it is, for the library to refuse. */
+/**
+ * Converts a JSON value to a Protobuf scalar. Invalid values are not reported here, because the Protobuf
+ * library rejects them later.
+ */
 function scalarOf(type: ScalarType, value: unknown): unknown {
   if (type === ScalarType.STRING) return typeof value === 'object' ? value : String(value)
   if (longs.includes(type)) return /^-?\d+$/.test(String(value)) ? BigInt(value as string) : null

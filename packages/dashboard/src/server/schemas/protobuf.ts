@@ -19,7 +19,7 @@ export function compileProto(
   const set = fromBinary(FileDescriptorSetSchema, descriptorSetOf(source, references))
   const names = new Set(set.file.map(({ name }) => name))
   const missing = new Set(set.file.flatMap(({ dependency }) => dependency.filter(name => !names.has(name))))
-  // A file that only defines options plays no part in decoding.
+  // Drop missing imports. An import that only defines options is not needed for decoding.
   for (const file of set.file) file.dependency = file.dependency.filter(name => names.has(name))
   try {
     const registry = createFileRegistry(set)

@@ -2,7 +2,9 @@ import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 
-/** The first or last offsets of partitions, or those at a time, by `partitionKey`. */
+/**
+ * Returns each partition's earliest offset, latest offset, or offset at a timestamp, keyed by `partitionKey`.
+ */
 export async function offsetsByKey(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

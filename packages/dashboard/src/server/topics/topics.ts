@@ -271,7 +271,8 @@ export class Topics {
   }
 
   async #settings(name: string): Promise<TopicDetails['settings']> {
-    // Without DescribeConfigs, the rest of the topic's page still works.
+    // If the DescribeConfigs permission is missing, return no configuration, so that the rest of the topic
+    // page still works.
     const configs = await this.#admin.describeConfigs({ type: 'topic', name }).catch((error: Error) => {
       if (error instanceof ServerError && error.code === errorCode.TOPIC_AUTHORIZATION_FAILED) return []
       throw error

@@ -138,7 +138,8 @@ function hiddenFrom(user: User, action: string, values: Readonly<Record<string, 
     const kind = declared === 'topics' ? 'topic' : (declared as Kind)
     const isName = (text: string) => text !== '' && !(declared === 'topics' && text.includes('*'))
     const text = shown(values[field!])
-    // Some requests take several topics. Their names contain no commas, but those of groups and subjects may.
+    // Some requests take a comma-separated list of topics. Group and subject names may contain commas, so
+    // they are not split.
     for (const name of kind === 'topic' ? text.split(',').map(one => one.trim()) : [text])
       if (isName(name) && !mayUse(user, kind, name)) return `the ${kind} ${name} is not open to them`
   }

@@ -35,7 +35,10 @@ const schema = z.strictObject({
   proxy: z
     .strictObject({
       header: z.string().regex(/^[\w-]+$/, 'is not the name of a header'),
-      /** IP addresses or networks. Other machines could send the header themselves. */
+      /**
+       * The IP addresses or networks of the trusted proxies. The user header is accepted only from these
+       * addresses, because anyone else could forge it.
+       */
       addresses: z.array(z.string().min(1)).min(1),
       /** Role of users whom this file does not name. Without it, they may do nothing. */
       others: z.enum(roles).optional(),

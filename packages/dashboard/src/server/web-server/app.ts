@@ -55,7 +55,7 @@ export function createApp(options: {
   app.use(guard(options.guard))
   // Not for streams, whose parts have to arrive at once.
   app.use('/api/*', compress())
-  // nginx would hold back the parts of a stream until its buffer is full.
+  // Disable nginx's response buffering, which would delay streamed responses.
   app.use('/api/*', (c, next) => {
     c.header('x-accel-buffering', 'no')
     return next()

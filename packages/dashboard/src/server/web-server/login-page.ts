@@ -11,7 +11,7 @@ input { box-sizing: border-box; width: 100%; margin: 0.25rem 0 1rem; }
 button { border-color: transparent; background: light-dark(#0b6e63, #5cc9b8); color: light-dark(#ffffff, #08201d); font-weight: 600; }
 `
 
-/** Cookies are shared by all ports of a machine, so each dashboard needs its own name. */
+/** Browsers share cookies across all ports of a host, so each dashboard uses a different cookie name. */
 export function cookieOf(secret: string, isSecure: boolean, basePath: string) {
   return {
     cookie: `vivarium-${createHash('sha256').update(secret).digest('hex').slice(0, 8)}`,
@@ -20,8 +20,8 @@ export function cookieOf(secret: string, isSecure: boolean, basePath: string) {
 }
 
 /**
- * A link on another site, such as one in a notification, arrives without the cookie, which is `SameSite=Strict`. The page then loads
- * itself once more, and that request has it.
+ * Makes the login page reload once if the user came from another site, such as a notification. Browsers omit
+ * the `SameSite=Strict` session cookie on a cross-site request, but send it on the reload.
  */
 export function withRetry(c: Context, html: string): string {
   const isFromLink = c.req.method === 'GET' && c.req.header('sec-fetch-site') === 'cross-site'

@@ -17,10 +17,16 @@ const contentTypes: Record<string, string> = {
   '.svg': 'image/svg+xml',
 }
 
-/** Files are at the top or below `/assets/`. A dot elsewhere is part of a name, as in `/topics/shop.orders`. */
+/**
+ * Matches the paths of static files, which are in the root or under `/assets/`. Other paths with a dot, such
+ * as `/topics/shop.orders`, are pages.
+ */
 const filePath = /^\/(assets\/|[^/]*\.[^/]*$)/
 
-/** Serves the built front end. Every path that is not a file's is one of its views, so it gets `index.html`. */
+/**
+ * Serves the built front end. Any path that does not name a static file is a client-side route, and is
+ * answered with `index.html`.
+ */
 export class WebFiles {
   readonly #root: URL
   readonly #basePath: string
@@ -47,7 +53,8 @@ export class WebFiles {
     if (path === '/index.html') {
       if (this.#basePath === '' && /[^/]/.test(c.req.header('x-forwarded-prefix') ?? ''))
         return c.text(`The dashboard does not know the path at which it is served. ${publicUrlHint}`, 400)
-      // The build writes relative URLs, which would break on nested pages.
+      // Make the build's relative URLs absolute, because relative URLs would break on pages with nested
+      // paths.
       content = Buffer.from(Buffer.from(content).toString().replaceAll('="./', `="${this.#basePath}/`))
     }
     // The names of built files change with their content.

@@ -16,7 +16,7 @@ const connectTimeoutMs = 5_000
 
 const notAllowed = nullOn(errorCode.NOAUTH)
 const ignoreMissing = nullOn(errorCode.NONODE)
-/** A znode that is gone, or that the session may not read, counts as one without children. */
+/** Treats a deleted or unreadable znode as having no children. */
 const skipped = nullOn(errorCode.NONODE, errorCode.NOAUTH)
 const letters = [
   ['c', 4],

@@ -14,7 +14,7 @@ const lineColours = 5
 const shortestSeconds = 60
 /** Pixels; a shorter movement is a click. */
 const shortestDrag = 8
-/** Pixels within which the pointer is on a mark. */
+/** The maximum distance, in pixels, at which the pointer counts as hovering over a mark. */
 const markReach = 6
 const sync = uPlot.sync('vivarium')
 
@@ -26,7 +26,7 @@ export interface ChartProps {
   format: (value: number) => string
   /** First and last second to show. null: all of the data. */
   bounds: readonly [number, number] | null
-  /** Selects the events that the chart marks. Without it, the chart marks none. */
+  /** Selects the events to mark in the chart. By default, no events are marked. */
   concerns?: Concern | undefined
 }
 
@@ -47,7 +47,7 @@ export default function Chart({ title, names, data, format, bounds, concerns }: 
   const onPoint = ({ cursor, valToPos }: uPlot) => {
     setPointed(cursor.idx ?? null)
     const isNear = ({ ts }: ClusterEvent) => Math.abs(valToPos(ts / 1000, 'x') - cursor.left!) <= markReach
-    // Charts that only follow the crosshair of another do not repeat its text.
+    // All charts share the crosshair, but only the chart under the pointer shows the text of nearby marks.
     const near = holder.current?.matches(':hover') ? drawn.current.filter(isNear) : []
     setPointedMarks(
       near
@@ -253,7 +253,7 @@ function rangeOf(seconds: ArrayLike<number>, bounds: ChartProps['bounds']): [num
   const first = seconds[0] ?? now
   const last = seconds[seconds.length - 1] ?? now
   if (bounds === null) return [Math.min(first, last - shortestSeconds), last]
-  // A single moment has no extent to which the axis could be fitted.
+  // The axis cannot be fitted to a single sample, so show the whole selected range.
   if (last - first < 1) return [...bounds]
   const end = Math.min(bounds[1], Math.max(last, now))
   return [Math.max(bounds[0], Math.min(first, end - shortestSeconds)), end]

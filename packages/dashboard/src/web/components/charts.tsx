@@ -24,7 +24,7 @@ export function useSeries<T>(
   )
 }
 
-/** Names the time that the charts below cover, and shows the events of that time. */
+/** A heading that names the time range of the charts below it, followed by the events in that range. */
 export function ChartsHeading({ subject }: { subject?: string }) {
   return (
     <>

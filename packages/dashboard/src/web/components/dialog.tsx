@@ -37,7 +37,7 @@ export function Dialogs() {
   )
 }
 
-/** Opens a dialog. Users who lack the role that it `needs` do not see it. */
+/** A button that opens a dialog. The button is hidden from users who lack the role given in `needs`. */
 export function DialogButton(
   props: ComponentProps<'button'> & { text: string; dialog: VNode; needs?: 'write' | 'administer' },
 ) {

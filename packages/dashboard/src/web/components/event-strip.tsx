@@ -7,7 +7,9 @@ import { range } from '../range.ts'
 import { Mark } from './mark.tsx'
 import { EventList } from './timeline.tsx'
 
-/** Events that are close in time share a slot, so that their marks never overlap. The window's width limits the slots. */
+/**
+ * The width of a slot in the event strip. Events in the same slot share a mark, so that marks never overlap.
+ */
 const pixelsPerSlot = 32
 const maxListed = 50
 const worstFirst: readonly State[] = ['bad', 'warn', 'good', 'unknown']
@@ -20,8 +22,9 @@ function stateOf({ kind, severity }: ClusterEvent): State {
 }
 
 /**
- * Shows the alerts, restarts and elections of the charts' time on one line, which unfolds into a list. `liveMs` is the
- * length of that time unless the user has chosen a range. With `subject`, only the events about that subject are shown.
+ * Shows the alerts, restarts and elections in the charts' time range as a strip that expands into a list.
+ * `liveMs` is the default length of the range. If `subject` is given, only events about that subject are
+ * shown.
  */
 export function EventStrip({ subject, liveMs }: { subject?: string | undefined; liveMs: number }) {
   const bounds = range.value?.bounds()

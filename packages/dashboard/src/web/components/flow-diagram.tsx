@@ -19,8 +19,9 @@ interface Point {
 }
 
 /**
- * The flow from left to right. The figures are in the nodes, and the width of an edge shows its rate. Pointing at a node
- * highlights its edges. The layout changes only with the shape of the graph and the window, not with the figures.
+ * Draws the data flow from left to right. Nodes show their metrics, and the width of an edge shows its rate.
+ * Hovering over a node highlights its edges. The layout depends only on the graph's structure and the window
+ * size, so nodes stay in place when metrics change.
  */
 export default function FlowDiagram({ nodes, edges }: Pick<FlowMap, 'nodes' | 'edges'>) {
   const element = useRef<HTMLDivElement>(null)
@@ -147,7 +148,8 @@ function pathOf(from: Point, points: readonly Point[], to: Point): string {
   const shift = half < 0 ? nodeSize.height / 4 : 0
   const way = [
     { x: from.x + half, y: from.y + shift },
-    // Every second point lies in a column that the edge crosses. The edge passes straight between the nodes there.
+    // Every second layout point lies in a column of nodes. Cross that column horizontally, so that the edge
+    // does not overlap a node.
     ...points
       .slice(1, -1)
       .filter((_, at) => at % 2 === 1)

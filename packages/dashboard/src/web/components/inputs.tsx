@@ -17,7 +17,7 @@ export function Checkbox(props: {
   )
 }
 
-/** Sets the parameter `name` of the URL to `true`, or removes it. */
+/** A checkbox bound to the URL parameter `name`, which is `true` when checked and absent otherwise. */
 export function ParamCheckbox({ name, ...rest }: { name: string; label: string; title?: string }) {
   const onChange = (isChecked: boolean) => setParams({ [name]: isChecked ? 'true' : '' })
   return <Checkbox {...rest} checked={param(name) === 'true'} onChange={onChange} />
@@ -29,7 +29,7 @@ interface Choice<Value extends string> {
   onChange(value: NoInfer<Value>): void
 }
 
-/** `label` is for screen readers. */
+/** A drop-down list. `label` is its name for screen readers. */
 export function Select<Value extends string>(props: Choice<Value> & { label?: string }) {
   const { label, value, options, onChange } = props
   return (
@@ -43,7 +43,7 @@ export function Select<Value extends string>(props: Choice<Value> & { label?: st
   )
 }
 
-/** Sets the parameter `name` of the URL. */
+/** A drop-down list that stores its value in the URL parameter `name`. */
 export function ParamSelect(props: Omit<Choice<string>, 'onChange'> & { name: string; label: string }) {
   return <Select {...props} onChange={value => setParams({ [props.name]: value })} />
 }

@@ -1,6 +1,8 @@
 import { useMemo, useState } from 'preact/hooks'
 
-/** Longer JSON gets neither colours nor folds, which would take thousands of elements. */
+/**
+ * JSON longer than this is shown without highlighting or folding, which would need thousands of DOM elements.
+ */
 const maxLength = 100_000
 const token = /("(?:[^"\\]|\\.)*"?)(\s*:)?|-?\d[\d.eE+-]*|\b(?:true|false|null)\b/g
 

@@ -1,13 +1,16 @@
 import { useState } from 'preact/hooks'
 
-/** Apache's brokers log whole requests, which can fill a screen. */
+/** Longer messages are truncated, because Apache Kafka logs whole requests, which can fill a screen. */
 const maxLength = 520
 
 export function shortened(message: string): string {
   return message.length > maxLength ? `${message.slice(0, maxLength)} …` : message
 }
 
-/** A log message with the first line of its stack trace, which often has the reason. The rest is rendered on request. */
+/**
+ * Shows a log message and the first line of its stack trace. The full text is rendered when the user expands
+ * the entry.
+ */
 export function LogText({ message, stack = '' }: { message: string; stack?: string | undefined }) {
   const [isOpen, setOpen] = useState(false)
   const [reason = ''] = stack.split('\n', 1)

@@ -74,7 +74,7 @@ export function Scroll({ label, children }: { label: string; children: Component
   )
 }
 
-/** An entry of a definition list. It is left out without `children`. */
+/** An entry of a definition list. Renders nothing if `children` is undefined. */
 export function Fact(props: { name: string; isCode?: boolean; children: ComponentChildren }) {
   return props.children === undefined ? null : (
     <div>
@@ -84,7 +84,7 @@ export function Fact(props: { name: string; isCode?: boolean; children: Componen
   )
 }
 
-/** The key figures of a page in a row, by their names. */
+/** Shows a page's key figures in a row, each with its label. */
 export function Figures({ figures }: { figures: Record<string, ComponentChildren> }) {
   return (
     <dl class="figures">

@@ -5,12 +5,15 @@ import { Scroll } from './page.tsx'
 type Column<Row> = [title: string, cell: (row: Row) => ComponentChildren, classes?: string]
 
 export function Table<Row>(props: {
-  /** Makes the table scroll sideways, in a region with this name. */
+  /** If set, the table is wrapped in a horizontally scrolling region with this accessible name. */
   label?: string
   class?: string
   rows: readonly Row[]
   keyOf(row: NoInfer<Row>, index: number): string | number
-  /** The first column has the row headers, unless the table `isPlain`. `false` leaves a column out. */
+  /**
+   * The table's columns; `false` entries are skipped. The first column contains row headers, unless `isPlain`
+   * is set.
+   */
   columns: (Column<NoInfer<Row>> | false)[]
   isPlain?: boolean
   tooltipOf?(row: Row): string
@@ -51,7 +54,7 @@ export function Table<Row>(props: {
   return label === undefined ? table : <Scroll label={label}>{table}</Scroll>
 }
 
-/** The link of a row, to which the keys `j` and `k` move. */
+/** The main link of a table row. The `j` and `k` keys move the focus between these links. */
 export function RowLink({ to, children }: { to: readonly string[]; children: ComponentChildren }) {
   return (
     <a href={href(to)} data-row>

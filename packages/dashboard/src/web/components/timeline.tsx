@@ -15,7 +15,7 @@ const labels: Record<ClusterEvent['kind'], string> = {
   config: 'Config',
 }
 
-/** The key events of an incident. Everything else that happened in that time is folded. */
+/** Lists the key events of an incident. The remaining events are in a collapsed section. */
 export function Timeline({ id, timeline, omitted, range }: Incident & { id: string }) {
   const others = timeline.filter(({ isKey }) => !isKey)
   return (

@@ -29,7 +29,7 @@ type Alert = Brief['alerts'][number]
 
 /** Alerts of one rule that are listed one by one. */
 const shownAlike = 5
-/** In minutes. */
+/** The durations offered for a silence, in minutes, with their labels. */
 const durations = [
   ['30', '30 minutes'],
   ['60', '1 hour'],
@@ -131,7 +131,7 @@ function Firing({ alert, follows, alike }: AlertEntry) {
   )
 }
 
-/** Says whether an alert is acknowledged or silenced, as the end of a sentence. */
+/** Returns a suffix such as `; acknowledged by alice` if the alert is acknowledged or silenced. */
 export function handlingOf(alert: Alert): string {
   const [acknowledgement, silence] = [acknowledgementOf(alert), silenceOf(alert)]
   return [

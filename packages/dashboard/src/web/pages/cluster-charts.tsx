@@ -15,7 +15,10 @@ export function useBrokers(): Asked<ClusterSeries> {
   return useSeries('brokers', query => ask(api.history.brokers.$get({ query })))
 }
 
-/** Whether the monitor reads the brokers' own metrics, or did in that time. Charts that need them are hidden otherwise. */
+/**
+ * Whether broker metrics are available, either now or in the selected time range. If not, the charts that
+ * need these metrics are hidden.
+ */
 function hasMetrics(brokers: ClusterSeries['brokers']): boolean {
   return readsMetrics() || brokers.some(({ values }) => values.bytesIn.some(value => value !== null))
 }

@@ -27,7 +27,7 @@ export function DeletedTopicList(asked: Asked<DeletedTopics>) {
 }
 
 interface NoticeHandler {
-  /** Receives the side effects of an undelete, such as a resumed drain. */
+  /** Called with notices about the side effects of restoring a topic, such as a broker drain that resumes. */
   onNotices(notices: string[]): void
 }
 

@@ -54,7 +54,7 @@ export function EnsembleCharts({ charts, error }: { charts: PastCharts | null; e
   )
 }
 
-/** The same for a page that has no other use for the samples. */
+/** A variant of `EnsembleCharts` that fetches its own samples. */
 export function OwnEnsembleCharts() {
   const { value, error } = useCharts()
   return <EnsembleCharts charts={value} error={error} />

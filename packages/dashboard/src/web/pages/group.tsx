@@ -75,7 +75,7 @@ function Unsubscribed({ group: { id, look, partitions } }: { group: GroupDetails
   ))
 }
 
-/** The samples of a group in the chosen time, or else in the last hour. */
+/** Fetches a group's samples for the selected time range, which defaults to the last hour. */
 export function useGroupHistory(id: string): Asked<PastGroup> {
   const chosen = range.value
   return useAnswer(

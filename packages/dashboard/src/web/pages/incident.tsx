@@ -23,10 +23,10 @@ const everyMs = 5_000
 const statusEveryMs = 1_000
 const crumbs = [{ text: 'Alerts', href: '/alerts' }]
 
-/** The page that notifications link to: the impact, the cause, and what happened around them. */
+/** The incident page, to which notifications link. It shows the impact, the cause and a timeline. */
 export function Incident({ id }: { id: string }) {
   const latest = useRef<Described | null>(null)
-  // The time after the end belongs to it, too.
+  // Keep polling for a while after the incident ends, because the page also shows the recovery.
   const isSettled = latest.current?.present === null && nowMs.value - latest.current.range.to > 60_000
   const interval = isSettled ? 0 : everyMs
   const { value: incident, error } = useAnswer(
@@ -81,7 +81,7 @@ export function Incident({ id }: { id: string }) {
   )
 }
 
-/** States the present first, and then the worst moment in the past tense. */
+/** The incident's headline: the current impact, followed by the worst impact so far. */
 function Headline(status: IncidentStatus) {
   const { alert, impact, isOpen, endsAt, worst } = status
   const { title, tone } = presentOf(status)
@@ -193,7 +193,10 @@ function StuckRecord({ topic, partition, offset }: NonNullable<Described['record
   )
 }
 
-/** A poison record often crashes the consumers, so the alert only says that the group is empty or keeps rebalancing. */
+/**
+ * Shows the next records of a stalled group. A poison record often crashes the consumers, in which case the
+ * alert only says that the group is empty or keeps rebalancing.
+ */
 function NextRecords({ id }: { id: string }) {
   const { value: group, error } = useAnswer(id, () => ask(api.groups[':id'].$get({ param: { id } })), everyMs)
   if (group === null) return <Problem text={error} />
@@ -205,7 +208,7 @@ function NextRecords({ id }: { id: string }) {
 function ChartsAbout({ cause }: { cause: IncidentStatus['alert'] }) {
   const { group, server, broker } = cause.labels
   if (group !== undefined) return <OfGroup id={group} />
-  // The rules about logs call a broker a server, too.
+  // Log-based alerts use the `server` label for brokers as well as for ZooKeeper servers.
   const isAboutKafka = broker !== undefined || server?.startsWith('broker-')
   return (
     <>

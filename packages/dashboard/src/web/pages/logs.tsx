@@ -15,7 +15,10 @@ import { range } from '../range.ts'
 
 type Level = 'INFO' | 'WARN' | 'ERROR'
 const liveMs = 2_000
-/** The list is redrawn with every update, so it starts short. The API returns 500 rows at most. */
+/**
+ * Rows are loaded in small steps, because every update redraws the whole list. The API returns at most 500
+ * rows.
+ */
 const rowsPerStep = 100
 const maxRows = 500
 const newest = { from: '0', to: '0' }

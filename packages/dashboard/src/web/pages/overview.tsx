@@ -31,7 +31,9 @@ const tiles = {
   consumers: { title: 'Consumer groups', unit: 'keeping up' },
 }
 
-/** The impact on clients, its causes, the state of each part, then charts of the recent past. */
+/**
+ * The overview page: the impact on clients and its causes, the health of each component, and recent charts.
+ */
 export function Overview() {
   const state = live.value
   if (state === null) return <PageHead title="Overview" />
@@ -125,7 +127,7 @@ function About() {
   )
 }
 
-/** `children` are the tiles of the cluster's parts. */
+/** The Kafka section of the overview. `children` are the status tiles of the cluster's components. */
 function KafkaOverview({ children }: { children: ComponentChildren }) {
   const asked = useBrokers()
   const canary = asked.value?.availability
@@ -188,7 +190,7 @@ function Tile(props: {
   return <li class={state}>{href === undefined ? <div>{content}</div> : <a href={href}>{content}</a>}</li>
 }
 
-/** How many of each part are healthy, and how many there are. */
+/** Returns the healthy count and the total count for each tile, such as servers, brokers and partitions. */
 function figuresOf({ servers, brokers: record, consumers }: Brief) {
   const sum = (verdicts: readonly (keyof Brief['consumers'])[]) =>
     verdicts.reduce((total, verdict) => total + (consumers[verdict]?.count ?? 0), 0)
@@ -218,7 +220,8 @@ function verdictOf(statements: readonly Statement[]): string {
   if (freshness.value.kind === 'old') return 'The present state is not known'
   const wrong = statements.filter(({ state }) => state === 'bad' || state === 'warn').length
   if (wrong > 0) return wrong === 1 ? 'One thing needs attention' : `${wrong} things need attention`
-  // Groups without members have an unknown state for good, which says nothing about the cluster.
+  // Ignore consumer groups here: a group without members stays in the unknown state even in a healthy
+  // cluster.
   return statements.some(({ state, href }) => state === 'unknown' && href !== '/groups')
     ? 'Sampling the cluster …'
     : 'The cluster is healthy'

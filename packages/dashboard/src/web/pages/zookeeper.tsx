@@ -129,7 +129,8 @@ function roleOf({ metrics }: ServerView) {
 
 function latencyOf({ name, metrics }: ServerView): string {
   const latest = samples.value.findLast(sample => sample.server === name && sample.latencyMs !== null)
-  // Without recent requests, or without `mntr`, only the mean since the server's start is known.
+  // Fall back to the mean latency since the server started if there were no recent requests, or if `mntr` is
+  // disabled.
   return metrics?.role === 'down' ? '–' : ms(latest?.latencyMs ?? metrics?.values.avg_latency)
 }
 

@@ -20,7 +20,7 @@ import { fieldColumns, isLive, selection, urlOf } from './view.ts'
 const debounceMs = 300
 const maxLimit = 1000
 
-/** The record browser of a topic. Mount a new one for another topic. */
+/** The record browser for a topic. The component must be remounted when the topic changes. */
 export function Records({ topic, partitions }: { topic: string; partitions: number }) {
   const [stream] = useState(() => new RecordStream(topic))
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set())
