@@ -1,4 +1,4 @@
-// Addresses with the placeholders `{host}` and `{id}`, which stand for the address of any broker.
+// Address templates, in which `{host}` and `{id}` are replaced by a broker's host and id.
 import { z } from 'zod'
 
 /** Returns the schema of a template whose filled-in form must match `address`. */

@@ -1,4 +1,4 @@
-// Reads the certificates of monitor and dashboard from files, and again whenever they are renewed.
+// Loads the monitor's and the dashboard's certificates from files, and reloads them when they are renewed.
 import {
   type Clock,
   ConfigError,
@@ -32,7 +32,9 @@ export async function followClientCertificates(world: World, clients: Clients): 
   }
 }
 
-/** Like `followClientCertificates`, for a command that exits before a certificate is renewed. */
+/**
+ * Reads the client certificates once, without watching for renewals. Short-lived commands use this function.
+ */
 export async function readClientCertificates(disk: Disk, { client, store }: Clients): Promise<void> {
   for (const [name, access] of Object.entries({ client, 'store.client': store?.client })) {
     if (access?.tls === undefined) continue
@@ -41,7 +43,10 @@ export async function readClientCertificates(disk: Disk, { client, store }: Clie
   }
 }
 
-/** Returns the TLS of an HTTP server, and the timer that keeps it up to date. With `ca`, clients need a certificate. */
+/**
+ * Returns the TLS options for an HTTP server, and the timer that reloads renewed certificates. If `ca` is
+ * given, clients must present a certificate.
+ */
 export async function followServerCertificate(
   world: World,
   name: string,
@@ -63,7 +68,7 @@ export async function followServerCertificate(
 
 const isPem = (text: string) => text.includes('-----BEGIN ')
 
-/** Each value is PEM text, or the path of a file with it. */
+/** Resolves each value to PEM text. A value is either PEM text already, or the path of a PEM file. */
 async function readPemFiles<T extends Record<string, string | undefined>>(
   disk: Disk,
   name: string,
@@ -88,7 +93,7 @@ async function readPemFiles<T extends Record<string, string | undefined>>(
   return texts as T
 }
 
-/** Reads the key stores that the properties of Apache's ZooKeeper or Kafka clients name. */
+/** Reads the key stores and trust stores configured in Apache ZooKeeper or Kafka client properties. */
 async function readStores(disk: Disk, stores: Readonly<Record<string, string>>) {
   const readFile = (path: string) => disk.readFile(path)
   const properties = new Map(

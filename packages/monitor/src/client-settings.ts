@@ -1,4 +1,4 @@
-/** The credentials with which monitor and dashboard connect, as their files hold them. */
+/** Schemas for the client credentials in monitor.json and dashboard.json. */
 import { oauthTokens } from '@vivarium/kafka-client'
 import { isPrivateUrl } from '@vivarium/kafka-protocol'
 import { z } from 'zod'
@@ -8,7 +8,7 @@ const certificates = {
   ca: z.string().optional(),
   cert: z.string().optional(),
   key: z.string().optional(),
-  /** The client properties that name the key stores from which the three are renewed. */
+  /** Java client properties that point to the key stores from which `ca`, `cert` and `key` are reloaded. */
   stores: z.record(z.string(), z.string()).optional(),
 }
 const tlsVersion = z.enum(['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3']).optional()
@@ -73,7 +73,7 @@ export const zooKeeperClient = z
 export type KafkaClientSettings = z.infer<typeof kafkaClient>
 export type ZooKeeperClientSettings = z.infer<typeof zooKeeperClient>
 
-/** All clients of a process share the tokens of an account. */
+/** Caches one token provider per OAuth account, so that all clients in this process share their tokens. */
 const tokens = new WeakMap<object, () => Promise<string>>()
 
 /** The options `tls` and `sasl` of a Kafka client. */
@@ -84,7 +84,7 @@ export function clientSecurity({ tls, sasl, kerberos, oauth }: KafkaClientSettin
   }
 }
 
-/** The certificates are read for each connection, because they are renewed in place. */
+/** Exposes the certificates through getters, so that each new connection picks up renewed certificates. */
 function connectOptions(tls: NonNullable<KafkaClientSettings['tls']>) {
   const { checksHost = true, stores: _, ...context } = tls
   const options = { ...context, ...(!checksHost && { checkServerIdentity: () => undefined }) }

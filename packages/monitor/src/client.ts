@@ -1,4 +1,5 @@
-// For the dashboard and the command line, which ask a running monitor. It loads none of the monitor's rules, so commands start quickly.
+// The client with which the dashboard and the CLI query a running monitor. This module does not import the
+// alert rules, so that commands start quickly.
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { json } from 'node:stream/consumers'
@@ -20,12 +21,15 @@ export async function readClientConfig(disk: Disk, path: string): Promise<Monito
 }
 
 interface Credentials {
-  /** A monitor with TLS accepts the certificate that the brokers accept. */
+  /** The Kafka client settings. Their TLS certificates are also used to connect to the monitor. */
   client?: KafkaClientSettings | undefined
   monitorToken?: string | undefined
 }
 
-/** Talks to the monitor without Kafka. Each method rejects with the reason if that fails. */
+/**
+ * A client for the monitor's HTTP API, which works while Kafka is down. Each method rejects if its request
+ * fails.
+ */
 export class MonitorClient {
   readonly #url: string
   readonly #options: Credentials
@@ -41,7 +45,7 @@ export class MonitorClient {
     return new URL(this.#url).host
   }
 
-  /** `known`: the version of the last status. */
+  /** Fetches the monitor's status. `known` is the version of the status that the caller already has. */
   status(known: string | null): Promise<MonitorStatus> {
     return this.#ask('GET', `/status?known=${encodeURIComponent(known ?? '')}`, 'servers')
   }
@@ -55,8 +59,8 @@ export class MonitorClient {
   }
 
   /**
-   * `list` is the name of an array that the response must contain. A response without it comes from another
-   * program on that port.
+   * Sends a request to the monitor. `list` names an array that the response must contain; this check detects
+   * a different program listening on the port.
    */
   async #ask<T>(method: string, path: string, list: string | null, body?: string): Promise<T> {
     const { client, monitorToken } = this.#options

@@ -25,8 +25,9 @@ const schema = z.strictObject({
     )
     .default([]),
   /**
-   * Logs and metrics of the brokers for which `brokers` names none. The monitor finds these brokers in the
-   * cluster's metadata, and replaces `{host}` with a broker's advertised host and `{id}` with its id.
+   * Default log and metrics addresses for brokers that have none configured in `brokers`. The monitor
+   * discovers these brokers from the cluster's metadata, and replaces `{host}` and `{id}` with each broker's
+   * advertised host and id.
    */
   otherBrokers: z
     .strictObject({
@@ -34,9 +35,15 @@ const schema = z.strictObject({
       logAddress: addressTemplate(channelAddress, '{host}:9181').optional(),
     })
     .optional(),
-  /** Whether to measure the end-to-end latency through each broker. That writes to a topic of the watched cluster. */
+  /**
+   * Whether to measure end-to-end latency through each broker. The measurement writes to a topic in the
+   * monitored cluster.
+   */
   canary: z.boolean().optional(),
-  /** The replication factor of the monitor's topics. By default 3, or the number of brokers while there are fewer. */
+  /**
+   * The replication factor of the monitor's topics. The default is 3, or the number of brokers if that is
+   * smaller.
+   */
   replicationFactor: z.number().int().min(1).max(99).optional(),
   stateDirectory: z.string(),
   /** Interval between two probes of a ZooKeeper server. */
@@ -44,21 +51,24 @@ const schema = z.strictObject({
   /** Grace period of planned restarts for all rules, unless `alertsFile` overrides it for a rule. */
   restartSeconds: z.number().min(0).optional(),
   /**
-   * Where to serve /status for the dashboard, /health and /ready. With `tls` (PEM strings or files), clients need a certificate signed
-   * by `ca`.
+   * The HTTP listener for /status, /health and /ready. `tls` takes PEM strings or file paths. If `tls.ca` is
+   * set, clients need a certificate signed by that CA.
    */
   http: z
     .strictObject({
       host: z.string().default('127.0.0.1'),
       port: z.number().int().min(1).max(65_535),
-      /** Lets a dashboard on another machine read logs and set silences here: its `monitorToken`. */
+      /**
+       * The secret with which a dashboard on another machine reads logs and sets silences. It must equal
+       * `monitorToken` in dashboard.json.
+       */
       token: z.string().min(16, 'is shorter than 16 characters').optional(),
       tls: z.strictObject({ certificate: z.string(), key: z.string(), ca: z.string().optional() }).optional(),
     })
     .optional(),
   /**
-   * Pairs this monitor with a second one. `addresses` has the other's `listen` address, and may have this monitor's, too, so that both
-   * can use one file.
+   * Runs two monitors as an active/standby pair. `addresses` must contain the peer's `listen` address. It may
+   * also contain this monitor's own address, so that both monitors can share a configuration file.
    */
   pair: z
     .strictObject({ listen: listenAddress, addresses: z.array(channelAddress).min(1).max(2) })
@@ -73,7 +83,10 @@ const schema = z.strictObject({
   alertsFile: z.string().optional(),
 })
 
-/** Settings of a monitor. It knows the servers only by their addresses and logs, so they can be Apache's. */
+/**
+ * The monitor's configuration. The monitor needs only the addresses and logs of the servers, so it also works
+ * with Apache ZooKeeper and Kafka.
+ */
 export type MonitorConfig = z.infer<typeof schema>
 
 /** Reads `monitor.json`. Rejects with ConfigError naming file, key, problem and fix. */
@@ -86,7 +99,10 @@ export function readConfig(disk: Disk, path: string): Promise<MonitorConfig> {
   )
 }
 
-/** In a cluster with credentials, logs and the second monitor must not be the open door. Call it if there is no secret. */
+/**
+ * Throws if a cluster that uses credentials would have unauthenticated connections for remote logs or the
+ * monitor pair. Call this function when no shared secret is configured.
+ */
 export function refuseOpenChannels(
   { client, zookeeper, pair, servers, brokers, otherBrokers }: MonitorConfig,
   where: string,

@@ -54,7 +54,10 @@ export function dashboardRequests(service: DashboardService, access: Access) {
     path === '/journal' || path === '/silences' ? answer(path, request, body) : null
 }
 
-/** Logs are confidential, and a silence hides an outage. Browsers send an origin with every POST, so no web page gets in. */
+/**
+ * Whether a request may read logs and set silences. Requests with an Origin header are always rejected:
+ * browsers add that header to every POST, so this blocks requests from web pages.
+ */
 function isTrusted({ authorization, remoteHost, origin }: Request, { token, tls }: Access): boolean {
   if (origin !== undefined) return false
   if (token === undefined) return tls?.ca !== undefined || /^(127\.|::1$)/.test(remoteHost)

@@ -1,4 +1,5 @@
-// Exports that only the dashboard needs. Its page bundles this, so nothing here may import a module of Node.
+// Exports for the dashboard only. This file is bundled for the browser, so it must not depend on Node.js
+// modules.
 
 export { explains, isLasting, isOutage } from './alerts/causes.ts'
 export {

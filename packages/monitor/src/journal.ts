@@ -10,9 +10,9 @@ interface Kinds {
 
 /** The monitor's response to `POST /journal`. */
 export interface JournalPage {
-  /** Oldest first. */
+  /** The records on this page, oldest first. */
   entries: { [K in keyof Kinds]: { kind: K; record: Kinds[K] } }[keyof Kinds][]
-  /** Asks for what follows. */
+  /** Pass this cursor in the next request to get the following entries. */
   cursor: string
   hasMore: boolean
 }
@@ -22,10 +22,16 @@ interface Entry {
   json: string
 }
 
-/** Each kind has its own limit, so that a flood of log entries does not displace the samples. */
+/**
+ * The size limit for each kind of record. Separate limits keep a flood of log entries from evicting the
+ * metric samples.
+ */
 const maxLength = 4 * 2 ** 20
 const maxPageLength = 2 ** 20
-/** More entries below WARN in one second of a log would only displace each other, and the warnings. The topic has them all. */
+/**
+ * The maximum number of entries below WARN that are kept per log and second, so that they do not evict
+ * warnings. The Kafka topic still receives all entries.
+ */
 const maxRoutinePerSecond = 1_000
 
 /** The newest records in memory, for a dashboard that cannot read them from Kafka. Pure. */
@@ -33,10 +39,10 @@ export class Journal {
   readonly #run: string
   readonly #kinds = new Map<keyof Kinds, { entries: Entry[]; length: number }>()
   #sequence = 0
-  /** The routine entries of each log in the second of its latest. */
+  /** For each log, the number of entries below WARN in its most recent second. */
   readonly #routine = new Map<string, { second: number; count: number }>()
 
-  /** `run` distinguishes this process from earlier ones, whose cursors mean nothing here. */
+  /** `run` identifies this monitor process, so that cursors issued before a restart are ignored. */
   constructor(run: string) {
     this.#run = run
   }
@@ -60,7 +66,7 @@ export class Journal {
     return ++this.#routine.get(server)!.count > maxRoutinePerSecond
   }
 
-  /** A `JournalPage` as JSON, with the entries after the cursor of an earlier one. */
+  /** Returns the entries after `cursor` as a JSON-encoded `JournalPage`. */
   read(cursor: string): string {
     const [run, sequence] = cursor.split(':')
     let last = run === this.#run ? Number(sequence) || 0 : 0

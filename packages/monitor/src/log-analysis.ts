@@ -29,10 +29,10 @@ export interface AnalysisOptions {
 }
 
 export interface TemplateCount {
-  /** The hash that the records in `zookeeper-logs` have. */
+  /** The hash of the message template, as it appears in the records of the `zookeeper-logs` topic. */
   template: string
   text: string
-  /** The level of its first entry. */
+  /** The log level of the first entry that matched this template. */
   level: string
   count: number
 }
@@ -45,25 +45,28 @@ export interface LogReport {
    */
   entries: number
   withStack: number
-  /** Entries whose layout does not mark where the message begins. */
+  /** The number of entries in which the parser had to guess where the message begins. */
   guessed: number
-  /** Entries that did not match the given pattern, and were parsed without it. */
+  /** The number of entries that did not match `logPattern` and were parsed by automatic layout detection. */
   mismatched: number
-  /** Entries of an unknown layout, which the monitor would publish as dead letters. */
+  /** The number of entries with an unknown layout, which the monitor would publish as dead letters. */
   unparsed: number
-  /** Entries of the garbage collector's log, which were skipped. */
+  /** The number of skipped garbage collector log entries. */
   gc: number
-  /** The parts of timestamps that the log leaves open. */
+  /** The parts of timestamps, such as the year, that the log omits and the parser had to assume. */
   assumed: NonNullable<Written['assumed']>[]
   firstMs: number | null
   lastMs: number | null
   levels: Record<string, number>
   /** The first entry of each level. */
   samples: LogRecord[]
-  /** The beginning of the first unparsed entries. */
+  /** Excerpts from the first few entries that could not be parsed. */
   unparsedSamples: { offset: number; text: string }[]
   templates: TemplateCount[]
-  /** Entries that no template counts, because the log has too many different ones. */
+  /**
+   * The number of entries missing from the template counts because the limit on distinct templates was
+   * reached.
+   */
   uncounted: number
   /** The first `maxAlerts` transitions. */
   alerts: { ts: number; state: AlertRecord['state']; rule: string; severity: Severity; summary: string }[]
@@ -84,7 +87,7 @@ const maxTextLength = 300
  */
 const aheadMs = 11 * 3_600_000
 
-/** Takes the bytes of a log in chunks. Its memory does not grow with the log. Pure. */
+/** Analyses a log chunk by chunk, in bounded memory and without I/O. */
 export class LogAnalysis {
   readonly #options: AnalysisOptions
   readonly #parser: LineParser
@@ -113,7 +116,7 @@ export class LogAnalysis {
     }
   }
 
-  /** Returns the records that these bytes complete. */
+  /** Processes the next chunk of the log, and returns records for the entries that are now complete. */
   push(chunk: Buffer): (LogRecord | DeadLetter)[] {
     const records: (LogRecord | DeadLetter)[] = []
     // Parse line by line, because each timestamp supplies the missing parts of the next timestamp.
@@ -175,7 +178,7 @@ export class LogAnalysis {
     if (record.guessed) report.guessed++
     report.firstMs = Math.min(report.firstMs ?? ts, ts)
     report.lastMs = Math.max(report.lastMs ?? ts, ts)
-    // A JSON layout may name any level.
+    // Limit the number of distinct levels, because a JSON log can contain arbitrary level names.
     const counted = this.#levels.has(level) || this.#levels.size < maxLevels ? level : 'OTHER'
     if (!this.#levels.has(counted)) report.samples.push(record)
     this.#levels.set(counted, (this.#levels.get(counted) ?? 0) + 1)
@@ -183,7 +186,7 @@ export class LogAnalysis {
     if (known !== undefined) known.count++
     else if (this.#templates.size >= maxCountedTemplates) report.uncounted++
     else {
-      // The copy does not keep the whole message in memory, as a slice would.
+      // Copy the text, because a string slice would keep the whole message in memory.
       const text = Buffer.from(templateTextOf(message).slice(0, maxTextLength)).toString()
       this.#templates.set(template, { template, text, level, count: 1 })
     }

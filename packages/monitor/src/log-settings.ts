@@ -43,7 +43,7 @@ const logPattern = z
 
 /** Where the monitor gets the log of a server or broker. */
 export const logSettings = {
-  /** A file on the monitor's machine. */
+  /** The path of a log file on the monitor's machine. */
   logFile: z.string().optional(),
   /** Where the server itself, or an agent, serves the log. */
   logAddress: channelAddress.optional(),
@@ -57,9 +57,14 @@ export const logSettings = {
           name => !Object.values<string>(topics).includes(name),
           'is a topic that the monitor writes; use another',
         ),
-      /** The shipper's name for the machine. Default: `name`, or the host in `address`. */
+      /**
+       * The host name that the shipper reports for this machine. Defaults to `name` or the host in `address`.
+       */
       host: z.string().min(1).optional(),
-      /** A part of the file's path, or of the name of the unit or container, if the machine ships other logs, too. */
+      /**
+       * Selects this log if the machine ships several logs: a substring of the file path, systemd unit or
+       * container name.
+       */
       source: z.string().min(1).optional(),
     })
     .optional(),

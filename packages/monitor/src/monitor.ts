@@ -26,7 +26,7 @@ const refreshMs = 10_000
 const saveMs = 30_000
 /** Maximum time for which shutdown waits for brokers that are already down. */
 const closeMs = 2_000
-/** Records that a monitor has sent before it went on standby may still arrive for this long. */
+/** How long a monitor's in-flight records may still reach Kafka after that monitor has gone on standby. */
 const inFlightMs = 5_000
 const stateVersion = 4
 const noReceiverWarning =

@@ -34,7 +34,7 @@ const endpoint = {
       ca: secret.optional(),
       cert: secret.optional(),
       key: secret.optional(),
-      /** The name in the receiver's certificate, if it is not the host of `url`. */
+      /** The host name expected in the receiver's certificate. Defaults to the host in `url`. */
       serverName: z.string().min(1).optional(),
       insecureSkipVerify: z.boolean().optional(),
     })
@@ -57,7 +57,10 @@ export const receiver = z
     from: z.string().optional(),
     to: z.array(z.string()).min(1).optional(),
     minimum: severity.default('info'),
-    /** Routes by label. In names, `*` stands for any text. */
+    /**
+     * Restricts this receiver to alerts with matching topics, groups and severities. In names, `*` is a
+     * wildcard.
+     */
     match: z
       .strictObject({
         topic: oneOrMore(z.string().min(1)),
@@ -65,7 +68,7 @@ export const receiver = z
         severity: oneOrMore(severity),
       })
       .optional(),
-    /** Interval between reminders while a critical alert fires and nobody has acknowledged it; 0: none. */
+    /** The interval between reminders for an unacknowledged critical alert. 0 disables reminders. */
     remindMinutes: z.number().min(0).optional(),
   })
   .refine(({ form, remindMinutes }) => form !== 'alertmanager-api' || remindMinutes === undefined, {

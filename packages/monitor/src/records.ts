@@ -33,8 +33,9 @@ export interface LogRecord {
   /** Parts that the template leaves out, in order. */
   params: string[]
   /**
-   * The entry's position, which a duplicate repeats. For a line from a shipper's topic, `file` is `kafka://topic/partition`, `offset`
-   * is the record's, and `line` counts the lines of a record that has several, from 1.
+   * The entry's position in its source, which consumers can use to detect duplicates. For an entry from a
+   * shipper's topic, `file` is `kafka://topic/partition` and `offset` is the Kafka offset. `line` is the
+   * 1-based line number within a multi-line record.
    */
   source: { kind: 'file'; file: string; offset: number; line?: number }
   /** The entry was longer than 64 KiB and was truncated. */
@@ -109,15 +110,27 @@ export interface BrokerStatus {
   isUp: boolean
   /** Why it counts as down. */
   error?: string
-  /** Set if it has crashed, and fast failover has fenced it. Checked only for brokers whose log the monitor does not get. */
+  /**
+   * Set if the broker crashed and was fenced by fast failover. Only checked for brokers whose logs are not
+   * collected.
+   */
   isFenced?: true
-  /** Set if it neither responds nor is registered. After a crash, it stays registered until its session expires. */
+  /**
+   * Set if the broker is unresponsive and no longer registered. A crashed broker stays registered until its
+   * session expires.
+   */
   hasLeft?: true
-  /** With KRaft: whether it also leads the controller quorum. */
+  /**
+   * Whether the broker is the controller. With KRaft, this means that the same node leads the controller
+   * quorum.
+   */
   isController: boolean
-  /** Records written to the partitions that it led. Only its increase is meaningful. Missing in records of earlier releases. */
+  /**
+   * A counter of the records written to partitions led by this broker. Only differences between samples are
+   * meaningful. Absent in records from earlier releases.
+   */
   written?: number
-  /** The time from a write to its read, in a partition that it leads. Missing without `canary`. */
+  /** The end-to-end latency through a partition that this broker leads. Absent unless `canary` is enabled. */
   canaryMs?: number
   /** Partitions that it leads, and partitions that it has a replica of. */
   leads: number
@@ -139,7 +152,7 @@ export interface BrokerStatus {
   certificateEndsMs?: number
   /** Partitions whose records were lost with a disk of the broker. */
   lostLogs: number
-  /** Time of the cluster's last complete backup. Missing if it has never had one. */
+  /** The time of the cluster's last complete backup. Absent if the cluster has never been backed up. */
   lastBackupMs?: number
   /** How long it has been unable to copy old segments to remote storage; missing if it has none, or does not report it. */
   remoteStalledSeconds?: number
@@ -155,7 +168,7 @@ export interface BrokerStatus {
   offlineLogDirs: number
   /** Missing if the broker's metrics cannot be read, and in records of earlier releases. */
   counters?: BrokerCounters
-  /** Missing if it reports none. */
+  /** The faults that the broker reports about itself. Absent if there are no faults. */
   faults?: BrokerFault[]
 }
 
@@ -218,10 +231,16 @@ export interface BrokerCounters {
 
 /** The controller quorum of a KRaft cluster. */
 export interface QuorumStatus {
-  /** null if there is an `error`, or the monitor may not describe the quorum. */
+  /**
+   * The id of the quorum's leader; null if `error` is set, or if the monitor is not authorized to describe
+   * the quorum.
+   */
   leaderId: number | null
   epoch: number
-  /** As last seen. `lag` is in records, and null if the voter has not fetched from this leader; `silentMs` is the time since it did. */
+  /**
+   * The last known state of each voter. `lag` is in records, and is null if the voter has not fetched from
+   * the current leader. `silentMs` is the time since the voter's last fetch.
+   */
   voters: { id: number; lag: number | null; silentMs: number }[]
   /** Why no leader can be reached. */
   error?: string
@@ -233,9 +252,12 @@ export interface BrokersRecord {
   cluster: string
   /** Every broker that is up or has replicas. */
   brokers: BrokerStatus[]
-  /** Only with KRaft. */
+  /** The state of the controller quorum. Present only for KRaft clusters. */
   quorum?: QuorumStatus
-  /** The lag of all consumer groups. Missing until they are sampled, and in records of earlier releases. */
+  /**
+   * The total lag of all consumer groups. Absent until the groups have been sampled, and in records from
+   * earlier releases.
+   */
   lag?: number
   topics: number
   /** How many of `topics` belong to the brokers, the monitor, the registry or the dashboard. Missing in records of earlier releases. */
@@ -348,15 +370,24 @@ export interface GroupRecord {
   verdict: GroupVerdict
   /** If the group is stuck: up to five of the committed offsets that do not advance. */
   stuck?: { topic: string; partition: number; offset: number }[]
-  /** For how long the group or a member has committed nothing although records wait, if that is unusual for it. */
+  /**
+   * How long the group or one of its members has had lag without committing. Set only if this pause is
+   * unusually long for the group.
+   */
   stalledMs?: number
-  /** The direction of the lag in the last minutes, and the rates behind it. Missing until the group has committed a few times. */
+  /**
+   * The recent direction of the lag, with the produce and consume rates. Absent until the group has committed
+   * a few times.
+   */
   trend?: { direction: 'growing' | 'steady' | 'shrinking'; writtenPerSecond: number; readPerSecond: number }
   /** The lag in each topic that the group reads, for the 20 topics with the highest lag. Missing in records of earlier releases. */
   topicLags?: { topic: string; lag: number }[]
-  /** Up to 20 of the topics in which it has lag. */
+  /** Up to 20 topics in which the group has lag. */
   lagging?: string[]
-  /** Topics in which it has committed offsets, but to which no member subscribes. They do not count for lag or verdict. */
+  /**
+   * Topics in which the group has committed offsets, but to which no member subscribes. They are excluded
+   * from the lag and the verdict.
+   */
   unsubscribed?: string[]
   /**
    * A share group's delivered but unacknowledged records, by delivery count. Missing for other groups, and if no broker
@@ -376,15 +407,20 @@ export interface Attempts {
 }
 
 /**
- * Mutes the notifications of alerts for a period. Topic `alert-silences`; key: an alert's fingerprint, a rule's name, or
- * `maintenance` and the name of a server or broker. A tombstone ends it early. The key `acknowledged <fingerprint>-<startsAt>`
- * mutes only the reminders of that alert.
+ * Mutes alert notifications for a period. Silences are stored in the topic `alert-silences`, where a
+ * tombstone ends a silence early.
+ *
+ * The record key is an alert's fingerprint, a rule's name, or `maintenance` followed by the name of a server
+ * or broker. The key `acknowledged <fingerprint>-<startsAt>` mutes only the reminders for that alert.
  */
 export interface Silence {
   /** Milliseconds since the Unix epoch. */
   until: number
   note: string
-  /** When it was set or ended, if the dashboard told the monitor directly. */
+  /**
+   * The time at which the silence was set or ended. Present only if the dashboard sent the change directly to
+   * the monitor.
+   */
   ts?: number
 }
 
@@ -424,17 +460,23 @@ export interface AlertRecord {
     /** Only in notifications: the URL of the incident page. */
     link?: string | undefined
   }
-  /** Only in notifications: the affected topics, for routing. `*` stands for others that the monitor cannot name. */
+  /**
+   * Only in notifications: the affected topics, used for routing. `*` means that further, unlisted topics are
+   * affected.
+   */
   topics?: readonly string[] | undefined
-  /** Set in a notification that repeats an earlier one. */
+  /** Set if this notification is a reminder for an alert that is still firing. */
   isReminder?: boolean | undefined
   /** Only in notifications about an incident: the fingerprint of its first alert. Alerts of one incident are sent together. */
   incident?: string | undefined
-  /** With `incident`: the rule of the incident's first alert, which names the group of all its alerts. */
+  /**
+   * Set together with `incident`: the rule of the incident's first alert. Receivers group all alerts of the
+   * incident under this name.
+   */
   incidentRule?: string | undefined
   /** The measured value; null for rules that measure nothing. */
   value: number | null
-  /** Only once it is resolved: the highest value while it fired. */
+  /** The highest value while the alert was firing. Present only in resolved alerts. */
   peak?: number | undefined
   /** When this transition happened: milliseconds since the Unix epoch. */
   ts: number
@@ -453,11 +495,14 @@ export interface MonitorStatus {
   ageMs: number
   servers: MetricsRecord[]
   brokers: BrokersRecord | null
-  /** Only for a monitor of a pair. A standby reports the alerts of the active one. */
+  /** Present only if the monitor is part of a pair. A standby reports the active monitor's alerts. */
   role?: 'active' | 'standby'
   /** Changes whenever `alerts` or `history` do. With `?known=<version>`, both are omitted if they are unchanged. */
   version: string
-  /** Silences and acknowledgements by key, also some that have ended. Missing in earlier releases. */
+  /**
+   * Silences and acknowledgements by key, which may include expired entries. Earlier releases omit this
+   * field.
+   */
   silences?: [string, Silence][]
   /** Pending and firing alerts. */
   alerts?: AlertRecord[]

@@ -11,7 +11,7 @@ const pauseMs = 2_500
 export class RuleClock {
   /** When the process last resumed, on the monotonic clock. */
   wokeMs: number
-  /** The sum of all suspensions. */
+  /** The total time for which the monitor process has been suspended. */
   pausedMs = 0
   readonly #clock: Clock
   readonly #offsetMs: number

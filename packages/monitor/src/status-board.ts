@@ -34,7 +34,7 @@ export class StatusBoard {
     this.#changes++
   }
 
-  /** Takes the history of the active monitor. */
+  /** Replaces the standby's alert history with the active monitor's history. */
   mirror(history: readonly AlertRecord[]): void {
     const known = new Set(this.history.map(({ id }) => id))
     this.addTransitions(history.filter(({ id }) => !known.has(id)))

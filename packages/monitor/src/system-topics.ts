@@ -8,7 +8,10 @@ export const serviceTopics: ReadonlySet<string> = new Set([
   'dashboard-audit',
 ])
 
-/** Whether a topic belongs to the brokers or to one of our services. Lists and counts for users leave such topics out, and say so. */
+/**
+ * Whether a topic is internal to Kafka or to a Vivarium service. User-facing lists and counts treat these
+ * topics separately.
+ */
 export function isSystemTopic(name: string): boolean {
   return name.startsWith('__') || serviceTopics.has(name)
 }

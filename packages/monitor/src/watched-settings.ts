@@ -1,4 +1,5 @@
-// The part of their settings that monitor and dashboard share. For Vivarium's own packages.
+// The settings that the monitor and the dashboard have in common. This module is internal to Vivarium's
+// packages.
 import { parseConnectString } from '@vivarium/zookeeper-client'
 import { z } from 'zod'
 import { kafkaClient, zooKeeperClient } from './client-settings.ts'
@@ -30,23 +31,26 @@ const server = z
   })
   .refine(hasOneLog, oneLog)
 
-/** The settings that describe a cluster, so that both programs accept the same lines. */
+/** The settings that describe the monitored cluster. They are the same in monitor.json and dashboard.json. */
 export const watchedSettings = {
   cluster: z.string().min(1).default('vivarium'),
-  /** Empty for a Kafka cluster without ZooKeeper. */
+  /** The ZooKeeper servers. Empty for a Kafka cluster without ZooKeeper. */
   servers: z.array(server).default([]),
-  /** Empty for an ensemble without Kafka. */
+  /** The Kafka bootstrap servers. Empty if only a ZooKeeper ensemble is monitored. */
   bootstrapServers: z.array(bootstrapServer).default([]),
   /** How to connect to the brokers, if they require TLS or authentication. */
   client: kafkaClient.optional(),
   /** How to connect to the ZooKeeper servers, if they require TLS or authentication. The monitor needs only TLS there. */
   zookeeper: zooKeeperClient.optional(),
-  /** Other brokers for the monitor's topics. Nothing is written to the watched ones then. */
+  /**
+   * A separate Kafka cluster that stores the monitor's topics, so that they are not written to the monitored
+   * cluster.
+   */
   store: z
     .strictObject({
       bootstrapServers: z.array(bootstrapServer).min(1),
       client: kafkaClient.optional(),
-      /** With this, `vivarium watch` runs the broker, and keeps its data there. */
+      /** If set, `vivarium watch` runs the storage broker itself, with its data in this directory. */
       directory: z.string().optional(),
     })
     .optional(),
@@ -54,7 +58,7 @@ export const watchedSettings = {
 
 type ClusterSettings = z.infer<z.ZodObject<typeof watchedSettings>>
 
-/** Reports a file that leaves nothing to watch, or no place for the topics. */
+/** Rejects a configuration that has no cluster to monitor, or no brokers to store the monitor's topics. */
 export function checkCluster({ value, issues }: z.core.ParsePayload<ClusterSettings>): void {
   const { servers, bootstrapServers, store } = value
   if (bootstrapServers.length > 0) return
@@ -68,12 +72,15 @@ export function checkCluster({ value, issues }: z.core.ParsePayload<ClusterSetti
     refuse('bootstrapServers', 'it is missing, but logTopic needs it')
 }
 
-/** The brokers with the monitor's topics. */
+/** Returns the connection settings of the cluster that stores the monitor's topics. */
 export function storeOf(settings: ClusterSettings): Pick<ClusterSettings, 'bootstrapServers' | 'client'> {
   return settings.store ?? settings
 }
 
-/** Lets monitor and dashboard share a file: each reads the keys in its own section as if they were at the top, and skips the other's. */
+/**
+ * Lets the monitor and the dashboard share a configuration file. Each program merges its own section into the
+ * top-level settings, and ignores the other section.
+ */
 export function withSection<T>(section: 'forMonitor' | 'forDashboard', schema: z.ZodType<T>): z.ZodType<T> {
   const sections = z.looseObject({
     forMonitor: z.looseObject({}).optional(),

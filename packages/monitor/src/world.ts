@@ -10,7 +10,10 @@ export interface MonitorWorld {
   network: Network
   log: Log
   files: LogFiles
-  /** For the logs on other machines, and the second monitor. Its connections are authenticated by their shared secret. Default: `network`. */
+  /**
+   * The network used for remote logs and for the peer monitor. It authenticates connections with the shared
+   * secret. Defaults to `network`.
+   */
   secretNetwork?: Network
   random?: Random
   /** Delivers notifications and heartbeats. */

@@ -35,7 +35,7 @@ test("an alert is pending for its rule's forSeconds, fires once, and is resolved
   )
 })
 
-test('the resolution of an alert has the highest value with which it fired', () => {
+test('a resolved alert reports the peak value that it reached while firing', () => {
   const open: OpenAlerts = {}
   const said = [99, 10, 12, 4, null].flatMap((value, index) => {
     const findings = value === null ? [] : [{ ...finding, value }]
@@ -137,7 +137,7 @@ test('groups may have any name, even after the state was saved', () => {
   )
 })
 
-test('writes that stall, and are then rejected, page as soon as if they had been rejected all along', () => {
+test('the time for which writes were stalled counts towards the alert for rejected writes', () => {
   const failing = { count: 1, names: ['orders-2'] }
   const story = new Story()
   story.play(4, { brokers: { stalled: failing } })
@@ -147,7 +147,7 @@ test('writes that stall, and are then rejected, page as soon as if they had been
   assert.deepEqual(story.firing(), ['UnderMinIsr'])
 })
 
-test('writes that are rejected and stall by turns page, although neither lasts for its forSeconds', () => {
+test('an alert fires if writes alternate between stalling and being rejected, each for less than forSeconds', () => {
   const failing = { count: 1, names: ['orders-2'] }
   const story = new Story()
   story.play(4, { brokers: { underMinIsr: failing } })

@@ -32,7 +32,7 @@ function reparsed({ pattern, print }: Printer, isConfigured: boolean) {
   })
 }
 
-test('with any pattern, every rule matches its entry or the log is unreadable, and 95 % are understood', t => {
+test('for any log pattern, either all rules match or the log is reported as unreadable, and 95 % of patterns are parsed', t => {
   let [understood, exact] = [0, 0]
   for (const printer of generated) {
     const entries = reparsed(printer, false)
@@ -55,7 +55,7 @@ test('with any pattern, every rule matches its entry or the log is unreadable, a
   assert.ok(understood >= 0.95 * generated.length, `${understood} of ${generated.length}`)
 })
 
-test('with its pattern as a setting, every log is understood', () => {
+test('every generated log is parsed correctly if logPattern is set', () => {
   for (const printer of generated.slice(0, generated.length / 4)) {
     const parser = new LineParser({ logPattern: printer.pattern, nowMs: () => nowMs })
     for (const { record, text, found } of reparsed(printer, true)) {
@@ -141,7 +141,7 @@ const messages = [
   '',
 ]
 
-test('the start of a message is not taken for a field', () => {
+test('the start of a message is not mistaken for a header field', () => {
   const wraps = [
     (message: string) => `[${time}] INFO ${message} (kafka.server.KafkaServer)`,
     (message: string) => `${time} INFO ${message} (kafka.server.KafkaServer) [main]`,
@@ -185,7 +185,7 @@ test('an audit event is recognised whether its class is written with or without 
   assert.ok(!isAudit('o.a.z.a.ZKAuditProvider'))
 })
 
-test('in the layouts of Kafka and Strimzi, a message keeps the brackets and keys that it begins with', () => {
+test('in the Kafka and Strimzi layouts, leading brackets and key=value pairs stay part of the message', () => {
   for (const message of [
     '[KafkaApi-1] Error when handling request',
     '[ZooKeeperClient] Waiting until connected.',
@@ -209,7 +209,7 @@ test('in the layouts of Kafka and Strimzi, a message keeps the brackets and keys
     }
 })
 
-test('a message after the logger and its separator may be JSON, or begin with a key', () => {
+test('a message that follows the logger may be JSON or start with key=value', () => {
   for (const message of ['{"a":1}', 'thread=7 died', 'msg=none'])
     for (const header of [`${time} INFO a.B: `, `${time} INFO  a.B - `])
       assert.equal(recordIn(header + message).message, message)
@@ -241,7 +241,7 @@ test('the prefixes of docker, kubectl and journalctl are removed from a stack tr
   }
 })
 
-test('a rule matches the message of an exception after a prefix that is not known', () => {
+test('a rule matches an exception’s message even if the line has an unknown prefix', () => {
   for (const prefix of ['zookeeper.log:', 'zk-0 zookeeper ', 'Zoo1 | '])
     assert.deepEqual(rulesOf(recordIn(prefixed(prefix))), ['TooManyConnections'], prefix)
 })
@@ -279,7 +279,7 @@ test('continuation lines that mention a level or a time do not begin an entry', 
   assert.equal(recordIn([`${time} ERROR a.B - failed`, ...more].join('\n')).stack, more.join('\n'))
 })
 
-test('a line without a level is unreadable, because its errors would go unnoticed', () => {
+test('a line without a log level is reported as unreadable, because errors could not be detected', () => {
   assert.equal(parseLogLine(`${time} [main] ${logger} - ${refusal}`), null)
 })
 
@@ -316,7 +316,7 @@ test('the ^ of a custom rule skips a prefix only where the start of the message 
   assert.equal(counts!(recordIn(`${time} WARN a.B - not slow`)), false)
 })
 
-test('a pattern reads the layouts that cannot be recognised, and a stale pattern does not silence a log', () => {
+test('logPattern handles layouts that are not detected automatically, and an outdated pattern falls back to detection', () => {
   const fieldsOf = (line: string, pattern: string) => {
     const { writtenMs, level, thread, message, myid } = parseLogLine(line, pattern)!
     return [writtenMs, level, thread, message, myid]
@@ -341,7 +341,7 @@ test('a pattern reads the layouts that cannot be recognised, and a stale pattern
   ])
 })
 
-test('a pattern that cannot work is refused with the reason', () => {
+test('an unusable logPattern is rejected with an explanation', () => {
   for (const [pattern, reason] of [
     ['%d %p %c%n', /has no %m/],
     ['%d %c %m%n', /has no %p/],
@@ -353,7 +353,7 @@ test('a pattern that cannot work is refused with the reason', () => {
     assert.throws(() => parseLogLine('', pattern), reason)
 })
 
-test('no line makes a parser throw, and a pattern with many free fields does not backtrack without end', () => {
+test('parsers never throw on any line, and patterns with many free-text fields do not cause runaway backtracking', () => {
   const pieces = [time, 'WARN', logger, '{"', 'msg=', 'thread="', 'zk1', '1772446530', ...' []()<>:-|\t.@%']
   const lines = fc.array(fc.constantFrom(...pieces), { maxLength: 30 }).map(parts => parts.join(''))
   fc.assert(
@@ -363,7 +363,7 @@ test('no line makes a parser throw, and a pattern with many free fields does not
   assert.equal(parseLogLine('a '.repeat(30_000), `${'%X{a} '.repeat(12)}%p %m`), null)
 })
 
-test('templates have the hash and the parameters that a search at every position would find', () => {
+test('the optimised template extraction gives the same hash and parameters as a plain regular expression search', () => {
   const words = [
     'group ',
     'member ',

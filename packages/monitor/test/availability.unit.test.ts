@@ -17,7 +17,7 @@ test('a canary partition fails every check from the moment its record is overdue
   assert.deepEqual(availability.check(10_000), { checks: 10, failures: 4 })
 })
 
-test('the wait for the very first record is not counted, unless it lasts for half a minute', () => {
+test('waiting for the first canary record counts as downtime only after 30 seconds', () => {
   const availability = new Availability()
   availability.noteAttempt(0, 1)
   assert.deepEqual(availability.check(4_000), { checks: 0, failures: 0 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BrokerMetrics, metricsQuery } from '../src/collect/kafka/broker-metrics.ts'
 
-test('the groups whose dead letters fail are read from the metrics, whatever their names', () => {
+test('groups with failing dead letter writes are parsed from the metrics, even if their names have special characters', () => {
   const name = 'vivarium_share_group_dead_letters_failing'
   const page = `${name}{group="workers"} 1\n${name}{group="a \\"b\\""} 1\n${name}{group="two\\nlines"} 1\n`
   assert.ok(metricsQuery.includes(name))

@@ -18,7 +18,7 @@ function storyOf(name = 'server-2', kind: 'file' | 'network' = 'file') {
 }
 
 for (const kind of ['file', 'network'] as const)
-  test(`a ${kind} log that gets no line about a restart is reported, until it gets a line`, () => {
+  test(`a ${kind} log with no line about a restart is reported as silent until a new line arrives`, () => {
     const { play, silent } = storyOf('server-2', kind)
     play(5, { metrics: { 'server-2': refused } })
     play(70)
@@ -31,7 +31,7 @@ for (const kind of ['file', 'network'] as const)
     assert.deepEqual(silent(), [])
   })
 
-test('a restart that was logged, a day of silence, and a time in which the server was unreachable raise nothing', () => {
+test('no alert fires for a logged restart, an idle day, or a period in which the server was unreachable', () => {
   const { story, play } = storyOf()
   play(5, { metrics: { 'server-2': refused } })
   play(1, { logs: [line] })
@@ -41,7 +41,7 @@ test('a restart that was logged, a day of silence, and a time in which the serve
   assert.ok(!story.alerts.some(({ rule }) => rule === 'LogSilent'))
 })
 
-test('a file that was dead before the monitor started is reported, because it is older than the uptime', () => {
+test('a log file last written before its server started is reported, even if the monitor did not see that start', () => {
   for (const [ageHours, count] of [
     [30, 1],
     [10, 0],
@@ -60,7 +60,7 @@ test('a file that was dead before the monitor started is reported, because it is
   }
 })
 
-test('a restart between two probes shows in the uptime', () => {
+test('a restart between two probes is detected from the server’s uptime', () => {
   const { play, silent } = storyOf()
   play(1, { metrics: { 'server-2': { values: { uptime: 500_000 } } } })
   play(10)
@@ -69,7 +69,7 @@ test('a restart between two probes shows in the uptime', () => {
   assert.equal(silent().length, 1)
 })
 
-test('an election that leaves no line is reported', () => {
+test('a log is reported as silent if an election adds no line to it', () => {
   const { play, silent } = storyOf()
   play(10)
   play(70, { metrics: { 'server-1': { role: 'leader' }, 'server-2': { role: 'follower' } } })

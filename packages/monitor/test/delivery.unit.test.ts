@@ -79,7 +79,7 @@ type Webhook = { status: string; alerts: { status: string; labels: { server: str
 const groupIn = ({ body }: { body: Webhook }) =>
   `${body.status}: ${body.alerts.map(({ status, labels }) => `${labels.server} ${status}`).join(', ')}`
 
-test('a webhook gets the whole group, which is resolved only with its last alert, also across a restart', async () => {
+test('a webhook receives the whole alert group, which stays firing until its last alert resolves, even across a restart', async () => {
   const { notify, accepted, restart } = await setUp('alertmanager')
   await notify(about('a'))
   await notify(about('b'), about('other', { rule: 'DiskSlow' }))
@@ -99,7 +99,7 @@ test('a webhook gets the whole group, which is resolved only with its last alert
   })
 })
 
-test('the alerts of an incident stay in the group of its cause, even if they are sent alone', async () => {
+test('the alerts of an incident are grouped under the causing alert, even if they are sent separately', async () => {
   const { notify, accepted } = await setUp('alertmanager')
   const incident = { incident: 'a', incidentRule: 'ServerDown' }
   const effect = { ...incident, rule: 'LeaderChanged', severity: 'warning' } as const
@@ -109,7 +109,7 @@ test('the alerts of an incident stay in the group of its cause, even if they are
   assert.equal(accepted[1]!.body.groupKey, accepted[0]!.body.groupKey)
 })
 
-test('Slack and e-mail do not call a rule resolved while it fires for another server', async () => {
+test('Slack and e-mail do not report a rule as resolved while it still fires for another server', async () => {
   for (const form of ['slack', 'email'] as const) {
     const { notify, accepted } = await setUp(form)
     await notify(about('a'), about('b'))
@@ -122,7 +122,7 @@ test('Slack and e-mail do not call a rule resolved while it fires for another se
 })
 
 for (const status of [404, 400, 401, 302])
-  test(`after status ${status} for three minutes, Alertmanager has the alert again before it expires`, async () => {
+  test(`an alert is resent before it expires, even if Alertmanager returns status ${status} for three minutes`, async () => {
     const { notify, accepted, service, pass } = await setUp('alertmanager-api')
     await notify(about('a'))
     service.respond = () => ({ status })
@@ -132,7 +132,7 @@ for (const status of [404, 400, 401, 302])
     assert.ok(accepted.length >= 2)
   })
 
-test('a resolution reaches Alertmanager, although the resend before it was rejected', async () => {
+test('a resolution reaches Alertmanager even if the previous resend of the alert was rejected', async () => {
   const { notify, accepted, service, pass } = await setUp('alertmanager-api')
   await notify(about('a'))
   service.respond = () => ({ status: 404 })
@@ -143,7 +143,7 @@ test('a resolution reaches Alertmanager, although the resend before it was rejec
 })
 
 for (const form of ['alertmanager', 'slack', 'pagerduty'] as const) {
-  test(`${form}: one 404 delays a page by seconds`, async () => {
+  test(`${form}: a single 404 response delays a notification by only a few seconds`, async () => {
     const { notify, accepted, service, pass } = await setUp(form)
     service.respond = () => ({ status: service.attempts === 1 ? 404 : 200 })
     await notify(about('a'))
@@ -165,7 +165,7 @@ for (const form of ['alertmanager', 'slack', 'pagerduty'] as const) {
 }
 
 for (const status of [429, 503])
-  test(`a critical page does not wait behind 400 warnings at a rate limit that returns ${status}`, async () => {
+  test(`a critical alert is sent ahead of 400 queued warnings when the receiver rate-limits with status ${status}`, async () => {
     const { notify, accepted, service, pass, world } = await setUp('pagerduty')
     service.respond = () => ({ status: accepted.length < world.nowMs / 500 ? 202 : status })
     await notify(...warnings(400))
@@ -183,7 +183,7 @@ test('a critical alert that makes the receiver fail does not block the warnings'
   assert.equal(accepted.length, 2)
 })
 
-test('an alert whose post failed may have arrived, so it is resolved even if its retry is rejected', async () => {
+test('a resolution is sent if a failed post may have delivered the alert, even if the retry was rejected', async () => {
   const { notify, accepted, service, pass } = await setUp('pagerduty')
   service.respond = () => ({ status: service.attempts === 1 ? 504 : 400 })
   await notify(about('a'))
@@ -196,7 +196,7 @@ test('an alert whose post failed may have arrived, so it is resolved even if its
   )
 })
 
-test('large batches that begin alike have different idempotency keys', async () => {
+test('large batches that start with the same alerts have different idempotency keys', async () => {
   const keys = []
   for (const count of [40, 41]) {
     const { notify, accepted } = await setUp('alertmanager')
@@ -225,7 +225,7 @@ test('the heartbeat waits for Retry-After', async () => {
   assert.equal(service.attempts, 2)
 })
 
-test('Retry-After has seconds or a date, and is bounded', () => {
+test('Retry-After is parsed as seconds or as a date, and the delay is capped', () => {
   const nowMs = Date.parse('2026-03-02T10:00:00Z')
   const headers = [
     '120',

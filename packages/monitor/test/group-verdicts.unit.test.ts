@@ -240,7 +240,7 @@ test('the trend shows a growing lag, and its reversal, within half a minute', ()
   assert.deepEqual([growing, shrinking], [120, 325])
 })
 
-test('the trend shows a consumer that is ten percent too slow within about a minute', () => {
+test('the lag trend detects within about a minute that a consumer is ten percent too slow', () => {
   assert.equal(directions(second => 100 + second * 10).growing, 70)
 })
 

@@ -227,7 +227,7 @@ test('a notification lists up to 20 consequences, and is neither repeated nor le
   }
 })
 
-test('a warning hides no critical alert, and a disk that is only filling up hides nothing', () => {
+test('a warning never suppresses a critical alert, and a disk that is not yet full suppresses no alerts', () => {
   const outage = alert({ rule: 'NoLeader', fingerprint: 'outage' })
   for (const cause of [alert({ severity: 'warning' }), alert({ rule: 'ServerDiskFull', value: 0.9 })])
     assert.equal(new Incidents().update([cause, outage], { nowMs: 0, wallMs: 0 }, () => false).length, 2)
@@ -239,7 +239,7 @@ test('the tables of causes name only rules that exist', () => {
   assert.deepEqual([...names.difference(new Set(rules.map(({ name }) => name)))], [])
 })
 
-test('which alerts hide which others changes only on purpose', t => {
+test('the table of which alerts suppress other alerts matches its snapshot', t => {
   const all = rules.map(({ name }) => alert({ rule: name, value: 1 })).sort((a, b) => depthOf(a) - depthOf(b))
   const namesOf = (isSo: (one: AlertRecord) => boolean) =>
     all

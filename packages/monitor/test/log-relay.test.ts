@@ -36,7 +36,7 @@ test('a record is serialised exactly as JSON.stringify does it', () => {
   )
 })
 
-test('relayed entries are taken only if they directly follow the position', () => {
+test('the publisher uses relayed entries only if they directly follow its current position', () => {
   const runs = new RelayedRuns(({ source }) => ({ topic: 't', key: 'k', value: `é${source.offset}` }))
   const add = (file: string, afterOffset: number | null, ...offsets: number[]) => {
     const records = offsets.map(offset => ({ source: { offset } }) as LogRecord)
@@ -55,7 +55,7 @@ test('relayed entries are taken only if they directly follow the position', () =
   assert.equal(after('a', 50), undefined)
 })
 
-test('a line is parsed once for rules and topic, and published once, whichever reader is ahead', async t => {
+test('each line is parsed and published once, whether the rules or the publisher read ahead', async t => {
   await using servers = await startCluster()
   await using folder = await temporaryFolder()
   const path = join(folder.path, 'zookeeper.log')

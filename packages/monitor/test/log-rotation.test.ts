@@ -84,14 +84,14 @@ for (const route of routes) {
       })
 
   for (const name of ['archive/zookeeper.log.1', 'another name', 'zookeeper.log.1.zip'])
-    test(`${route}: the end of a file that was rotated to "${name}" is read through its descriptor`, async t => {
+    test(`${route}: after a rotation to "${name}", the rest of the old file is read through the open descriptor`, async t => {
       const { path, log, rotate } = await setUp(t)
       rotate(lines(4, 30_000), name)
       appendFileSync(path, lines(30_001, 30_001))
       assert.deepEqual(await log.readUpTo(30_001), range(1, 30_001))
     })
 
-  test(`${route}: a file that vanished while nothing was running is reported, even if it had been read to its end`, async t => {
+  test(`${route}: a file deleted while the reader was stopped is reported, even if it had been fully read`, async t => {
     const { path, log, rotate } = await setUp(t)
     await log.stop()
     rotate(lines(4, 5), 'archive/zookeeper.log.1')
@@ -101,7 +101,7 @@ for (const route of routes) {
     assert.match(log.gaps.join(), /was rotated away before it was fully read/)
   })
 
-  test(`${route}: a file in between that cannot be decompressed is reported by name`, async t => {
+  test(`${route}: a rotated file that cannot be decompressed is reported by name`, async t => {
     const { path, log, rotate } = await setUp(t)
     rotate(lines(4, 5), 'zookeeper-1.log.zip')
     rotate(lines(6, 7), 'zookeeper-2.log.zip')
@@ -131,7 +131,7 @@ for (const route of routes) {
     assert.match(log.gaps.join(), /a compressed file is damaged/)
   })
 
-  test(`${route}: a writer may keep the renamed file for any time, until it writes to the new one`, async t => {
+  test(`${route}: a renamed file is followed until the writer switches to the new file`, async t => {
     const { path, log, rotate, at } = await setUp(t)
     rotate(lines(4, 4), 'zookeeper.log.1')
     for (const n of range(5, 8)) {
@@ -144,7 +144,7 @@ for (const route of routes) {
     assert.deepEqual(log.gaps, [])
   })
 
-  test(`${route}: copies of copytruncate are read, even compressed, and each truncation is noted`, async t => {
+  test(`${route}: the copies made by copytruncate are read even if compressed, and each truncation is reported`, async t => {
     const { path, log, rotate } = await setUp(t)
     rotate(lines(4, 1_000), 'zookeeper.log.2.gz', 'copytruncate')
     rotate(lines(1_001, 4_000), 'zookeeper.log.1', 'copytruncate')
@@ -154,7 +154,7 @@ for (const route of routes) {
     assert.equal(log.notes.filter(note => /was truncated/.test(note)).length, 2)
   })
 
-  test(`${route}: a truncation is noted even if the reader has only ever seen the copy`, async t => {
+  test(`${route}: a truncation is reported even if the reader saw the old content only in the rotated copy`, async t => {
     const { path, rotate } = await setUp(t)
     truncateSync(path)
     await using log = new FollowedLog(path, route)
@@ -165,7 +165,7 @@ for (const route of routes) {
     assert.equal(log.notes.length, 1)
   })
 
-  test(`${route}: copies that somebody has made of the log are not read again after a rotation`, async t => {
+  test(`${route}: manual copies of the log are not read after a rotation`, async t => {
     const { path, log, rotate, at } = await setUp(t)
     await log.stop()
     copyFileSync(path, at('zookeeper.log.bak'))
@@ -178,7 +178,7 @@ for (const route of routes) {
     assert.deepEqual(log.gaps, [])
   })
 
-  test(`${route}: the rotated files of a symbolic link are found beside its target, as on a node of Kubernetes`, {
+  test(`${route}: if the log is a symbolic link, as on Kubernetes, rotated files are found next to the link target`, {
     skip: process.platform === 'win32' && 'Creating a symbolic link needs a privilege',
   }, async t => {
     const { path, log, at } = await setUp(t)
@@ -195,7 +195,7 @@ for (const route of routes) {
     assert.deepEqual(log.gaps, [])
   })
 
-  test(`${route}: a truncation without a copy is noted`, async t => {
+  test(`${route}: a truncation is reported if no copy of the file was made`, async t => {
     const { path, log } = await setUp(t)
     writeFileSync(path, lines(4, 4))
     assert.deepEqual(await log.readUpTo(4), range(1, 4))
@@ -203,7 +203,7 @@ for (const route of routes) {
     assert.match(log.notes.join(), /was truncated/)
   })
 
-  test(`${route}: a log that is rotated before its first line was seen is read whole, but files rotated before the start are skipped`, async t => {
+  test(`${route}: a file rotated before its first read is read in full, unless it was rotated before the reader started`, async t => {
     const { path, rotate } = await setUp(t)
     rotate('', 'zookeeper-1.log')
     await using log = new FollowedLog(path, route)

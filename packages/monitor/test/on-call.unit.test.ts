@@ -37,7 +37,7 @@ function twoBrokersDown(): AlertRecord[] {
   return new Incidents().update(open, { nowMs: 0, wallMs: 0, brokers: brokers as BrokersRecord }, () => false)
 }
 
-test('every format has the impact first, the cause second, and the link', () => {
+test('every notification format states the impact, then the cause, and links to the incident', () => {
   const sent = twoBrokersDown().map(one => withLink(one, 'https://example.org/kafka/'))
   const impact = 'Writes with acks=all fail on all 2 partitions'
   const cause = 'broker-1 is down (connection refused), broker-2 is down (connection refused)'
@@ -61,7 +61,7 @@ test('every format has the impact first, the cause second, and the link', () => 
   })
 })
 
-test('the impact is the widest failure, and the cause the most fundamental alert', () => {
+test('a notification names the broadest failure as the impact, and the root alert as the cause', () => {
   const outage = (offline: number, underMinIsr: number) =>
     outageOf([about('OfflinePartitions', offline), about('UnderMinIsr', underMinIsr)], 10)
   assert.equal(outage(10, 10), 'Kafka is down: nothing can be read or written')
@@ -79,7 +79,7 @@ test('the impact is the widest failure, and the cause the most fundamental alert
   })
 })
 
-test('the latency of a failover is no impact until its alert fires', () => {
+test('high latency during a failover is not reported as an impact until its alert fires', () => {
   const cause = down('broker-1')
   const impactWith = (...slow: AlertRecord[]) =>
     diagnose(cause, [about('UnderReplicated', 4), ...slow], 10).impact
@@ -170,7 +170,7 @@ test('a silenced reminder does not hold up the resolution', () => {
   assert.deepEqual(queue.next(0, 50, isSilenced), [resolved])
 })
 
-test('older records of the topic do not undo what the dashboard has told the monitor', async () => {
+test('older records in the silences topic do not undo a change that the dashboard sent directly', async () => {
   const { notifier } = await notifierWith([])
   const silence = { until: 1e12, note: '' }
   const isSilencedAfter = (...change: [typeof silence | null, number, 'topic' | 'dashboard']) => {
@@ -185,7 +185,7 @@ test('older records of the topic do not undo what the dashboard has told the mon
   assert.ok(isSilencedAfter(silence, 30, 'topic'))
 })
 
-test('the journal is read in pages, is bounded for each kind, and starts over for the cursor of another run', () => {
+test('the journal is paginated, limits each kind of record, and ignores cursors from before a restart', () => {
   const journal = new Journal('1')
   journal.add('alert', alert({}))
   for (let ts = 0; ts < 100; ts++) journal.add('log', { ts, message: 'x'.repeat(100_000) } as never)
@@ -201,7 +201,7 @@ test('the journal is read in pages, is bounded for each kind, and starts over fo
   assert.deepEqual(JSON.parse(journal.read(page.cursor)).entries, [])
 })
 
-test('silences are accepted from this machine, with a client certificate or with the token, and never from a browser', async () => {
+test('a silence request needs localhost, a client certificate or the token, and is always rejected from a browser', async () => {
   const service = { readJournal: () => '{}', setSilence: async () => {} }
   const status = async (access: object, request: object, body = '{"key":"a","silence":null,"ts":1}') => {
     const asked = { query: new URLSearchParams(), authorization: null, remoteHost: '192.0.2.1', ...request }
@@ -219,7 +219,7 @@ test('silences are accepted from this machine, with a client certificate or with
   assert.equal(await status({}, local, ' '.repeat(9_000)), 413)
 })
 
-test('a group or a member that stops committing is stalled after half a minute, unless that is its habit', () => {
+test('a group or member counts as stalled after 30 seconds without a commit, unless it usually commits that rarely', () => {
   const stalledAt = (seconds: number, committed: (second: number) => number[]) => {
     const history = new GroupHistory()
     for (let second = 0; second <= seconds; second += 5) {

@@ -152,7 +152,7 @@ test('a receiver that was repaired gets the rejected alert within five minutes',
   assert.deepEqual(taken, ['one a'])
 })
 
-test('Alertmanager gets a firing alert again every minute, unless it is silenced, and then its resolution', async t => {
+test('a firing alert is resent to Alertmanager every minute until it is silenced or resolved', async t => {
   const directory = mkdtempSync(join(tmpdir(), 'vivarium-receivers-'))
   let nowMs = 1_000_000
   const posts: string[] = []

@@ -99,7 +99,7 @@ test('a remote file is read through growth, rotation and copytruncate, and from 
   assert.deepEqual(gaps, [])
 })
 
-test('the lines that a source has seen confirmed can be read after it has died, also those of earlier starts', async t => {
+test('acknowledged log lines stay readable after their source has died, including lines from its earlier runs', async t => {
   const { path, feed, listener, readerAt, gaps } = await setUp(t, spoolFiles)
   const write = await openLogSpool(path, assert.fail, {
     maxFileBytes: 200,
@@ -113,7 +113,7 @@ test('the lines that a source has seen confirmed can be read after it has died, 
   assert.deepEqual(gaps, [])
 })
 
-test('a full spool deletes its oldest files; the reader reports the gap, and goes on at the oldest that is left', async t => {
+test('when a full spool deletes its oldest files, the reader reports the gap and continues with the oldest remaining file', async t => {
   const { path, feed, readerAt, gaps } = await setUp(t, spoolFiles)
   const write = await openLogSpool(path, assert.fail, {
     maxFileBytes: 1,
@@ -129,7 +129,7 @@ test('a full spool deletes its oldest files; the reader reports the gap, and goe
   assert.match(gaps.join(), /^zk was rotated away before it was fully read/)
 })
 
-test('after a power loss has cut off lines that were read already, the lines of the next start arrive', async t => {
+test('new lines arrive after a power loss has truncated the log to before the reader’s position', async t => {
   const { path, feed, readerAt, gaps } = await setUp(t, spoolFiles)
   writeFileSync(path, lines(1, 5))
   const { reader, readUpTo } = readerAt(null)
@@ -154,7 +154,7 @@ test('a log that is deleted and written again is read from its beginning', async
   assert.deepEqual(await readUpTo(6), range(1, 6))
 })
 
-test('no line is lost behind the zeros that copytruncate leaves if the writer does not append', async t => {
+test('lines are still read after the zero bytes that copytruncate leaves if the writer does not use O_APPEND', async t => {
   const { path, readerAt, gaps } = await setUp(t, nodeLogFiles)
   const { readUpTo } = readerAt(null)
   const descriptor = openSync(path, 'w')
@@ -168,7 +168,7 @@ test('no line is lost behind the zeros that copytruncate leaves if the writer do
   assert.deepEqual(gaps, [])
 })
 
-test('source and monitor must have the same secret, and a source accepts all of its list', async t => {
+test('a log source accepts a monitor only if the monitor has one of the source’s secrets', async t => {
   for (const secrets of [
     { source: [secret], monitor: [] },
     { source: [], monitor: [secret] },
@@ -188,7 +188,7 @@ test('source and monitor must have the same secret, and a source accepts all of 
   await until(() => remote.problem === null)
 })
 
-test('a short secret or an unreadable file is refused by name', () => {
+test('a secret that is too short or in an unreadable file is rejected with an error that names its source', () => {
   assert.deepEqual(readMonitorSecrets({ VIVARIUM_MONITOR_SECRET: ` ${secret}\r\n` }), [secret])
   assert.deepEqual(readMonitorSecrets({ VIVARIUM_MONITOR_SECRET: '' }), [])
   assert.throws(() => readMonitorSecrets({ VIVARIUM_MONITOR_SECRET: 'short' }), /fewer than 16 characters/)
@@ -198,7 +198,7 @@ test('a short secret or an unreadable file is refused by name', () => {
   )
 })
 
-test('invalid requests get an error or lose their connection, and disturb no other monitor', async t => {
+test('an invalid request gets an error or a closed connection, without affecting other monitors', async t => {
   const { path, listener, network, readerAt } = await setUp(t, nodeLogFiles)
   writeFileSync(path, line(1))
   const client = new ChannelClient(listener.address, { clock, network })

@@ -80,7 +80,7 @@ function feed(logs: ShippedLog[], values: readonly (object | string)[], more: Pa
 }
 
 for (const [name, wrap] of Object.entries(shippers))
-  test(`${name}: a stack trace joins the entry of its own host, in one record or in several`, () => {
+  test(`${name}: a stack trace is attached to the entry from the same host, even if it spans several records`, () => {
     const logs = ['zk1', 'zk2'].map(host => logOf(host, { source: 'zookeeper' }))
     const { records, problem } = feed(logs, [
       wrap(head, 'ZK1.example.com'),
@@ -101,7 +101,7 @@ for (const [name, wrap] of Object.entries(shippers))
     assert.equal(problem, null)
   })
 
-test('records without a host belong to the only log, or to the one that their key names; otherwise that is a problem', () => {
+test('a record without a host is reported, unless its key names the host or the topic has only one log', () => {
   const two = [logOf('zk1'), logOf('zk2')]
   assert.equal(feed([logOf('zk1')], [head]).records[0]!.server, 'zk1')
   assert.equal(feed(two, [{ log: head }], { key: Buffer.from('zk2') }).records[0]!.server, 'zk2')
@@ -138,7 +138,7 @@ test("a server's JSON layout is read after a shipper has merged its fields into 
     ])
 })
 
-test('binary and malformed records give a problem or a dead letter, never an exception', () => {
+test('binary and malformed records are reported or become dead letters, and never cause an exception', () => {
   assert.match(feed([logOf('zk1')], ['\n\x05\x12\x03abc']).problem!, /encoding: otlp_json/)
   const strange = [
     '{',
@@ -239,7 +239,7 @@ for (const [name, [wrap, stepMs]] of Object.entries(orders))
       )
   })
 
-test('a stack trace whose entry is ambiguous becomes dead letters that name the fix, and never joins a wrong entry', () => {
+test('a stack trace that could belong to several entries becomes dead letters that explain the fix', () => {
   const { records, stacks, problems } = spread(text => text, 0)
   assert.deepEqual(
     stacks,
@@ -250,7 +250,7 @@ test('a stack trace whose entry is ambiguous becomes dead letters that name the 
   assert.equal(problems.size, 0)
 })
 
-test('a GC log or the log of another program neither makes a log unreadable nor joins its entries', () => {
+test('GC logs and other programs’ logs do not affect a server’s log in the same topic', () => {
   const from = (path: string, message: string) => ({
     message,
     log: { file: { path } },
@@ -270,7 +270,7 @@ test('a GC log or the log of another program neither makes a log unreadable nor 
   assert.match(feed([logOf('zk1')], foreign).problems.get('zk1')!, /`source` if \/var\/log\/nginx/)
 })
 
-test('when the shipper sends no path, `source` either accepts the line or reports a problem', () => {
+test('if the shipper sends no file path, the `source` setting never drops lines silently', () => {
   const zookeeper = logOf('zk1', { source: '/var/log/zookeeper' })
   const broker = logOf('broker-1', { hosts: ['zk1'], source: '/var/log/kafka' })
   const withoutPath = { log: head, host: 'zk1' }

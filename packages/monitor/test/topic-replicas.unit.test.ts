@@ -20,7 +20,7 @@ async function settle(scene: ThreeBrokers, own: MonitorTopics): Promise<string |
 }
 
 test(
-  'topics that were created on the first broker are reported, and get replicas as the other brokers appear',
+  'monitor topics created with only one broker up are reported, and gain replicas as more brokers start',
   withThreeBrokers(async scene => {
     const distinctFactors = async () => [...new Set(Object.values(await factorsOf(scene)))]
     await scene.runBrokers(1)
@@ -47,7 +47,7 @@ test(
 )
 
 test(
-  'topics of an earlier release get replicas; those that somebody else has created or changed are only reported',
+  'replicas are added to topics from an earlier release, but topics that an operator created or changed are only reported',
   withThreeBrokers(async scene => {
     const { admin, cluster } = scene
     const released = {

@@ -195,7 +195,7 @@ async function relay(t: TestContext, options: SMTPServerOptions) {
   }
 }
 
-test('a local relay may have an untrusted certificate, unless the receiver asks for TLS', async t => {
+test('a mail relay on localhost may have an untrusted certificate, unless TLS is configured for the receiver', async t => {
   const { key, cert } = certified('relay.invalid')
   const ca = authority.certificate
   const local = await relay(t, { key, cert })
@@ -210,7 +210,7 @@ test('a local relay may have an untrusted certificate, unless the receiver asks 
   assert.deepEqual(plain.mails, [])
 })
 
-test('a mail that some recipients got is delivered, and names the unknown ones', async t => {
+test('an e-mail accepted for some recipients counts as delivered, and the rejected recipients are reported', async t => {
   const codes: Record<string, number> = { 'gone@example.invalid': 550, 'later@example.invalid': 450 }
   const { receiver } = await relay(t, {
     disabledCommands: ['STARTTLS'],

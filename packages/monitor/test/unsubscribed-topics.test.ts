@@ -6,7 +6,7 @@ import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import { GroupScraper } from '../src/collect/kafka/group-scraper.ts'
 
-test('a topic to which a group no longer subscribes is named, and neither counts as lag nor makes it stuck', async () => {
+test('a topic to which a group no longer subscribes is listed, but does not add lag or make the group stuck', async () => {
   await using servers = await startCluster()
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
   await using producer = new Producer(cluster)

@@ -5,7 +5,10 @@
 import type { AlertRecord } from '../records.ts'
 import { episodeOf } from './impact.ts'
 
-/** The labels of an alert's group. An alert that was sent with an incident belongs to the group of its cause. */
+/**
+ * Returns the labels that identify an alert's group. An alert that was sent as part of an incident is grouped
+ * with the alert that caused the incident.
+ */
 export function groupLabelsOf({ rule, incidentRule, labels }: AlertRecord): {
   alertname: string
   cluster: string
@@ -13,7 +16,10 @@ export function groupLabelsOf({ rule, incidentRule, labels }: AlertRecord): {
   return { alertname: incidentRule ?? rule, cluster: labels.cluster ?? '' }
 }
 
-/** The key in Alertmanager's format: the matchers of the route, which are empty for the root, and the group's labels. */
+/**
+ * Returns the group key in Alertmanager's format: the route's matchers (`{}` for the root route), followed by
+ * the group's labels.
+ */
 export function groupKeyOf(alert: AlertRecord): string {
   const { alertname, cluster } = groupLabelsOf(alert)
   return `{}:{alertname=${JSON.stringify(alertname)}, cluster=${JSON.stringify(cluster)}}`
@@ -24,21 +30,21 @@ export function groupKeyOf(alert: AlertRecord): string {
  * resolution yet.
  */
 export class KnownAlerts {
-  /** The firing alerts, under the key that `episodeOf` gives each of them. */
+  /** The firing alerts, keyed by episode id. */
   readonly #firing: Map<string, AlertRecord>
 
   constructor(firing: readonly AlertRecord[] = []) {
     this.#firing = new Map(firing.map(alert => [episodeOf(alert), alert]))
   }
 
-  /** Takes notifications that the receiver has accepted. */
+  /** Records notifications that the receiver has accepted. */
   note(alerts: readonly AlertRecord[]): void {
     for (const alert of alerts)
       if (alert.state === 'firing') this.#firing.set(episodeOf(alert), alert)
       else this.#firing.delete(episodeOf(alert))
   }
 
-  /** The alerts of a batch's group that fire and are not in the batch. */
+  /** Returns the other firing alerts in the same alert group as `batch`. */
   besides(batch: readonly AlertRecord[]): AlertRecord[] {
     const key = groupKeyOf(batch[0]!)
     const fingerprints = new Set(batch.map(({ fingerprint }) => fingerprint))

@@ -17,11 +17,14 @@ export interface Parking {
   maxMs: number
 }
 
-/** For an alert whose content was rejected. Alertmanager retries a failed notification after the same interval. */
+/**
+ * The retry interval for an alert whose content the receiver has rejected. It matches Alertmanager's retry
+ * interval.
+ */
 export const longParking: Parking = { initialMs: 5 * 60_000, maxMs: 5 * 60_000 }
 /**
- * After this many failed posts in a row, the next post is for the alert with the fewest failures, whatever
- * its severity.
+ * After this many consecutive failed posts, the queue ignores severity once and sends the alert that has
+ * failed least often.
  */
 const failuresBeforeYielding = 3
 /** Bounds the queue, so that a receiver that is down for a long time cannot fill the disk. */
@@ -55,7 +58,10 @@ export class AlertQueue {
     )
   }
 
-  /** Enqueues new alerts. Returns those that were dropped because the queue is full: the oldest of the lowest severity. */
+  /**
+   * Enqueues new alerts. If the queue overflows, drops the oldest alerts of the lowest severity and returns
+   * them.
+   */
   add(alerts: readonly AlertRecord[], isSilenced: (alert: AlertRecord) => boolean): AlertRecord[] {
     const known = new Set(this.#entries.map(({ alert }) => alert.id))
     for (const alert of alerts) {
@@ -81,7 +87,8 @@ export class AlertQueue {
 
   /** The batch for the next post: at most `max` alerts in the same state, of one incident or else of one rule. */
   next(nowMs: number, max: number, isSilenced: (alert: AlertRecord) => boolean): readonly AlertRecord[] {
-    // A reminder that is silenced or rejected must not hold up the resolution.
+    // Drop a reminder if a newer notification for its alert is queued. Otherwise a silenced or rejected
+    // reminder would block the resolution.
     const last = new Map(this.#entries.map(({ alert }) => [alert.fingerprint, alert]))
     this.#entries = this.#entries.filter(
       ({ alert }) => !alert.isReminder || last.get(alert.fingerprint) === alert,
@@ -92,8 +99,8 @@ export class AlertQueue {
       seen.add(alert.fingerprint)
       return isFirst && !isSilenced(alert) && (refusal === null || refusal.retryAtMs <= nowMs)
     })
-    // A resolution gets the priority of a new firing notification if such a notification for the same alert
-    // is queued behind it.
+    // If an alert has resolved and then fired again, its queued resolution blocks the new notification, so
+    // the resolution gets the same priority.
     const isNews = ({ alert }: Entry) => {
       const latest = last.get(alert.fingerprint)!
       return latest.state === 'firing' && !latest.isReminder
@@ -137,8 +144,8 @@ export class AlertQueue {
   }
 
   /**
-   * The receiver did not respond, or could not process the post now. Other alerts of the same severity are sent
-   * first, in case one of these is the cause.
+   * Records that the post failed or timed out. Other alerts of the same severity are sent next, in case the
+   * posted alerts caused the failure.
    */
   failed(): void {
     for (const entry of this.#endPost()) entry.failures++
@@ -146,8 +153,8 @@ export class AlertQueue {
   }
 
   /**
-   * The receiver rejected the content of the post. The alerts of a batch are retried one by one; a single alert is
-   * parked, and returned if this is its first rejection.
+   * Records that the receiver rejected the content of the post. A batch is split up and retried alert by
+   * alert. A single alert is retried after a backoff, and is returned if this is its first rejection.
    */
   refuse(reason: string, nowMs: number, parking = longParking): AlertRecord | null {
     const posted = this.#entries.filter(({ alert }) => this.#posted.has(alert))

@@ -55,9 +55,11 @@ export function parseAlertSettings(text: string, path: string, restartSeconds?: 
 }
 
 /**
- * Returns a function that reloads the file. It resolves to the settings if they are new since the last call, else to null. A missing
- * file is an empty one, but only from the second call on: some editors remove a file for a moment while they save it. It rejects
- * with a ConfigError, once per error.
+ * Returns a function that reloads the alert settings. That function resolves to the new settings, or to null
+ * if nothing has changed. It rejects with a ConfigError once for each distinct error.
+ *
+ * A missing file counts as empty only on the second call, because some editors briefly remove a file while
+ * saving it.
  */
 export function alertSettingsReader(path: string, disk: Disk, restartSeconds?: number) {
   /** The text of the file, or why there is none. */

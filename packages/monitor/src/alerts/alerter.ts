@@ -50,9 +50,11 @@ export class Alerter {
   readonly #isPaired: boolean
   readonly #claims: Claims
   #incidents: Incidents
-  /** A standby observes, but neither evaluates nor notifies. */
+  /**
+   * False on the standby monitor, which collects samples but does not evaluate rules or send notifications.
+   */
   #isActive: boolean
-  /** The latest state of the active monitor, while this one is on standby. */
+  /** On the standby monitor, the latest state received from the active monitor. */
   #mirrored: Handover | null = null
   /** True from a takeover until a receiver has accepted the inherited notifications. No heartbeat is sent meanwhile. */
   #hasBacklog = false
@@ -129,7 +131,10 @@ export class Alerter {
     this.#mirrored = handover
   }
 
-  /** A monitor that becomes active delivers what the other has left. */
+  /**
+   * Changes the monitor's role. A monitor that becomes active takes over its peer's undelivered
+   * notifications.
+   */
   setActive(isActive: boolean): void {
     const left = this.#mirrored
     this.#isActive = isActive
@@ -191,7 +196,8 @@ export class Alerter {
   adopt(reported: readonly AlertRecord[]): void {
     this.#advance()
     const firing = this.#engine.adopt(reported).filter(({ state }) => state === 'firing')
-    // The other monitor may have published an alert and then died. Those that it has notified were handed over.
+    // In a pair, a published alert does not prove that a notification was sent: the peer may have crashed in
+    // between. Rely on the peer's handover instead.
     if (this.#isPaired) return
     const notified = new Set(this.#incidents.notified.map(({ fingerprint }) => fingerprint))
     this.#incidents.adopt(
@@ -247,7 +253,8 @@ export class Alerter {
     this.#sending = this.#sending.then(async () => {
       await saved
       const own = new Set(notifications)
-      // The other monitor may have taken over some of them meanwhile.
+      // Check `#unsent` again, because the peer monitor may have taken over some of these notifications in
+      // the meantime.
       await this.#withinTimeout(this.notifier.receivers.add(this.#unsent.filter(alert => own.has(alert))))
       this.#unsent = this.#unsent.filter(alert => !own.has(alert))
       void this.#events.save()

@@ -4,7 +4,10 @@ import { type Sampled, topicsOf } from './routing.ts'
 
 const maxCauses = 3
 
-/** Returns a function that adds the current impact and cause to a notification. `open`: all pending and firing alerts. */
+/**
+ * Returns a function that adds the current impact and cause to a notification. `open` lists all pending and
+ * firing alerts.
+ */
 export function annotator(open: readonly AlertRecord[], view: Sampled): (alert: AlertRecord) => AlertRecord {
   const current = new Map(open.map(alert => [alert.fingerprint, alert]))
   const others = open.filter(concernsOthers)
@@ -14,7 +17,8 @@ export function annotator(open: readonly AlertRecord[], view: Sampled): (alert: 
     const { impact: _impact, cause: _cause, ...annotations } = alert.annotations
     const named = causes.slice(0, maxCauses).map(cause => plainSummary(cause).split('; ')[0])
     if (causes.length > maxCauses) named.push(`and ${causes.length - maxCauses} more`)
-    // The topics of a notification never change, so that reminders and the resolution take the same routes.
+    // Keep the list of topics from the first notification, so that reminders and the resolution are routed to
+    // the same receivers.
     const topics = alert === now ? topicsOf([...causes, ...effects], view) : (alert.topics ?? [])
     return {
       ...alert,

@@ -4,12 +4,14 @@ import { groupKeyOf, groupLabelsOf } from './alert-groups.ts'
 /** The payload format that a receiver expects. */
 export type PayloadFormat = 'alertmanager' | 'alertmanager-api' | 'slack' | 'pagerduty' | 'email'
 
-/** Bounds the size of a post. */
+/**
+ * The maximum number of other firing alerts listed in a notification, which limits the size of the request.
+ */
 const maxStillFiring = 200
 
 /**
- * The body for alerts of one incident or rule that all fire, or are all resolved. `stillFiring`: the other alerts of
- * their group, which the receiver knows already.
+ * Builds the request body for a batch of alerts that share an incident or rule, and are either all firing or
+ * all resolved. `stillFiring` lists the other alerts of the group, which the receiver has already been sent.
  */
 export function bodyFor(
   form: Exclude<PayloadFormat, 'email'>,
@@ -104,16 +106,22 @@ function alertmanagerBody(batch: readonly AlertRecord[], stillFiring: readonly A
   }
 }
 
-/** Alertmanager stores alerts only in memory and lets them expire, so its clients resend those that fire. */
+/**
+ * The interval at which firing alerts are resent to Alertmanager, which keeps alerts only in memory and
+ * expires them.
+ */
 export const alertmanagerResendMs = 60_000
 
-/** An alert for Alertmanager's API v2. As with Prometheus, one that fires expires after four missed resends. */
+/**
+ * Formats an alert for Alertmanager's API v2. As with Prometheus, a firing alert expires after four missed
+ * resends.
+ */
 function postableAlert(alert: AlertRecord, wallMs: number): unknown {
   const endsAt = alert.endsAt ?? wallMs + 4 * alertmanagerResendMs
   return {
     labels: labelsOf(alert),
     annotations: alert.annotations,
-    // Alertmanager rejects an alert that ends before it starts, as one can after the clock was set back.
+    // Alertmanager rejects an alert that ends before it starts, which can happen if the clock was set back.
     startsAt: new Date(Math.min(alert.startsAt, endsAt)).toISOString(),
     endsAt: new Date(endsAt).toISOString(),
     ...(alert.annotations.link !== undefined && { generatorURL: alert.annotations.link }),

@@ -5,21 +5,24 @@ import { type OpenAlerts, resolutionOf, sinceOf } from '../rules/lifecycle.ts'
 import type { Presence } from '../rules/presence.ts'
 import type { Incident } from './incidents.ts'
 
-/** With this, the standby can go on as the active monitor would after a restart: with the same alerts, under the same ids. */
+/** The state that the standby needs in order to take over with the same alerts and notification ids. */
 export interface Handover {
-  /** The sender's rule time. */
+  /** The current time on the clock with which the sending monitor evaluates rules. */
   nowMs: number
   open: OpenAlerts
   incidents: readonly Incident[]
   away: Presence['away']
-  /** Notifications that are in no outbox yet, and those in each outbox, by its file. */
+  /**
+   * `unsent` holds the notifications that are not in an outbox yet. `undelivered` holds the queue of each
+   * outbox, keyed by the outbox's file name.
+   */
   unsent: readonly AlertRecord[]
   undelivered: [string, AlertRecord[]][]
   /** Ids of the latest notifications for which the sender is responsible, delivered or not. */
   claimed: readonly string[]
 }
 
-/** Translates the times of a handover into the receiver's rule time. */
+/** Converts the timestamps in a handover from the peer's rule clock to this monitor's rule clock. */
 export function inOwnTime(handover: Handover, nowMs: number): Pick<Handover, 'open' | 'incidents'> {
   const shiftMs = nowMs - handover.nowMs
   const open: OpenAlerts = dictionary()
@@ -33,7 +36,11 @@ export function inOwnTime(handover: Handover, nowMs: number): Pick<Handover, 'op
   return { open, incidents }
 }
 
-/** The active monitor knows whether an absence is a restart. Its grace period counts from when either saw the process down. */
+/**
+ * Merges the active monitor's list of down processes into this monitor's list. The active monitor decides
+ * whether a downtime is a planned restart. The grace period starts when either monitor first saw the process
+ * down.
+ */
 export function backdateAbsences({ away }: Presence, handover: Handover, nowMs: number): void {
   for (const [name, absence] of Object.entries(handover.away)) {
     const sinceMs = absence.sinceMs + nowMs - handover.nowMs
@@ -42,7 +49,7 @@ export function backdateAbsences({ away }: Presence, handover: Handover, nowMs: 
   }
 }
 
-/** Saved as JSON. */
+/** The persistent state of `Claims`, which is saved as JSON. */
 export interface ClaimsState {
   ids: readonly string[]
   orphans: readonly AlertRecord[]
@@ -53,7 +60,10 @@ const maxClaimed = 5_000
 /** Tracks which monitor of a pair is responsible for a notification. */
 export class Claims {
   #ids: readonly string[]
-  /** Alerts that this monitor has sent while the other could not know. Only this one can resolve them. */
+  /**
+   * Alerts that this monitor has sent without its peer's knowledge. The peer cannot send their resolutions,
+   * so this monitor must.
+   */
   #orphans: readonly AlertRecord[]
 
   constructor({ ids, orphans }: ClaimsState = { ids: [], orphans: [] }) {
@@ -70,7 +80,10 @@ export class Claims {
       this.#ids = [...this.#ids, ...notifications.map(({ id }) => id)].slice(-maxClaimed)
   }
 
-  /** `notified`: the open alerts that the receivers know according to this monitor, before it adopts the handover. */
+  /**
+   * Passes responsibility for notifications to the active monitor. `notified` lists the open alerts that this
+   * monitor considers sent. It stays responsible for any of these alerts that the handover does not mention.
+   */
   cede(notified: readonly AlertRecord[], { incidents, claimed }: Handover): void {
     const known = new Set([...claimed, ...incidents.flatMap(({ sent }) => sent.map(({ id }) => id))])
     const isKnown = (alert: AlertRecord) => known.has(alert.id) || known.has(resolutionOf(alert, 0).id)
@@ -78,7 +91,7 @@ export class Claims {
     this.#ids = claimed
   }
 
-  /** Returns the resolutions of the orphans that are not open any more. */
+  /** Returns resolution notifications for ended alerts that only this monitor has sent. */
   resolveOrphans(open: OpenAlerts, wallMs: number): AlertRecord[] {
     const ended = this.#orphans.filter(({ fingerprint }) => !(fingerprint in open))
     if (ended.length > 0) this.#orphans = this.#orphans.filter(alert => !ended.includes(alert))

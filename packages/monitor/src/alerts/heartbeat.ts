@@ -19,7 +19,7 @@ export class HeartbeatSender {
   readonly #closing = new AbortController()
   #settings: Heartbeat | null = null
   #dueMs = 0
-  /** The end of the wait that the service has asked for with `Retry-After`. */
+  /** No heartbeat is sent before this time, as requested by the service's `Retry-After` header. */
   #pausedUntilMs = 0
   #hasFailed = false
 

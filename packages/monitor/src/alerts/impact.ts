@@ -1,4 +1,7 @@
-/** The impact of alerts on clients, and its cause. Notifications and the dashboard share this. Pure. */
+/**
+ * Pure functions that determine the client impact and the cause of alerts. Both notifications and the
+ * dashboard use them.
+ */
 import type { AlertRecord } from '../records.ts'
 import { depthOf, explains, isCause, isRoot } from './causes.ts'
 
@@ -9,7 +12,10 @@ type Tense = (present: string, past: string) => string
 const presentTense: Tense = present => present
 const pastTense: Tense = (_, past) => past
 
-/** `share` is like `12 of 60 partitions`. Returns null if this alert of the rule has no impact. */
+/**
+ * Describes an alert's impact, or returns null if there is none. `share` is a phrase such as `12 of 60
+ * partitions`.
+ */
 type Describe = (verb: Tense, share: string, alert: Condition) => string | null
 
 /** The parts of an alert that determine its impact. */
@@ -24,7 +30,7 @@ const kafkaDown = (verb: Tense) =>
   `Kafka ${verb('is', 'was')} down: nothing ${verb('can', 'could')} be read or written`
 const noController = (verb: Tense) => `Kafka ${verb('cannot', 'could not')} elect leaders or create topics`
 
-/** The rules whose alerts mean that clients fail. The worst comes first. */
+/** The rules whose alerts mean that client requests fail, ordered from most to least severe. */
 const outages: Readonly<Record<string, Describe>> = {
   BrokersUnreachable: kafkaDown,
   UnderMinIsr: (verb, share) => `Writes with acks=all ${verb('fail', 'failed')} on ${share}`,
@@ -39,7 +45,10 @@ const outages: Readonly<Record<string, Describe>> = {
   ControllerQuorumLost: noController,
 }
 
-/** Every failover raises the latency for a while, so latency is an impact only once its alert fires. */
+/**
+ * Every failover raises latency briefly, so high latency is reported as an impact only when its alert is
+ * firing, not while it is pending.
+ */
 function slow(requests: string): Describe {
   return (verb, _, { firedAt }) => (firedAt === null ? null : `${requests} ${verb('are', 'were')} slow`)
 }
@@ -70,7 +79,7 @@ export interface Impact {
   text: string
   /** The rule whose alert has this impact. */
   rule: string
-  /** Whether requests of clients fail. */
+  /** Whether client requests fail. */
   isOutage: boolean
 }
 
@@ -96,7 +105,10 @@ function shareOf(count: number | null, total: number): string {
   return count < total ? `${count} of ${total} partitions` : `${count} partition${count === 1 ? '' : 's'}`
 }
 
-/** How clients fail while these alerts are pending or firing; null if they do not. `partitions`: the number of all. */
+/**
+ * Describes the outage that these alerts indicate, or returns null if client requests succeed. `partitions`
+ * is the cluster's total partition count.
+ */
 export function outageOf(alerts: readonly Condition[], partitions: number): string | null {
   const impact = impactOf(alerts, partitions)
   return impact?.isOutage ? impact.text : null
@@ -122,7 +134,10 @@ export function impactOf(
   return outage
 }
 
-/** Whether an alert can be the cause or the impact of another. Few are, however many alerts there are. */
+/**
+ * Whether an alert can be the cause or the effect of another alert. This excludes most per-topic and
+ * per-group alerts, which can be numerous.
+ */
 export function concernsOthers(alert: Alert): boolean {
   return isCause(alert) || (alert.labels.group === undefined && alert.labels.topic === undefined)
 }
@@ -130,23 +145,26 @@ export function concernsOthers(alert: Alert): boolean {
 export interface Diagnosis<T> {
   /** null if no impact on clients is known. */
   impact: string | null
-  /** The most fundamental first. An alert that nothing explains is its own cause. */
+  /**
+   * The alerts that caused this alert, with the root cause first. If no other alert explains this alert, the
+   * list contains the alert itself.
+   */
   causes: T[]
   effects: T[]
 }
 
-/** Places an alert among those that are pending or firing at the same time. */
+/** Finds an alert's causes and effects among the other pending and firing alerts. */
 export function diagnose<T extends Alert>(alert: T, open: readonly T[], partitions: number): Diagnosis<T> {
   const all = [alert, ...open.filter(({ fingerprint }) => fingerprint !== alert.fingerprint)]
   const isExplained = (one: T) => all.some(other => depthOf(other) < depthOf(one) && explains(other, one))
   const isRelated = (one: T) =>
     one === alert || explains(one, alert) || (isRoot(alert) && isRoot(one) && one.rule === alert.rule)
   const related = all.filter(isRelated)
-  // A full disk explains a crash, which explains the alert.
+  // Include indirect causes. For example, a full disk causes a crash, and the crash causes this alert.
   const deeper = all.filter(one => related.includes(one) || related.some(other => explains(one, other)))
   const causes = deeper.filter(one => !isExplained(one)).sort((a, b) => depthOf(a) - depthOf(b))
-  // The brokers that are down may have been controllers, too. The lost quorum is still a cause in its own right,
-  // because it is the reason why their partitions get no new leaders.
+  // List a lost controller quorum as a separate cause even if failed brokers explain it, because the lost
+  // quorum is what prevents the election of new partition leaders.
   const lostQuorum = all.find(({ rule }) => rule === 'ControllerQuorumLost')
   if (lostQuorum && !causes.includes(lostQuorum) && causes.some(cause => explains(cause, lostQuorum)))
     causes.push(lostQuorum)
@@ -166,7 +184,7 @@ const socketErrors = [
   [/ETIMEDOUT|within \d+ ms/, 'no response'],
 ] as const
 
-/** The summary of an alert, with words in place of a socket's error. */
+/** Returns an alert's summary, with socket error codes replaced by plain words. */
 export function plainSummary({ annotations }: Pick<Alert, 'annotations'>): string {
   return annotations.summary.replace(/ \((?<= is down \().*\)|(?<= does not answer): .*/, raw => {
     const words = socketErrors.find(([pattern]) => pattern.test(raw))?.[1]
@@ -179,7 +197,10 @@ export function episodeOf({ fingerprint, startsAt }: Pick<AlertRecord, 'fingerpr
   return `${fingerprint}-${startsAt}`
 }
 
-/** Acknowledgements are stored and copied like silences, under keys that silence nothing. */
+/**
+ * Acknowledgements are stored and replicated as silences. This key prefix keeps them from matching, and thus
+ * silencing, any alert.
+ */
 export const acknowledgedPrefix = 'acknowledged '
 
 export function acknowledgementKey(alert: Pick<AlertRecord, 'fingerprint' | 'startsAt'>): string {

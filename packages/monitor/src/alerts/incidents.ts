@@ -180,7 +180,8 @@ export class Incidents {
       )
       // Several processes may share a full disk, and each is sampled at its own time.
       const isEarly = isFullDisk(alert) || coming.some(isAwaited)
-      // Processes that fail together and come back at once leave only their errors, which arrive one after the other.
+      // If several processes crash together and restart immediately, their fatal errors arrive one by one.
+      // Wait briefly, so that the errors form a single incident.
       const joinsOthers = isFatal(alert) && pending.some(isFatal)
       if (nowMs - sinceMs < gatherMs && (isEarly || joinsOthers))
         for (const { fingerprint } of causes) waiting.set(fingerprint, sinceMs)

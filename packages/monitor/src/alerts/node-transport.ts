@@ -50,7 +50,8 @@ export const nodeTransport: Transport = {
       secure,
       // A password never crosses the network in the clear.
       requireTLS: tls !== undefined || (basicAuth !== undefined && !isLoopback(new URL(url).hostname)),
-      // A relay on this machine may be used without TLS, so its certificate, which is usually self-signed, need not be valid either.
+      // Skip certificate verification for a mail relay on localhost. Such a relay usually has a self-signed
+      // certificate, and may be used without TLS anyway.
       tls: tlsOptions(
         tls ?? { insecureSkipVerify: !secure && proxy === undefined && isLoopback(new URL(url).hostname) },
       ),
@@ -63,7 +64,8 @@ export const nodeTransport: Transport = {
     signal.addEventListener('abort', () => smtp.close())
     try {
       const { rejected = [], rejectedErrors = [] } = await smtp.sendMail({ ...mail, to: [...mail.to] })
-      // A recipient that was only deferred needs a retry, at the long interval of rejections: the others get the mail each time.
+      // If the server has deferred some recipients, report a rejection, which is retried at a long interval.
+      // Quick retries would flood the other recipients with duplicates.
       const isDeferred = rejectedErrors.some(({ responseCode = 500 }) => responseCode < 500)
       return {
         status: isDeferred ? 550 : 250,
@@ -88,7 +90,9 @@ function tlsOptions({ ca, cert, key, serverName, insecureSkipVerify }: Endpoint[
   }
 }
 
-/** By message, because nodemailer replaces the codes of errors. */
+/**
+ * Suggested fixes for TLS errors. Errors are matched by message, because nodemailer overwrites error codes.
+ */
 const tlsFixes: readonly (readonly [RegExp, string])[] = [
   [
     /self.signed certificate|unable to (verify the first|get local issuer) certificate/,

@@ -11,7 +11,10 @@ import type { Receiver } from './receiver.ts'
 import { Receivers } from './receivers.ts'
 import { Secrets } from './secrets.ts'
 
-/** No silence is longer, so an older change cannot be overruled by one that the topic still has. */
+/**
+ * The maximum duration of a silence. Older changes can be forgotten, because any silence that they replaced
+ * has expired.
+ */
 const maxSilenceMs = 30 * 24 * 3_600_000
 
 /** The receivers of monitor.json and alerts.json with their secrets, and the problems of those that cannot be used. */
@@ -82,8 +85,9 @@ export class Notifier {
     (this.silences.get(acknowledgementKey(alert))?.until ?? 0) > this.#world.clock.wallMs()
 
   /**
-   * Sets or ends a silence or an acknowledgement, unless a later change is known. A change from the dashboard keeps its time, because
-   * it may never reach the topic, which is read again at each start.
+   * Sets or ends a silence or an acknowledgement, unless a newer change is known. Changes sent directly by
+   * the dashboard are stored with their timestamp. They may never reach the Kafka topic, whose older records
+   * would otherwise undo them at the next start.
    */
   setSilence(key: string, silence: Silence | null, ts: number, from: 'topic' | 'dashboard'): void {
     if ((this.silences.get(key)?.ts ?? ts) > ts) return

@@ -13,8 +13,8 @@ import type { Transport } from './transport.ts'
 
 const retries = { initialMs: 1_000, maxMs: 10_000 }
 /**
- * Retries soon after a rejection of the address or the token. Such a mistake is often corrected quickly, or
- * the rejection came from a proxy during a deployment.
+ * A short backoff for when the receiver rejects the URL or the token. Such errors are often fixed quickly, or
+ * come from a proxy during a deployment.
  */
 const shortParking: Parking = { initialMs: 5_000, maxMs: longParking.maxMs }
 /**
@@ -67,7 +67,7 @@ export class Outbox {
     isSilenced: (alert: AlertRecord) => boolean,
     isAcknowledged: (alert: AlertRecord) => boolean = () => false,
   ) {
-    // PagerDuty escalates by its own policy.
+    // PagerDuty gets no reminders by default, because it has its own escalation policies.
     const { remindMinutes = receiver.form === 'pagerduty' ? 0 : defaultRemindMinutes } = receiver
     this.#reminders = remindMinutes === 0 ? null : reminders(remindMinutes * 60_000, isAcknowledged)
     this.name = name
@@ -127,14 +127,17 @@ export class Outbox {
     return this.#queue.alerts
   }
 
-  /** Sets which alerts the receiver knows to be firing: all of `notified` whose notification is not still queued. */
+  /**
+   * Records that the receiver knows the `notified` alerts to be firing, except for alerts whose notification
+   * is still queued.
+   */
   assume(notified: readonly AlertRecord[]): void {
     const queued = this.#queue.alerts.filter(({ state, isReminder }) => state === 'firing' && !isReminder)
     const unknown = new Set(queued.map(episodeOf))
     this.#known = new KnownAlerts(notified.filter(one => this.#isWanted(one) && !unknown.has(episodeOf(one))))
   }
 
-  /** Leaves these notifications to another monitor. */
+  /** Removes these notifications from the queue, because the peer monitor delivers them. */
   cede(ids: ReadonlySet<string>): void {
     const { length } = this.#queue.alerts
     this.#queue.remove(ids)
@@ -250,7 +253,10 @@ export class Outbox {
     }
   }
 
-  /** Waits after a failed post. A new alert ends the backoff early, but not the wait that the receiver has asked for. */
+  /**
+   * Backs off after a failed post. A new alert ends the backoff early, but a `Retry-After` delay is always
+   * honoured.
+   */
   async #backOff(
     { rule }: AlertRecord,
     { reason, isAboutReceiver, retryAfterMs = 0 }: Answer,

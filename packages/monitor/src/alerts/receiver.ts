@@ -20,7 +20,7 @@ export interface Receiver extends Endpoint {
   /** Alerts below this severity are not sent. */
   minimum: Severity
   match?: Match | undefined
-  /** Interval between reminders of a critical alert; 0: none. */
+  /** The interval between reminders for a critical alert. 0 disables reminders. */
   remindMinutes?: number | undefined
   /** Base of the links in notifications. */
   dashboardUrl?: string | undefined
@@ -32,7 +32,10 @@ export interface Answer {
   reason: string
   /** Set if the notification was accepted for only some of its recipients. */
   warning?: string
-  /** Set if any other notification would have got the same answer: for a rate limit, a wrong address or credentials. */
+  /**
+   * Set if the failure does not depend on the notification's content, as with a rate limit, a wrong address
+   * or wrong credentials.
+   */
   isAboutReceiver?: boolean
   /** How long the receiver asks us to wait before the next post. */
   retryAfterMs?: number | undefined
@@ -40,15 +43,18 @@ export interface Answer {
 
 /** Request Timeout and Too Many Requests ask for a retry. */
 const retriable = [408, 429]
-/** Bad Request, Content Too Large and Unprocessable Content. Other rejections concern the address or the credentials. */
+/**
+ * The HTTP statuses that reject a notification's content. Other 4xx rejections concern the address or the
+ * credentials.
+ */
 const aboutContent = [400, 413, 422]
-/** SMTP: the service is not available, or authentication is missing, too weak or wrong. */
+/** The SMTP reply codes for an unavailable service and for failed authentication. */
 const aboutMailServer = [421, 454, 530, 534, 535, 538]
 const maxKeyLength = 255
 
 /**
- * Sends alerts of one incident or rule that all fire, or are all resolved. `others`: the alerts of their group that the
- * receiver knows to be firing. Never rejects.
+ * Sends a batch of alerts that share an incident or rule, and are either all firing or all resolved. `others`
+ * lists the remaining firing alerts of the group. Never rejects.
  */
 export async function send(
   receiver: Receiver,
@@ -103,8 +109,8 @@ export async function send(
 }
 
 /**
- * The key depends on every alert in the batch. Otherwise a receiver would drop, as a duplicate, a retry to
- * which alerts were added.
+ * Derives the idempotency key from all alerts in the batch. If a retry includes additional alerts, its key
+ * changes, so the receiver does not discard it as a duplicate.
  */
 function idempotencyKeyOf(alerts: readonly AlertRecord[]): string {
   const ids = alerts.map(({ id }) => id).join('-')

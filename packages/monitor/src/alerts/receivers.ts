@@ -68,7 +68,10 @@ export class Receivers {
     await Promise.all([...this.#outboxes.values()].map(outbox => outbox.add(alerts)))
   }
 
-  /** The queue of each outbox, by its file, which is the same in all monitors with this receiver. */
+  /**
+   * The undelivered notifications of each outbox, keyed by the outbox's file name. Both monitors of a pair
+   * use the same file name for a receiver.
+   */
   get undelivered(): [string, AlertRecord[]][] {
     return [...this.#outboxes.values()].map(({ file, undelivered }) => [file, undelivered])
   }
@@ -83,7 +86,10 @@ export class Receivers {
     for (const outbox of this.#outboxes.values()) outbox.assume(notified)
   }
 
-  /** Takes over the queues of another monitor. A receiver that it did not have gets `notified`. */
+  /**
+   * Takes over the peer monitor's queues. If the peer had no queue for a receiver, that receiver is sent all
+   * alerts in `notified`.
+   */
   inherit(undelivered: ReadonlyMap<string, readonly AlertRecord[]>, notified: readonly AlertRecord[]): void {
     this.#ceded = new Set()
     for (const outbox of this.#outboxes.values()) {

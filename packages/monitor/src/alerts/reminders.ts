@@ -4,11 +4,14 @@ import type { Moment } from '../rules/lifecycle.ts'
 import { episodeOf } from './impact.ts'
 
 /**
- * Returns a function that takes all notified alerts, and decides of which critical ones a receiver hears again. Acknowledging one
- * alert of an incident acknowledges the others. Pure.
+ * Returns a function that selects the critical alerts for which a reminder is due. Acknowledging any alert of
+ * an incident stops the reminders for the whole incident.
  */
 export function reminders(intervalMs: number, isAcknowledged: (alert: AlertRecord) => boolean) {
-  /** When each episode was last sent, or first seen. */
+  /**
+   * For each alert episode, the time of the last reminder, or initially the time at which the episode was
+   * first seen.
+   */
   let sentMs = new Map<string, number>()
   return (notified: readonly AlertRecord[], { nowMs, wallMs }: Moment): AlertRecord[] => {
     const incidentOf = ({ incident, fingerprint }: AlertRecord) => incident ?? fingerprint
@@ -19,7 +22,7 @@ export function reminders(intervalMs: number, isAcknowledged: (alert: AlertRecor
       const episode = episodeOf(alert)
       if (nowMs - sentMs.get(episode)! < intervalMs || acknowledged.has(incidentOf(alert))) return []
       sentMs.set(episode, nowMs)
-      // Receivers drop a notification whose id they know.
+      // Give each reminder a new id, because receivers discard notifications with a duplicate id.
       return { ...alert, id: hashOf(`${alert.id} ${wallMs}`), ts: wallMs, isReminder: true }
     })
   }

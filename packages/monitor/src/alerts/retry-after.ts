@@ -1,10 +1,14 @@
 /** The longest wait that a receiver can request with one `Retry-After` header. */
 const maxWaitMs = 15 * 60_000
 
-/** How long the header `Retry-After` asks to wait: it has seconds, or a date. Undefined if it is missing or invalid. */
+/**
+ * Parses a `Retry-After` header, which contains seconds or a date, into a delay. Returns undefined if the
+ * header is missing or invalid.
+ */
 export function retryAfterMsOf(header: string | undefined, wallMs: number): number | undefined {
   const text = header?.trim() ?? ''
-  // Discord sends fractions of a second. `Date.parse` alone would take almost anything for a date.
+  // Accept fractional seconds, which Discord sends. Check the shape of a date first, because `Date.parse`
+  // accepts almost any text.
   const isSeconds = /^\d+(\.\d+)?$/.test(text)
   if (!isSeconds && !/^[A-Z][a-z]{2,8},? /.test(text)) return undefined
   const waitMs = isSeconds

@@ -1,14 +1,20 @@
 import type { AlertRecord, Severity } from '../records.ts'
 import type { View } from '../rules/view.ts'
 
-/** The alerts that a receiver gets: each key that is set needs a match. In names, `*` stands for any text. */
+/**
+ * Selects the alerts that are routed to a receiver. An alert must match every field that is set. In names,
+ * `*` is a wildcard.
+ */
 export interface Match {
   topic?: readonly string[] | undefined
   group?: readonly string[] | undefined
   severity?: readonly Severity[] | undefined
 }
 
-/** In the topics of an alert: more are affected than the monitor can name, so every route by topic matches. */
+/**
+ * A wildcard in an alert's list of topics, used when the affected topics cannot all be listed. It matches
+ * every topic-based route.
+ */
 const anyTopic = '*'
 
 export function isRoutedTo({ topic, group, severity }: Match, alert: AlertRecord): boolean {

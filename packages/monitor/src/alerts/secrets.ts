@@ -75,7 +75,7 @@ export class Secrets {
       key: await this.#read(given.key, `${key}.key`),
     }
     try {
-      // A secure context ignores a `ca` that is not a certificate.
+      // Validate `ca` separately, because `createSecureContext` silently ignores an invalid CA certificate.
       if (pem.ca !== undefined) new X509Certificate(pem.ca)
       if (pem.cert !== undefined) createSecureContext(pem)
     } catch (error) {

@@ -28,7 +28,10 @@ export interface Mail {
 
 /** Delivers notifications. Both methods reject if there is no response. No `url` contains credentials. */
 export interface Transport {
-  /** `text` is the start of the body of an error response, and `retryAfter` its header `Retry-After`. */
+  /**
+   * Sends an HTTP POST. For an error response, the result has the start of the body in `text`, and the
+   * `Retry-After` header in `retryAfter`.
+   */
   post(request: {
     url: string
     proxy: string | undefined
@@ -37,7 +40,10 @@ export interface Transport {
     body: string
     signal: AbortSignal
   }): Promise<{ status: number; text: string; retryAfter?: string | undefined }>
-  /** `status` is an SMTP reply code. With a success, `text` names the recipients that were rejected. */
+  /**
+   * Sends an email. `status` is the SMTP reply code. If the email was accepted for only some recipients,
+   * `text` names the rejected recipients.
+   */
   mail(request: Endpoint & { mail: Mail; signal: AbortSignal }): Promise<{ status: number; text: string }>
 }
 

@@ -3,6 +3,9 @@ import type { LogSources } from './log-sources.ts'
 
 export interface CollectorWorld extends MonitorWorld {
   logs: LogSources
-  /** The monotonic time without the monitor's suspensions. Stalls of groups and topics are measured in it. */
+  /**
+   * Returns monotonic time, excluding periods in which the monitor was suspended. This clock measures how
+   * long groups and topics have been stalled.
+   */
   awakeMs?: (() => number) | undefined
 }

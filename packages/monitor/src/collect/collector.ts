@@ -41,7 +41,7 @@ export class Collector {
   readonly #logs = new Map<FollowedLog, LogWatcher>()
   /** The positions at which new watchers resume, so that the rules see no entry twice. */
   readonly #earlierPositions: Map<string, Position>
-  /** null for an ensemble without Kafka. */
+  /** The Kafka sampler; null if only a ZooKeeper ensemble is monitored. */
   readonly #kafka: KafkaSampler | null
   readonly #topics: readonly TopicWatcher[]
 

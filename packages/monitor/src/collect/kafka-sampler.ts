@@ -15,7 +15,10 @@ import { QuorumProber } from './kafka/quorum-prober.ts'
 const brokerProbeMs = 2_000
 const brokerScrapeMs = 6_000
 const groupScrapeMs = 5_000
-/** A cluster with ZooKeeper may migrate to KRaft, and an ACL may be added. Brokers log each refusal. */
+/**
+ * How often to check again if there is no readable KRaft quorum, since the cluster may migrate or an ACL may
+ * be granted. The interval is long because brokers log every denied request.
+ */
 const recheckMs = 60_000
 /** The intervals grow with the cluster, which limits the load on the brokers. */
 const msPerPartition = 1
@@ -30,7 +33,10 @@ export class KafkaSampler {
   readonly #world: CollectorWorld
   readonly #brokers: BrokerScraper
   readonly #quorum: QuorumProber
-  /** null without an ensemble. */
+  /**
+   * Distinguishes crashed brokers from stopped brokers through ZooKeeper; null if the cluster has no
+   * ZooKeeper ensemble.
+   */
   readonly #fenced: ReturnType<typeof fencedBrokers> | null
   readonly #groups: GroupScraper
   #last: BrokersRecord | null = null
@@ -76,7 +82,7 @@ export class KafkaSampler {
     })
   }
 
-  /** The things that cannot be sampled, although their brokers are up. */
+  /** Sampling errors that occur although the brokers are up, keyed by the affected component. */
   get problems(): [string, string][] {
     const areUp = this.#last?.brokers.every(({ isUp }) => isUp) === true && this.#last.error === undefined
     const parts = { groups: this.#groupsProblem, quorum: this.#quorum.problem, canary: this.canary?.problem }
@@ -90,7 +96,10 @@ export class KafkaSampler {
     await Promise.all([this.cluster.close(), this.#quorum.close(), this.#brokers[Symbol.asyncDispose]()])
   }
 
-  /** This and the next two methods each take one sample, and return the interval until their next. */
+  /**
+   * Samples the brokers once, and returns the interval until the next sample. The next two methods follow the
+   * same convention.
+   */
   async sampleBrokers(startedMs: number, emit: Emit): Promise<number> {
     const { clock, logs } = this.#world
     const quorum = this.#quorum.status
@@ -100,7 +109,8 @@ export class KafkaSampler {
     )
     if (scraped !== null) {
       for (const broker of scraped.brokers) {
-        // Older brokers do not report the size of their disks, nor do those that are down. Falls back to the disk of the log.
+        // Old brokers and brokers that are down do not report their disk size. Fall back to the disk that
+        // holds the broker's log file.
         broker.disk ??= await logs.diskOf(`broker-${broker.id}`)
         const canaryMs = this.canary?.latencyOf(broker.id)
         if (broker.isUp && canaryMs !== undefined) broker.canaryMs = canaryMs
@@ -117,7 +127,8 @@ export class KafkaSampler {
       ...(this.canary && { canary: this.canary.availability.check(clock.monotonicMs()) }),
       ...(this.#lags && { lag: this.#lags.values().reduce((sum, lag) => sum + lag, 0) }),
     }
-    // The quorum is sampled on its own schedule.
+    // The quorum is sampled separately and may be newer than the broker sample, so take the controller from
+    // the quorum.
     const leaderId = record.quorum?.leaderId
     if (leaderId !== undefined)
       record.brokers = record.brokers.map(one => ({ ...one, isController: one.isUp && one.id === leaderId }))

@@ -22,7 +22,7 @@ type Member = MonitorConfig['brokers'][number] & Partial<MonitorConfig['servers'
 
 /** The logs of all servers and brokers: in local files, on other machines, or in the topics of shippers. */
 export class LogSources {
-  /** The logs that are files, here or elsewhere. */
+  /** The logs that are read from local or remote files, rather than from a topic. */
   readonly followed: FollowedLog[] = []
   readonly topics: readonly LogTopic[]
   readonly #shipped: (ShippedLog & { rawTopic: string })[] = []
@@ -41,7 +41,9 @@ export class LogSources {
     this.topics = [...byTopic].map(([name, logs]) => ({ name, logs }))
   }
 
-  /** How the log of each server and broker arrives. Those without a log are missing. */
+  /**
+   * How each server's and broker's log is collected. Processes whose logs are not collected have no entry.
+   */
   get kinds(): Record<string, 'file' | 'network' | 'topic'> {
     return Object.fromEntries([
       ...this.followed.map(({ name, files }) => [name, files instanceof RemoteLog ? 'network' : 'file']),
@@ -60,7 +62,7 @@ export class LogSources {
             ? []
             : [[name, { ageMs: wallMs - stat.modifiedMs, isEmpty: stat.sizeBytes === 0 }]]
         } catch {
-          // LogUnreadable reports a file that cannot be examined.
+          // Ignore the error here, because the LogUnreadable alert reports inaccessible files.
           return []
         }
       }),
@@ -110,7 +112,7 @@ export class LogSources {
     for (const { id, address } of brokers) {
       if (address === null || configured.has(`broker-${id}`)) continue
       const logAddress = fillAddressTemplate(template, id, address)
-      // The alert LogsNotCollected reports a broker whose host or id results in an invalid address.
+      // Skip a broker whose log address turns out invalid. The LogsNotCollected alert reports that broker.
       if (parseChannelAddress(logAddress) !== null) addresses.set(`broker-${id}`, logAddress)
     }
     return addresses
@@ -123,7 +125,10 @@ export class LogSources {
     return { path, files, relay: new LogRelay() }
   }
 
-  /** The disk with the log of a server or broker, or the one that its agent reports. */
+  /**
+   * Returns the usage of the disk that holds a process's log. For a remote log, returns the disk that the
+   * agent reports.
+   */
   async diskOf(name: string): ReturnType<LogFiles['disk']> {
     const log = this.followed.find(one => one.name === name)
     // LogUnreadable reports a log that cannot be reached.

@@ -14,18 +14,21 @@ export interface Shared {
 }
 
 interface Publishing {
-  /** Transitions that have not reached the topics. */
+  /** Returns the alert transitions that have not been written to Kafka yet. */
   unpublished(): readonly AlertRecord[]
   /** Restarts the publisher for the monitor's new role. */
   republish(isActive: boolean, unpublished: readonly AlertRecord[]): void
-  /** Makes the topic of open alerts agree with this monitor. */
+  /** Updates the Kafka topic of open alerts to match this monitor's state. */
   reconcile(): void
 }
 
-/** The summaries of alerts change all the time, and are shared at this interval. */
+/**
+ * The interval at which alert summaries are sent to the standby. Summaries change too often to send every
+ * change.
+ */
 const detailsMs = 10_000
 
-/** Connects the parts of a monitor to its pairing. */
+/** Adapts the alerter, the status board and the publisher to the interface that `Pair` needs. */
 export function pairMemberOf(
   alerter: Alerter,
   board: StatusBoard,

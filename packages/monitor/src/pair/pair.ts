@@ -6,16 +6,24 @@ import type { Silence } from '../records.ts'
 import type { MonitorWorld } from '../world.ts'
 import { Role, type Standing, silenceMs } from './role.ts'
 
-/** The rest of a monitor, as its pairing sees it. `T` is what the standby needs in order to take over. */
+/**
+ * The interface through which `Pair` controls its monitor. `T` is the state that the standby needs in order
+ * to take over.
+ */
 export interface PairMember<T> {
   report(): Pick<Standing, 'reach' | 'isUndelivering'> & Pick<Message<T>, 'problems' | 'silences'>
-  /** Changes whenever the result of `share` changes in a way that the standby must learn at once. */
+  /**
+   * The version of the shared state. A new version causes the state to be sent to the standby immediately.
+   */
   readonly version: string
   share(): T
   mirror(shared: T): void
   setSilence(key: string, silence: Silence): void
   setActive(isActive: boolean): void
-  /** Called on the active monitor when the other, which may have been active too, is on standby. */
+  /**
+   * Called on the active monitor when its peer reappears on standby. Both monitors may have been active in
+   * the meantime.
+   */
   onRejoined(): void
 }
 
@@ -23,13 +31,13 @@ export interface PairMember<T> {
 interface Message<T> extends Standing {
   protocol: typeof protocol
   cluster: string
-  /** Messages use two connections, so they can overtake each other. */
+  /** Detects outdated messages. The monitors use two connections, so messages can arrive out of order. */
   sequence: number
   /** The problems that would keep the sender from taking over, keyed by the affected component. */
   problems: [string, string][]
   /** The silences that the dashboard has sent to a monitor directly, instead of through Kafka. */
   silences: [string, Silence][]
-  /** The version of the receiver's state that the sender holds. */
+  /** Acknowledges the latest version of the shared state that this message's sender has received. */
   holds: string | null
   shared?: { version: string; state: T }
 }
@@ -49,7 +57,10 @@ const heartbeatMs = 1_000
 const maxMessageBytes = 32 * 2 ** 20
 const ownAddressMs = 10_000
 
-/** Pairs two monitors: both watch the cluster, but only the active one evaluates the rules, notifies and publishes. */
+/**
+ * Runs this monitor as half of an active/standby pair. Both monitors watch the cluster, but only the active
+ * monitor evaluates rules, sends notifications and publishes records.
+ */
 export class Pair<T> {
   readonly role: Role
   readonly #config: MonitorConfig
@@ -79,7 +90,7 @@ export class Pair<T> {
     })
   }
 
-  /** Why the other monitor could not take over; null if it could. */
+  /** The reason why the peer monitor would be unable to take over, or null if the peer is ready. */
   get problem(): string | null {
     // Ignore a problem that both monitors have, because a separate alert reports it.
     const own = new Map(this.#member.report().problems)
@@ -89,7 +100,9 @@ export class Pair<T> {
     return errors.join('; ') || 'pair.addresses names only this monitor'
   }
 
-  /** Resolves when this monitor has its first role. */
+  /**
+   * Starts listening and contacts the peer. Resolves once this monitor has become either active or standby.
+   */
   async greet(): Promise<void> {
     await this.#listen().catch((error: Error) => {
       const fix = 'choose a free port on this machine'

@@ -37,7 +37,10 @@ export interface Standing {
 export const silenceMs = 4_000
 /** A standby also takes over from a monitor that has been impaired for this long. */
 const impairedMs = 15_000
-/** The minimum time between such takeovers. If both monitors have the same fault, swapping does not help. */
+/**
+ * The minimum time between takeovers from an impaired peer. It keeps the roles from flapping when both
+ * monitors have the same fault.
+ */
 const cooldownMs = 10 * 60_000
 /** `decide` is called several times a second. A longer gap means that this process was suspended. */
 const pauseMs = 2_000
@@ -75,7 +78,7 @@ export class Role {
     this.#highestTerm = Math.max(this.#highestTerm, peer.term)
   }
 
-  /** Returns why the role has changed; null if it has not. */
+  /** Re-evaluates this monitor's role. Returns the reason if the role has changed, and null otherwise. */
   decide(own: Pick<Standing, 'id' | 'reach'>, nowMs: number): string | null {
     const wasActive = this.isActive
     const wasPaused = this.#noticePause(nowMs)

@@ -1,20 +1,23 @@
-/** Reads timestamps in the format that a `%d{…}` conversion names. Pure. */
+/** Parses timestamps according to the `%d{…}` date format of a log4j or logback pattern. */
 import type { Written } from './log-line.ts'
 import { PatternError } from './pattern-syntax.ts'
 import { timestampAt, writtenOf } from './timestamps.ts'
 
 export type TimeReader = typeof timestampAt
 
-/** The letters of Java's SimpleDateFormat and DateTimeFormatter, with the part of the time that each prints. */
+/** Maps the pattern letters of Java's SimpleDateFormat and DateTimeFormatter to timestamp fields. */
 const parts: Readonly<Record<string, string>> = {
   ...{ y: 'year', Y: 'year', u: 'year', M: 'month', L: 'month', d: 'day' },
   ...{ H: 'hour', k: 'hour', h: 'hour', K: 'hour', a: 'half', m: 'minute', s: 'second' },
   ...{ S: 'fraction', n: 'fraction', X: 'zone', x: 'zone', Z: 'zone', z: 'zone', O: 'zone', V: 'zone' },
 }
 
-/** `options`: the texts in braces after `%d`. Throws a PatternError. */
+/**
+ * Returns a timestamp parser for `%d`, given its options in braces. Throws a PatternError if the format is
+ * not supported.
+ */
 export function timeReaderFor(options: readonly string[]): TimeReader {
-  // Log4j names a zone in further braces, and logback after a comma.
+  // Log4j specifies a time zone as `%d{format}{zone}`, and logback as `%d{format, zone}`.
   const [, first = '', zoneAfterComma] = /^(.*?)(?:, ?(UTC|GMT\S*|\w+\/[\w/+-]+))?$/s.exec(options[0] ?? '')!
   const format = first.replace(/^"(.*)"$/s, '$1')
   const isNamed = /^(?:|(?:ISO8601|DEFAULT|ABSOLUTE|DATE|COMPACT|UNIX|STRICT|US_MONTH)\w*)$/.test(format)

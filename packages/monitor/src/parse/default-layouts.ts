@@ -1,13 +1,14 @@
 /**
- * A shortcut for the default layouts of Apache ZooKeeper and Kafka, which gives the same fields as `free-layout.ts`. Pure.
+ * A fast path for the default log layouts of Apache ZooKeeper and Kafka. It produces the same fields as
+ * `free-layout.ts`.
  *
- * A storm repeats a few log statements within one second. So the second, and the text between timestamp and message, are each parsed
- * once and then looked up.
+ * A burst of logging repeats a few statements many times per second. This parser therefore caches both the
+ * timestamp (up to the second) and the fields between the timestamp and the message.
  */
 import type { LogLine } from './log-line.ts'
 import { timestampAt } from './timestamps.ts'
 
-/** The fields of a line beside its time and its message. */
+/** The fields of a log line other than its timestamp and message. */
 type Origin = Pick<LogLine, 'myid' | 'level' | 'thread' | 'class' | 'line'>
 
 const timestamp = '\\d{4}-\\d\\d-\\d\\d \\d\\d:\\d\\d:\\d\\d,\\d{3}'
@@ -34,7 +35,7 @@ export class DefaultLayouts {
   /** The parsed fields, keyed by the text between the timestamp and the message. */
   readonly #origins = new Map<string, Origin>()
 
-  /** Returns null for a line of another layout. */
+  /** Returns null if the line has neither ZooKeeper's nor Kafka's default layout. */
   parse(line: string): LogLine | null {
     return line.charCodeAt(0) === 0x5b ? this.#parseKafka(line) : this.#parseZooKeeper(line)
   }
@@ -48,7 +49,7 @@ export class DefaultLayouts {
   }
 
   #learn(line: string, messageAt: number): Origin {
-    // The copy does not keep the text around the line in memory, as a slice would.
+    // Copy the header, because a cached string slice would keep the surrounding text in memory.
     const header = Buffer.from(line.slice(0, messageAt)).toString()
     zooKeeperHeader.lastIndex = 0
     const [, myid, level = '', thread = '', logger = '', lineNumber] = zooKeeperHeader.exec(header)!
@@ -56,7 +57,8 @@ export class DefaultLayouts {
       myid: myid === undefined || myid === '' ? null : Number(myid),
       level,
       thread,
-      // Logback abbreviates the package to `o.a.z.s.`, and consumers of the records expect the name as it is written.
+      // Keep the logger name as written, including a package prefix such as `o.a.z.s.`, because consumers of
+      // the records expect that form.
       class: logger,
       line: Number(lineNumber) || 0,
     }
@@ -76,7 +78,7 @@ export class DefaultLayouts {
     )
   }
 
-  /** Returns null if the timestamp, which begins at `timeAt`, names a time that does not exist. */
+  /** Returns null if the timestamp at index `timeAt` is not a valid date and time. */
   #lineOf(line: string, timeAt: number, origin: Origin, message: string): LogLine | null {
     const second = line.slice(timeAt, timeAt + secondLength)
     if (second !== this.#latestSecond.text)

@@ -3,10 +3,10 @@ import { jsonIn } from './json-layout.ts'
 import { levelOf, type Written } from './log-line.ts'
 import { timestampAt } from './timestamps.ts'
 
-/** A line without its envelope. */
+/** A log line without its envelope, which is the prefix or wrapper added by syslog or a container runtime. */
 export interface Unwrapped {
   text: string
-  /** The envelope's timestamp, and its text, which may be more precise. */
+  /** The envelope's timestamp, both parsed and as the original text, which may have a higher precision. */
   time: { written: Written; text: string } | null
   /**
    * Whether the envelope's time is the time at which the line was written. That is true for a container
@@ -20,13 +20,13 @@ export interface Unwrapped {
 
 /** Kubernetes: time, stream, and whether the line is partial or full. */
 const criPrefix = /^(\d{4}-\S+) std(?:out|err) [PF] /
-/** `docker compose logs` and `docker service logs`: the name of the container. */
+/** Matches the container name that `docker compose logs` and `docker service logs` put before each line. */
 const composePrefix = /^([a-z][\w.@-]{0,150}) +\| /
-/** Compose numbers the containers of a service, unless the user has named them. */
+/** Matches the numeric suffix that Docker Compose adds to default container names. */
 const numberedContainer = /[-_]\d+$/
-/** `kubectl logs --prefix`. */
+/** Matches the prefix that `kubectl logs --prefix` adds. */
 const podPrefix = /^\[pod\/[\w.-]{1,253}\/[\w-]{1,63}\] /
-/** `--timestamps` of `docker logs` and `kubectl logs`. */
+/** Matches the timestamp that `docker logs` and `kubectl logs` add with `--timestamps`. */
 const runtimeTime = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}(?:Z|[+-]\d\d:\d\d))(?: |$)/
 /** RFC 5424: priority, version, time, host, program, process id, message id and structured data. */
 const modernSyslog = /^<\d{1,3}>1 (\S+) (\S+) (\S+) \S+ \S+ (?:-|(?:\[(?:[^\]\\]|\\.){0,1000}\]){1,16}) ?/
@@ -40,16 +40,21 @@ const syslogTimes = [
   /\[ {0,5}\d{1,9}\.\d{6}\]/,
 ]
 const syslogHost = /[A-Za-z\d][\w.:-]{0,252}|\{[^{}]{1,500}\}|%\{host\}/
-/** RFC 3164, the file formats of rsyslog and syslog-ng, `journalctl`, and Logstash's plain codec: a time and a host. */
+/**
+ * Matches the time and host that begin a line in RFC 3164, rsyslog and syslog-ng files, `journalctl` output,
+ * and Logstash's plain codec.
+ */
 const timeAndHost = new RegExp(
   `^(?:<\\d{1,3}> ?)?(${syslogTimes.map(({ source }) => source).join('|')}) (${syslogHost.source})(?: |$)`,
 )
-/** Logstash prints the host as an object if it follows ECS. */
+/**
+ * In Elastic Common Schema mode, Logstash prints the host as an object. This pattern extracts the host name.
+ */
 const hostInObject = /\b(?:host)?name"?(?:=>?|:) ?"?([\w.-]+)/
 const firstWord = /^([A-Za-z][\w./-]{0,63})(\[\d+\])?(:?)(?: |$)/
 const stackLine =
   /^(?:\s*at [\w$./<>-]+\(|\s*\.\.\. \d+ (?:more|common frames)|\s*(?:Caused by|Suppressed): |(?:[a-z]\w*\.)+[\w$]*(?:Exception|Error|Throwable)\b)/
-/** The colours of `%highlight`, as they are written, and as rsyslog escapes them. */
+/** Matches the ANSI colour codes that `%highlight` prints, either raw or escaped by rsyslog. */
 const colours = /(?:\u001b|#033)\[[\d;]{0,20}m/g
 /** Rsyslog writes control characters in octal. */
 const escapes: Readonly<Record<string, string>> = { '#011': '\t', '#012': '\n', '#015': '' }
@@ -90,7 +95,10 @@ export class Envelopes {
     return { text: unescaped, time: timeOf(sent.time), isTimeExact: false, host: sent.host, tag: sent.tag }
   }
 
-  /** The line in the output of `docker logs`, `docker compose logs` or `kubectl logs`, which may have a name, a time, or both. */
+  /**
+   * Strips the container name and timestamp that `docker logs`, `docker compose logs` or `kubectl logs` may
+   * put before a line.
+   */
   #printedLineIn(line: string, nowMs: number): { text: string; time: string } | null {
     const named = line.slice(this.#containerPrefixOf(line, nowMs).length)
     const [prefix, time = ''] = runtimeTime.exec(named) ?? []
@@ -107,7 +115,8 @@ export class Envelopes {
     const [prefix, name = ''] = composePrefix.exec(line) ?? []
     if (prefix === undefined) return podPrefix.exec(line)?.[0] ?? ''
     if (numberedContainer.test(name) || this.#containers.has(name)) return prefix
-    // A layout may separate its own fields by bars, and begin with the thread, the level or the logger.
+    // A word before `|` is not always a container name. It may be the thread, level or logger of a layout
+    // that separates its fields with `|`.
     const isField = name === 'main' || levelOf(name) !== null || /[A-Z]/.test(name)
     if (isField || !isWholeLine(line.slice(prefix.length), nowMs)) return ''
     remember(this.#containers, name)
@@ -143,7 +152,7 @@ export class Envelopes {
     const [prefix, tag = '', processId, colon] = firstWord.exec(rest) ?? []
     if (prefix === undefined || levelOf(tag) !== null || isStackLine(rest)) return null
     const text = rest.slice(prefix.length)
-    // The tag of rsyslog's `imfile` has a colon only if the user has written one.
+    // A tag from rsyslog's `imfile` need not end in a colon, so check for other signs of a tag too.
     const isTag =
       this.#tags.has(tag) ||
       processId !== undefined ||
@@ -161,7 +170,7 @@ function withoutColours(text: string): string {
   return text.includes('\u001b') || text.includes('#033') ? text.replace(colours, '') : text
 }
 
-/** The line in a file that Kubernetes or Docker's `json-file` has written. */
+/** Unwraps a line from a log file written by Kubernetes or by Docker's `json-file` driver. */
 function storedLineIn(text: string): { text: string; time: string } | null {
   const prefixed = criPrefix.exec(text)
   if (prefixed !== null) return { text: text.slice(prefixed[0].length), time: prefixed[1]! }
@@ -170,7 +179,7 @@ function storedLineIn(text: string): { text: string; time: string } | null {
   return { text: withoutColours(log).replace(/\r?\n$/, ''), time: typeof time === 'string' ? time : '' }
 }
 
-/** Whether a text is a whole line of a layout that begins with its time, or of a JSON layout. */
+/** Whether the text looks like a complete log line: it starts with a timestamp, or is a JSON object. */
 function isWholeLine(text: string, nowMs: number): boolean {
   return beginsWithTime(text, nowMs) || (text.startsWith('{"') && Object.keys(jsonIn(text)).length > 0)
 }

@@ -31,8 +31,8 @@ const maxPlainWords = 3
 const closers: Readonly<Record<string, string>> = { '[': ']', '(': ')', '{': '}', '<': '>' }
 const gap = /[\s|,;:=>#~*\])}-]*/y
 /**
- * A bar, or a dash or arrow that stands alone, separates fields. A comma or colon attached to a word does
- * not, because sentences contain those, too.
+ * Matches a field separator: `|`, a tab, or a dash, arrow or colon surrounded by spaces. Punctuation attached
+ * to a word does not count, because it also occurs in messages.
  */
 const separator = /(?:^|\s)(?:-+|[:=-]?>+|:+)\s|\||\t/
 const levelWord = /[A-Za-z]{4,8}(?![\w$@/]|\.\w|-[a-z\d])/y
@@ -45,25 +45,31 @@ const method = '(?:[.:#](?:[a-z][\\w$]*|<\\w+>)(?:\\(\\))?)?'
 const lineNumber =
   '(?:(?:[:@#]| ?\\((?=[\\w$.:?]+\\))(?:[\\w$]+\\.(?:java|scala):)?)(?<line>\\d{1,6}|\\?)\\)?)'
 const tokenEnd = '(?![\\w$@/=]|\\.\\w)'
-/** `o.a.z.Leader`, optionally with its method and line. A narrow column may cut off its start. */
+/**
+ * Matches a qualified logger such as `o.a.z.Leader`, with an optional method and line number. A fixed-width
+ * field may have truncated the start of the name.
+ */
 const qualifiedLogger = new RegExp(
   `(?<name>\\.?(?:[a-z_][\\w$]*\\.)+${className})${method}${lineNumber}?${tokenEnd}`,
   'y',
 )
-/** `Leader:868` or `Leader.java:868`. */
+/** Matches a logger with a line number, such as `Leader:868` or `Leader.java:868`. */
 const loggerWithLine = new RegExp(`(?<name>${className})${method}${lineNumber}${tokenEnd}`, 'y')
-/** A name that only the separator after it marks as a logger: `Leader - `, `QuorumPeer: ` or `state.change.logger: `. */
+/**
+ * Matches a logger name that can be recognised only by the following separator, as in `Leader - `,
+ * `QuorumPeer: ` or `state.change.logger: `.
+ */
 const loggerBeforeSeparator =
   /(?<name>[A-Z]+[a-z][\w$]*(?= +- | *[|\t]| +: )|[A-Z][a-z\d]*[A-Z][\w$]*[a-z]\$?(?=: )|[a-z]\w*(?:\.[a-z]\w*)+(?= +- |: | *\|))/y
 const exceptionName = /(?:Exception|Error)$/
-/** Apache ZooKeeper's `%t:%C{1}@%L`. */
+/** Matches `thread:Class@line`, as printed by Apache ZooKeeper's pattern `%t:%C{1}@%L`. */
 const threadAndLogger = /^(?<thread>.*):(?<name>[\w$.]+)@(?<line>\d+|\?)$/s
 const threadName = /^main\b|[Tt]hread|^QuorumPeer\[|^SessionTracker$|-\d+$|cport:|secure=/
 /** Kafka begins messages with a context such as `[KafkaServer id=1]`, and ZooKeeper with `[5 times]`. */
 const messageContext = /^(?:[A-Z][\w-]* |\d+ times$)/
 /**
- * Kafka's contexts can have any shape, as in `[KafkaApi-1] Error …`. So in Kafka's layouts, only the name of a known thread, a server id
- * or blanks count as a field that the user has added.
+ * Matches a bracketed field that a user has added to Kafka's layout: a known thread name, a server id or
+ * blanks. Any other bracketed text belongs to the message, as in `[KafkaApi-1] Error …`.
  */
 const addedField =
   /\[(?: +|myid:\d*|main|SessionTracker|(?:QuorumPeer|Worker\w+)\[\S+|CommitProcessor:\d+|\S{0,100}[Hh]andler-\S{1,100}|[^\s=]{0,100}[Tt]hread[^\s=]{0,100}|ProcessThread\(sid:\d+ \S+)\] /y
@@ -77,7 +83,10 @@ const bannerStart = /^(?: ?[A-Z]+ ?: |[A-Z][a-z]+ [a-z]+ | {2,}[a-z]+[ .])/
  */
 const syslogWithoutTag = /^[A-Z][a-z]{2} [ \d]\d [\d:]{8} (?!main )[a-z][\w.-]* /
 
-/** ` (kafka.log.LogManager)` after the message, optionally with a line and a thread. */
+/**
+ * Matches a logger after the message, such as ` (kafka.log.LogManager)`, with an optional line number and
+ * thread.
+ */
 const trailer =
   /^ (?:\((?<name>[\w$.]+)(?::(?<line>\d+|\?))?\)|(?:\[|- )(?<qualified>(?:[a-z]\w*\.)+[A-Z][\w$]*)(?::\d+)?\]?)(?: \[(?<thread>.{1,300})\])? *$/s
 const trailerStart = / (?:\([\w$.]+[:)]|(?:\[|- )[a-z]\w*\.)/g
@@ -92,13 +101,15 @@ export function parseFreeLayout(text: string, nowMs: number, shipped: Written | 
   let end = trailerOf(text)
   let header = new Header(end === null ? text : text.slice(0, end.at), nowMs, end)
   if (end !== null && header.level === null) {
-    // The logger in parentheses was a part of the header.
+    // No level precedes the logger in parentheses, so that logger belongs to the header. Parse the whole line
+    // again.
     end = null
     header = new Header(text, nowMs, null)
   }
   const { written, level, thread, logger } = header
   if (level === null || !isEntry(text, header, end !== null || shipped !== null)) return null
-  // A message may end in a word in parentheses.
+  // Ignore a trailing logger that differs from the header's logger. It is just a word in parentheses at the
+  // end of the message.
   const last =
     logger === undefined || end?.logger.endsWith(logger.slice(logger.lastIndexOf('.') + 1)) ? end : null
   return lineOf({
@@ -126,7 +137,7 @@ function isEntry(text: string, header: Header, hasOtherSign: boolean): boolean {
   return header.isLevelUpperCase && header.messageAt < text.length && !bannerStart.test(text)
 }
 
-/** The fields after the message, which ends at `at`. */
+/** The fields that follow the message. `at` is the index at which the message ends. */
 interface Trailer {
   at: number
   logger: string
@@ -139,7 +150,8 @@ function trailerOf(text: string): Trailer | null {
   for (let found = trailerStart.exec(text); found !== null; found = trailerStart.exec(text)) {
     const { name, qualified, line, thread } = trailer.exec(text.slice(found.index))?.groups ?? {}
     const logger = (name ?? qualified)?.replace(/\.(?:java|scala)$/, '')
-    // Outside Kafka's layout, a single word in lower case is a remark such as "(ignoring)".
+    // Except in Kafka's layout, a single lower-case word in parentheses, such as "(ignoring)", is part of the
+    // message and not a logger.
     const isName = (text.startsWith('[') ? /^[A-Za-z]/ : /^[A-Z]|^[a-z].*\./).test(logger ?? '')
     const isOneGroup = thread === undefined || groupEnd(`[${thread}]`, 0) === thread.length + 2
     if (logger !== undefined && isOneGroup && isName) return { at: found.index, logger, line, thread }
@@ -165,7 +177,10 @@ class Header {
   endsInSeparator = false
   readonly #text: string
   readonly #nowMs: number
-  /** The qualified logger after the message. With it, a class name before the message is probably a part of the message. */
+  /**
+   * The qualified logger name that follows the message, if any. If it is set, a class name earlier in the
+   * line is probably part of the message.
+   */
   readonly #lastLogger: string | null
   /** Whether the line begins and ends as in the default layout of Kafka or Strimzi. */
   readonly #hasKafkaFrame: boolean
@@ -207,12 +222,16 @@ class Header {
     return loggerEnd === null ? this.#readWord(at) : this.#endField(loggerEnd, true)
   }
 
-  /** Whether a key or a bracket belongs to the message, because the fields before it are the whole header of a common layout. */
+  /**
+   * Whether the `key=` or bracket at this position starts the message. That is the case if the preceding
+   * fields already form the complete header of a common layout.
+   */
   #beginsMessage(at: number, isKey: boolean): boolean {
     if (this.written === null || this.level === null || this.#hasKeys) return false
     if (isKey && this.#isAfterLogger && this.endsInSeparator) return true
     if (!this.#hasKafkaFrame || !this.isMinimal || this.logger !== undefined) return false
-    // A message may end in a word in parentheses, so only a qualified logger is certain.
+    // Only a qualified logger at the end of the line proves that this is Kafka's layout, because any message
+    // may end in a word in parentheses.
     const isCertain = this.#lastLogger !== null || !this.#text.includes(' - ', at)
     return isCertain && this.#text[at - 1] === ' ' && matchAt(addedField, this.#text, at) === null
   }
@@ -245,7 +264,8 @@ class Header {
     const word = this.level === null ? matchAt(levelWord, this.#text, at)?.[0] : undefined
     if (word === undefined) return null
     const isUpperCase = word === word.toUpperCase()
-    // "error" and "Info" are also words of prose.
+    // Be stricter about levels that are not in upper case, because "error" and "Info" also occur in ordinary
+    // sentences.
     const isLowerCase = word === word.toLowerCase()
     if (!isUpperCase && (this.plainWords > 1 || (!isLowerCase && this.written === null))) return null
     this.level = levelOf(word)
@@ -284,13 +304,13 @@ class Header {
   #readGroup(at: number): number | null {
     const text = this.#text
     const end = groupEnd(text, at)
-    // A narrow column may have cut off the closing bracket of a thread's name.
+    // A fixed-width field may have truncated the thread name, including its closing bracket.
     if (end === null) return this.#readCutGroup(at)
     const inner = text.slice(at + 1, end - 1).trim()
     if (this.#hasTimeOrLevel(inner)) return this.#gapEnd(at + 1)
     const myid = /^myid[:=] ?(\d*)$/.exec(inner)
     if (myid !== null) this.myid = myid[1]
-    // An empty diagnostic context, or a line number.
+    // Brackets that contain a server id, a line number or an empty diagnostic context are a header field.
     if (myid !== null || /^[\s\d,:?-]*$/.test(inner)) return this.#endField(end)
     const both = threadAndLogger.exec(inner)?.groups
     if (both !== undefined) {
@@ -326,7 +346,7 @@ class Header {
 
   #mayBeThread(inner: string, end: number): boolean {
     if (this.level === null) return true
-    // A message may be a JSON object.
+    // A quote after the bracket indicates a JSON message, not a thread name.
     if (inner.startsWith('"')) return false
     if (this.#unknown.length > 0 && !threadName.test(inner)) return false
     if (messageContext.test(inner)) return false
@@ -342,7 +362,8 @@ class Header {
     if (word === 'null' || word === 'main') return this.#skipUnknown(at, end)
     if (!plainWord.test(word.replace(/[:,.]$/, ''))) return this.#skipUnknown(at, end)
     if (this.level === null) return ++this.plainWords > maxPlainWords ? null : this.#skipUnknown(at, end)
-    // A single word in lower case may be a method, a host or an application. A capital begins a sentence.
+    // A single lower-case word may be a field, such as a method, host or application name. A capitalised word
+    // usually starts the message.
     const after = this.#text.slice(end, end + 30)
     const mayPrecedeTime = this.written === null && /^[\s|-]+[[(<\d|]/.test(after)
     const isProse = (/^[A-Z]|:$/.test(word) && !mayPrecedeTime) || /^ [a-z]+(?: |$)/.test(after)
@@ -356,7 +377,7 @@ class Header {
     if (this.level === null) return next
     const between = this.#text.slice(end, next)
     if (between.includes('=')) return null
-    // A timestamp may still follow.
+    // If no timestamp has been found yet, keep scanning, because the timestamp may come later in the header.
     const giveUp = this.written === null ? next : null
     if (this.#lastLogger !== null && this.logger === undefined) return giveUp
     // Messages contain colons and bars, too, and the audit log contains tabs. So a bar or a tab counts as a
@@ -366,7 +387,8 @@ class Header {
       mark === undefined || (mark !== ':' && this.#text.lastIndexOf(mark, this.messageAt - 1) >= 0)
     const isSeparated = separator.test(between) && isKnownMark
     if (this.#isAfterLogger && this.endsInSeparator) {
-      // `%c - %m` is far more common than `%c - %t - %m`, and messages contain dashes, too.
+      // After `logger - `, assume that the message has begun, unless the token is clearly a field. A second
+      // dash proves nothing, because messages contain dashes too.
       const isField = isSeparated && (mark === '|' || threadName.test(this.#unknown[0]!))
       return isField ? this.#endField(end) : giveUp
     }
@@ -382,7 +404,7 @@ class Header {
     const between = this.#text.slice(end, next)
     this.#isAfterLogger = isLogger || (this.#isAfterLogger && this.logger !== undefined)
     this.endsInSeparator = separator.test(between) || (isLogger && between.startsWith(': '))
-    // Punctuation that touches the next word belongs to it, as in `-1` or `*** GOODBYE`.
+    // Punctuation that starts the message, as in `-1` or `*** GOODBYE`, is not part of the separator.
     const own = /(?<=\s)(?:\S+|[*#=~]{2,}\s.*)$/.exec(between)
     this.messageAt = own === null ? next : end + own.index
     return next
@@ -413,7 +435,10 @@ function groupEnd(text: string, at: number): number | null {
   return null
 }
 
-/** A word includes its brackets, and the spaces in them: `ProcessThread(sid:0 cport:2181):`. */
+/**
+ * Returns the end of the word at `at`. Spaces inside brackets do not end a word, as in `ProcessThread(sid:0
+ * cport:2181):`.
+ */
 function wordEnd(text: string, at: number): number {
   const limit = Math.min(text.length, maxHeaderLength)
   let end = at

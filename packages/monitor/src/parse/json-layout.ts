@@ -5,7 +5,9 @@ import { timestampAt } from './timestamps.ts'
 
 export type JsonObject = Record<string, unknown>
 
-/** The names of each field, in order of preference. A name with dots may also be nested. */
+/**
+ * The JSON keys that may hold each field, in order of preference. A dotted name also matches nested objects.
+ */
 const names = {
   time: ['@timestamp', 'timestamp', 'time', 'timeMillis', 'ts', 'date', 'datetime'],
   level: ['level', 'log.level', 'severity', 'levelname', 'loglevel', 'priority', 'lvl'],
@@ -46,7 +48,10 @@ export function parseJsonLayout(json: JsonObject, nowMs: number, shipped: Writte
   })
 }
 
-/** Whether the object names a logger or a thread, as the layout of a server does. */
+/**
+ * Whether the object has a logger or thread field, which indicates that the server wrote it rather than a
+ * shipper.
+ */
 export function namesOrigin(json: JsonObject): boolean {
   return (textAt(json, names.logger) ?? textAt(json, names.thread)) !== undefined
 }
@@ -63,7 +68,7 @@ function timeIn(json: JsonObject, nowMs: number): Written | null {
     return epochTime(seconds * 1000 + (Number(valueAt(json, 'instant.nanoOfSecond')) || 0) / 1e6)
   for (const name of names.time) {
     const time = json[name]
-    // Smaller numbers are taken as seconds, because as milliseconds they would be times before 1974.
+    // Numbers below 1e11 are treated as seconds, because as milliseconds they would be dates before 1974.
     if (typeof time === 'number') return epochTime(time < 1e11 ? time * 1000 : time)
     const found = typeof time === 'string' ? timestampAt(time, 0, nowMs) : null
     if (found !== null) return found.written
@@ -77,7 +82,9 @@ function epochTime(ms: number): Written | null {
     : { writtenMs: Math.floor(ms), isZoned: true, assumed: null }
 }
 
-/** Logback's JsonEncoder writes the message with its placeholders, and their values beside it. */
+/**
+ * Fills in the `{}` placeholders of a message. Logback's JsonEncoder writes their values as a separate array.
+ */
 function withArguments(message: string, values: unknown): string {
   if (!Array.isArray(values)) return message
   let next = 0
@@ -90,7 +97,7 @@ function printed(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value)
 }
 
-/** Prints the exception of log4j's JsonLayout or of logback's JsonEncoder as Java does. */
+/** Formats an exception object from log4j's JsonLayout or logback's JsonEncoder as a Java stack trace. */
 function stackOf(thrown: unknown): string | undefined {
   const lines: string[] = []
   let exception = thrown
@@ -128,7 +135,10 @@ export function listAt(json: unknown, name: string): unknown[] {
   return Array.isArray(list) ? list : []
 }
 
-/** The field with this name. The dots in a name are part of its key, or else separate the keys of nested objects. */
+/**
+ * Looks up a field. A name such as `log.level` is tried first as a literal key, and then as a path through
+ * nested objects.
+ */
 export function valueAt(json: unknown, name: string): unknown {
   if (typeof json !== 'object' || json === null) return undefined
   const value = (json as JsonObject)[name]

@@ -23,7 +23,10 @@ export interface PlacedLine {
   readUs: number | null
   /** The timestamp of the Kafka record that carries the line. */
   shippedMs: number
-  /** `trouble`: the line begins an entry of level WARN or above. `stack`: it continues an entry, and is part of a stack trace. */
+  /**
+   * `entry` and `trouble` lines start an entry, with `trouble` meaning WARN or above. `stack` and
+   * `continuation` lines continue an entry, with `stack` meaning a stack trace.
+   */
   role: 'entry' | 'trouble' | 'stack' | 'continuation'
 }
 
@@ -39,14 +42,14 @@ export function beginsEntry({ role }: PlacedLine): boolean {
 }
 
 /**
- * Returns the continuation lines of each entry that has any, in the order of the file. `lines` are those of one file, in the order of
- * their arrival.
+ * Maps each entry to its continuation lines, in file order. `lines` must come from a single file, in order of
+ * arrival.
  */
 export function continuationsIn<Line extends PlacedLine>(lines: readonly Line[]): Map<Line, Line[]> {
   const continuations = new Map<Line, Line[]>()
   const isSpread = lines.some(({ partition }) => partition !== lines[0]!.partition)
   const groups = isSpread ? tiesIn(lines.toSorted(compareLines)) : [lines]
-  /** The entries that may be the last before the current group. */
+  /** The candidates for the entry that immediately precedes the current group of lines. */
   let earlier: Line[] = []
   for (const group of groups) {
     const heads = Map.groupBy(group.filter(beginsEntry), ({ partition }) => partition)
@@ -68,7 +71,11 @@ export function continuationsIn<Line extends PlacedLine>(lines: readonly Line[])
   return continuations
 }
 
-/** `before`: the entries that certainly precede the line. `tied`: the entries with the line's own time, by partition. */
+/**
+ * Returns the entry to which a continuation line belongs, or null if that is ambiguous. `before` lists the
+ * entries known to precede the line. `tied` lists, per partition, the entries with the same timestamp as the
+ * line.
+ */
 function ownerOf<Line extends PlacedLine>(
   line: Line,
   before: readonly Line[],
@@ -85,7 +92,10 @@ function ownerOf<Line extends PlacedLine>(
   return troubles.length === 1 ? troubles[0]! : null
 }
 
-/** A line with more candidates than this is ambiguous in any case. The limit keeps the work linear. */
+/**
+ * A continuation line with more candidate entries than this is treated as ambiguous. The limit keeps the
+ * running time linear.
+ */
 const maxCandidates = 100
 
 /**

@@ -23,10 +23,13 @@ export type ParsedLine =
   | { kind: 'unknown' }
   /** The line belongs to the log of the JVM's garbage collector, which may share a file or a topic with the server's log. */
   | { kind: 'gc' }
-  /** The line continues the entry before it. `text` is without its envelope. */
+  /** The line continues the previous entry. `text` excludes any syslog or container prefix. */
   | { kind: 'continuation'; text: string }
 
-/** The unified logging of Java 9 and newer, which begins with decorations in brackets, and the GC log of Java 8. */
+/**
+ * Matches JVM garbage collector output, in the unified logging format of Java 9 and later or in the Java 8
+ * format.
+ */
 const gcLine =
   /^(?:\[[^\]]{1,40}\]){1,6}?\[(?:gc|safepoint)[a-z, ]{0,40}\]|^(?:\d{4}-\S{1,30} )?\d+[.,]\d{3}: (?:\[|Total time for which|Application time)/
 /** Log4j's JsonLayout indents its objects unless `compact` is set, and puts commas between them if `complete` is set. */
@@ -40,7 +43,10 @@ export class LineParser {
   /** The number of entries that did not match the pattern, and were parsed without it. */
   mismatches = 0
 
-  /** `nowMs` completes timestamps that lack a part. Throws a PatternError if the pattern is not valid. */
+  /**
+   * `nowMs` supplies the missing parts of timestamps, such as the date. Throws a PatternError if the pattern
+   * is invalid.
+   */
   constructor({ logPattern, nowMs }: { logPattern?: string | undefined; nowMs: () => number }) {
     this.#pattern = logPattern === undefined ? null : new PatternLayout(logPattern)
     this.#nowMs = nowMs
@@ -54,7 +60,10 @@ export class LineParser {
     return this.parseUnwrapped(this.#envelopes.unwrap(line, nowMs), nowMs)
   }
 
-  /** Whether a text would begin an entry, of a known layout or not. It does not count as a line of the log. */
+  /**
+   * Whether the text would start a log entry, even in an unknown layout. This check does not affect the
+   * `mismatches` counter.
+   */
   beginsEntry(text: string): boolean {
     const { mismatches } = this
     const { kind } = this.parse(text)
@@ -76,7 +85,7 @@ export class LineParser {
       : { kind: 'continuation', text }
   }
 
-  /** Parses an entry of kind `unknown` as a JSON object that spans its lines. Returns null if it is not such an object. */
+  /** Tries to parse an unrecognised entry as a multi-line JSON object. Returns null on failure. */
   parseObject(head: string, more: readonly string[]): LogLine | null {
     if (more.length === 0 || !head.includes('{')) return null
     const text = `{${more.join('\n')}`
@@ -88,12 +97,13 @@ export class LineParser {
       const fields = parseJsonLayout(jsonIn(text.slice(text.indexOf('{'))), nowMs, shipped)
       if (fields !== null || this.#pattern === null) return fields
     }
-    // Syslog may have put a whole entry into one line.
+    // Syslog may deliver a multi-line entry as a single record, so parse only its first line as the header.
     const newline = text.indexOf('\n')
     const first = newline < 0 ? text : text.slice(0, newline)
     let fields = this.#pattern?.parse(first, nowMs, shipped) ?? null
     if (fields === null) {
-      // The server's pattern may have changed since the setting was written. That must not silence the rules.
+      // Fall back to layout detection even if `logPattern` is set, so that an outdated pattern does not
+      // disable log alerts.
       fields = this.#defaults.parse(first) ?? parseFreeLayout(first, nowMs, shipped)
       if (fields !== null && this.#pattern !== null) this.mismatches++
     }

@@ -1,11 +1,11 @@
-/** The time that a line names. */
+/** The parsed timestamp of a log line. */
 export interface Written {
   /** The timestamp, parsed as if it were UTC unless it names its zone. */
   writtenMs: number
   /** Whether the timestamp names its zone, so that `writtenMs` is the true time. */
   isZoned: boolean
   /**
-   * The part of the time that the line leaves open, and that was completed from the current time: the `date` of `10:15:30`, the
+   * The part of the timestamp that had to be inferred from the current time: the `date` of `10:15:30`, the
    * `year` of `Mar 02`, the `order` of day and month in `02/03/2026`, or the whole `time`.
    */
   assumed: 'date' | 'year' | 'order' | 'time' | null
@@ -20,9 +20,14 @@ export interface LogLine extends Written {
   class: string
   line: number
   message: string
-  /** Continuation lines that were part of this line: JSON has the stack trace in a field, and syslog escapes newlines. */
+  /**
+   * A stack trace embedded in this line, either in a JSON field or after newlines that syslog has escaped.
+   */
   stack: string | null
-  /** Whether nothing marked the start of the message, so that it may begin with fields that were not recognised. */
+  /**
+   * Whether the start of the message was guessed. If so, the message may begin with unrecognised header
+   * fields.
+   */
   isGuessed: boolean
 }
 
@@ -34,7 +39,7 @@ export interface Fields {
   myid?: string | undefined
   thread?: string | undefined
   logger?: string | undefined
-  /** The record's `class`, if that is not the last part of `logger`. */
+  /** Overrides the record's `class`, which defaults to the last segment of `logger`. */
   className?: string | undefined
   line?: string | undefined
   stack?: string | undefined
@@ -71,12 +76,18 @@ const levels: ReadonlyMap<string, string> = new Map(
   Object.entries(levelNames).flatMap(([level, aliases]) => [level, ...aliases].map(name => [name, level])),
 )
 
-/** Returns log4j's name for a level in any case, including those of java.util.logging and syslog; null for another word. */
+/**
+ * Maps a level name, including java.util.logging and syslog names, to the log4j level, ignoring case. Returns
+ * null if the word is not a level.
+ */
 export function levelOf(word: string): string | null {
   return levels.get(word) ?? levels.get(word.toUpperCase()) ?? null
 }
 
-/** Like `levelOf`, for a word that is known to be a level. It may be cut off, as `%.-1level` prints `W`. */
+/**
+ * Like `levelOf`, but also accepts abbreviations, such as the `W` that `%.-1level` prints. Use it only for a
+ * word that is known to be a level.
+ */
 export function abbreviatedLevelOf(word: string): string | null {
   const start = word.toUpperCase()
   return levelOf(word) ?? Object.keys(levelNames).find(level => level.startsWith(start)) ?? null
@@ -91,7 +102,7 @@ export function distanceMs(line: Written, newest: Pick<Written, 'writtenMs'>): n
   return line.assumed === 'date' && ms < -60_000 ? ms + 86_400_000 : ms
 }
 
-/** The time of a line that has no timestamp. */
+/** Returns the current time as the timestamp for a line that has none. */
 export function writtenNow(nowMs: number): Written {
   return { writtenMs: nowMs, isZoned: true, assumed: 'time' }
 }

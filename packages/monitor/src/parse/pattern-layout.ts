@@ -18,7 +18,7 @@ const conversions = {
   line: ['L', 'line'],
   location: ['l', 'location'],
   newline: ['n'],
-  /** Other values without spaces. */
+  /** Other conversions whose output contains no spaces. */
   word: [
     ...['r', 'relative', 'M', 'method', 'F', 'file', 'T', 'tid', 'threadId', 'tp', 'threadPriority', 'pid'],
     ...[
@@ -36,7 +36,7 @@ const conversions = {
       'micros',
     ],
   ],
-  /** Values that may be empty or contain spaces. */
+  /** Conversions whose output may be empty or contain spaces. */
   text: [
     ...['X', 'mdc', 'MDC', 'x', 'NDC', 'K', 'map', 'MAP', 'marker', 'markerSimpleName', 'kvp', 'maskedKvp'],
     ...['cn', 'contextName', 'property', 'properties'],
@@ -82,16 +82,16 @@ const fieldSteps = {
 
 /** The fields before the message end within this many characters. */
 const maxHeaderLength = 1_000
-/** The fields after the message are searched in this many characters at the end of the line. */
+/** Fields that follow the message must lie within this many characters of the end of the line. */
 const maxTrailerLength = 600
 
 export class PatternLayout {
-  /** The steps before the message. */
+  /** The matching steps for the fields before the message. */
   readonly #header: readonly Step[]
-  /** The steps after the message. */
+  /** The matching steps for the fields after the message. */
   readonly #trailer: readonly Step[]
 
-  /** Throws a PatternError. */
+  /** Throws a PatternError if the pattern is invalid, or lacks a message or a level. */
   constructor(pattern: string) {
     const steps = stepsOf(firstLineOf(piecesOf(pattern.trim(), [...kinds.keys()])))
     const messageAt = steps.findIndex(({ kind }) => kind === 'message')
@@ -104,13 +104,16 @@ export class PatternLayout {
     this.#trailer = steps.slice(messageAt + 1)
   }
 
-  /** Returns null if the line does not match. `shipped` is the time of its envelope, if it had one. */
+  /**
+   * Returns null if the line does not match the pattern. `shipped` is the timestamp added by syslog or a
+   * container runtime, if any.
+   */
   parse(text: string, nowMs: number, shipped: Written | null): LogLine | null {
     const header = new Match(this.#header, text, nowMs, false)
     const messageAt = header.from(0, 0)
     if (messageAt === null) return null
     const trailer = new Match(this.#trailer, text, nowMs, true)
-    // If a message has several lines, the trailer is on the last.
+    // The trailing fields are optional here, because a multi-line message has them only on its last line.
     let messageEnd = text.length
     const firstEnd =
       this.#trailer.length === 0 ? text.length : Math.max(messageAt, text.length - maxTrailerLength)
@@ -130,7 +133,7 @@ export class PatternLayout {
   }
 }
 
-/** The pieces up to the first newline. */
+/** Returns the pieces of the pattern that precede its first newline. */
 function firstLineOf(pieces: readonly Piece[]): Piece[] {
   const line: Piece[] = []
   for (const piece of pieces) {
@@ -177,7 +180,10 @@ class Match {
     this.#mustReachEnd = mustReachEnd
   }
 
-  /** Matches the steps from `index` on with the text from `at` on. Returns where they end, or null. */
+  /**
+   * Matches the remaining steps, starting with step `index` at text position `at`. Returns the end position
+   * of the match, or null.
+   */
   from(index: number, at: number): number | null {
     const step = this.#steps[index]
     if (step === undefined) {

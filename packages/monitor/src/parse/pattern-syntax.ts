@@ -1,6 +1,9 @@
 /** Reads the syntax that the conversion patterns of log4j 1, log4j 2 and logback share. Pure. */
 
-/** A pattern cannot be used. The message completes a sentence that begins with the name of the setting. */
+/**
+ * Thrown for an unusable log pattern. The message has no subject (`has no %m …`), so callers prefix it with
+ * the setting's name.
+ */
 export class PatternError extends Error {
   override name = 'PatternError'
 }
@@ -17,7 +20,7 @@ export type Piece = string | Conversion | { optional: Piece[] }
 
 const maxPatternLength = 1_000
 const colourWords = ['black', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', 'white', 'gray', 'faint']
-/** Conversions that print another pattern, changed in a way that does not move its fields. */
+/** Conversions such as `%highlight` that wrap a nested pattern without changing the order of its fields. */
 const wrappers = new Set([
   ...['', 'highlight', 'style', 'clr', 'color', 'replace', 'maxLen', 'maxLength', 'enc', 'encode'],
   ...['equals', 'equalsIgnoreCase', ...colourWords],
@@ -41,7 +44,7 @@ export function piecesOf(pattern: string, words: readonly string[]): Piece[] {
       addText(escapes[next] ?? next)
       at += 2
     } else if (character === '$' && next === '{') {
-      // The value of a variable is unknown, like that of the diagnostic context.
+      // Treat a `${…}` variable as a free-text field, because its value is unknown.
       pieces.push({ word: 'property', options: [] })
       at = closingOf(pattern, at + 1) + 1
     } else if (character === '%') {
@@ -61,7 +64,7 @@ function conversionAt(
   at: number,
   words: readonly string[],
 ): { pieces: Piece[]; end: number } {
-  // Padding and truncation do not matter, because every field may be padded, and have any length.
+  // Ignore width modifiers such as `%-5`, because the matcher accepts any padding and length for every field.
   const [prefix, modifier = '', letters = ''] = /^(%-?\d*(?:\.-?\d+)?)([A-Za-z]*)/.exec(pattern.slice(at))!
   const isWrapper = wrappers.has(letters) || optionalWrappers.has(letters)
   // As in log4j, letters after the longest known word are literal text: `%rms` is `%r` and "ms".

@@ -2,9 +2,11 @@
 import { hash } from 'node:crypto'
 
 /**
- * The variable parts of a message: zxids, group and topic names, addresses, paths, UUIDs, names with a number (partitions, servers),
- * numbers. Earlier alternatives may contain later ones. Saved state and published records have the hashes of templates, so a change
- * here makes known errors look new.
+ * Matches the variable parts of a message: zxids, group and topic names, addresses, paths, UUIDs, numbered
+ * names (partitions, servers) and numbers. The order matters: an address must match before the numbers in it.
+ *
+ * Template hashes are stored in the saved state and in published records, so changing this pattern makes
+ * known errors look new.
  */
 export const variablePart =
   /0x[0-9a-fA-F]+|(?<=\b(?:[Gg]roup|[Tt]opic|[Mm]ember) )[\w.-]+|\/?(?:\d{1,3}\.){3}\d{1,3}(?::\d+)?|\/[\w.-]+(?:\/[\w.-]*)*|\b[0-9a-f]{8}-[0-9a-f-]{27}\b|\b[a-zA-Z_][\w.-]{0,300}-\d+\b|-?\b\d+(?:\.\d+)?/y
@@ -23,7 +25,9 @@ const maxParams = 32
  */
 const recent = new Map<number, { secondSum: number; template: string }>()
 const maxRecent = 2_000
-/** Stands for a variable part in the checksums. No character has this code. */
+/**
+ * The value that represents a variable part in the checksums. It is outside the range of UTF-16 code units.
+ */
 const placeholder = 0x1_0000
 
 /** The template of a message as text, with `<*>` for each variable part. */
@@ -32,11 +36,11 @@ export function templateTextOf(message: string): string {
 }
 
 /**
- * Returns the hash of `templateTextOf(message)`, and the variable parts.
+ * Returns the hash of `templateTextOf(message)`, and the message's variable parts.
  *
- * Searching for variable parts at every character, and building the text, would take most of the time that the monitor spends on a
- * line. So one pass tries `variablePart` only where it can match, and sums up the other characters. The text is built only for
- * checksums that are new.
+ * Building the template text for every line would dominate the monitor's CPU time. Instead, a single pass
+ * computes checksums of the constant text, and tries `variablePart` only where it can match. The template
+ * text is built only if the checksums are not in the cache.
  */
 export function templateOf(message: string): { template: string; params: string[] } {
   const params: string[] = []
@@ -64,7 +68,7 @@ export function templateOf(message: string): { template: string; params: string[
     firstSum = addToFirst(firstBefore, placeholder)
     secondSum = addToSecond(secondBefore, placeholder)
   }
-  // A small integer is a key that needs no allocation.
+  // Reduce the key to 30 bits, so that V8 stores it without a heap allocation.
   const key = firstSum >> 2
   let known = recent.get(key)
   if (known?.secondSum !== secondSum) {
@@ -89,13 +93,16 @@ function isNamePart(code: number): boolean {
 
 const keywordEndings = ['up', 'ic', 'er'].map(ending => (ending.charCodeAt(0) << 8) | ending.charCodeAt(1))
 
-/** Whether the word before this position ends like "group", "topic" or "member". */
+/**
+ * A cheap check of whether the previous word could be "group", "topic" or "member", based on its last two
+ * letters.
+ */
 function mayFollowKeyword(message: string, at: number): boolean {
   if (at < 3 || message.charCodeAt(at - 1) !== space) return false
   return keywordEndings.includes((message.charCodeAt(at - 3) << 8) | message.charCodeAt(at - 2))
 }
 
-/** FNV-1a. */
+/** Adds a character to the first checksum, which is an FNV-1a hash. */
 function addToFirst(sum: number, code: number): number {
   return Math.imul(sum ^ code, 0x0100_0193)
 }

@@ -40,10 +40,13 @@ const formats = [
  */
 const start = /\d|[ADFJMNOSTW][a-z]{2}[a-z]{0,6}[.,]?[ -]{1,2}[\dADFJMNOS]/y
 
-/** The parts of a timestamp as they are written, by the names of the groups in `formats`. */
+/** The raw text of each part of a timestamp, keyed by the capture group names in `formats`. */
 export type TimeParts = Readonly<Record<string, string | undefined>>
 
-/** Returns the timestamp that begins at `from`, with its end. `nowMs` completes a timestamp that lacks a part. */
+/**
+ * Parses the timestamp at index `from`, and returns it with its end index. Missing parts, such as the year,
+ * are inferred from `nowMs`.
+ */
 export function timestampAt(
   text: string,
   from: number,
@@ -60,7 +63,7 @@ export function timestampAt(
   return null
 }
 
-/** Returns null if there is no such time, as in month 13. */
+/** Converts the parts of a timestamp to a time. Returns null if they are out of range, such as month 13. */
 export function writtenOf(parts: TimeParts, nowMs: number): Written | null {
   const millisecond = Number((parts.fraction ?? '').padEnd(3, '0').slice(0, 3))
   if (parts.epoch !== undefined)
@@ -83,7 +86,9 @@ export function writtenOf(parts: TimeParts, nowMs: number): Written | null {
   return writtenMs === null ? null : { writtenMs, isZoned: offsetMs !== null, assumed }
 }
 
-/** The dates that the parts may mean, each as the time of its midnight in UTC; NaN for a date that does not exist. */
+/**
+ * Returns every possible interpretation of a date, each as midnight UTC. An invalid interpretation is NaN.
+ */
 function datesOf(parts: TimeParts, nowMs: number): { midnights: number[]; assumed: Written['assumed'] } {
   const { year, month, day, first, middle, last } = parts
   if (first !== undefined) {
@@ -109,7 +114,10 @@ function midnightOf(year: number, month: number, day: number): number {
   return Date.UTC(year < 100 ? 2000 + year : year, month - 1, day)
 }
 
-/** Returns null without a zone, and for an abbreviation such as IST, which several zones share. */
+/**
+ * Returns a zone's UTC offset; null if the zone is missing, or is a possibly ambiguous abbreviation such as
+ * IST.
+ */
 function offsetMsOf(zone: string | undefined): number | null {
   if (zone === undefined) return null
   const [, sign, hours, minutes = 0] = /([+-])(\d\d):?(\d\d)?/.exec(zone) ?? []

@@ -57,7 +57,10 @@ export class AlertLog {
     return [...found.newest.values()].filter(isOpen)
   }
 
-  /** Corrects what another monitor has written while both were active. `now` returns the open alerts, and the wall time. */
+  /**
+   * Corrects the alert records that the peer wrote while both monitors were active. `now` returns this
+   * monitor's open alerts and the wall-clock time.
+   */
   async reconcile(now: () => { alerts: readonly AlertRecord[]; wallMs: number }): Promise<void> {
     const newest = await this.#connection.retry('read the reported alerts', () => this.#readNewest())
     if (newest === null) return

@@ -35,7 +35,10 @@ const replicationCheckMs = 5_000
 
 const gzip = compressionTypes.indexOf('gzip')
 const maxDecompressedBytes = 2 ** 28
-/** The lowest level needs a quarter of the default's CPU time, and its batches of log records are only a sixth larger. */
+/**
+ * Uses gzip level 1, which needs a quarter of the default level's CPU time and makes batches of log records
+ * only a sixth larger.
+ */
 const fastGzip = {
   compress: (records: Buffer) => compress(gzip, records, 1),
   decompress: (stored: Buffer) => decompress(gzip, stored, maxDecompressedBytes),
@@ -49,7 +52,7 @@ export class Connection {
   /** Which of the monitor's topics have too few replicas, and why; null if none. */
   topicsProblem: string | null = null
   readonly #cluster: Cluster
-  /** The cluster with the topics of log shippers. */
+  /** The cluster to which log shippers write. */
   readonly #shipped: Cluster
   readonly topics: MonitorTopics
   readonly #world: { clock: Clock; log: Log }
@@ -103,7 +106,10 @@ export class Connection {
     return null
   }
 
-  /** Gives the topics their replication factor as brokers appear, until the connection is closed. */
+  /**
+   * Adds missing replicas to the monitor's topics as brokers become available. Runs until the connection is
+   * closed.
+   */
   async keepReplicated(): Promise<void> {
     const { clock, log } = this.#world
     for (; !this.signal.aborted; await sleep(clock, replicationCheckMs, this.signal))
@@ -114,7 +120,7 @@ export class Connection {
         this.topicsProblem = problem
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error
-        // Other alerts report brokers that are down.
+        // Ignore retriable errors, because separate alerts report unavailable brokers.
         if (error.isRetriable || this.signal.aborted) continue
         const problem = `The replicas of the monitor's topics cannot be checked or added: ${error.message}`
         if (problem !== this.topicsProblem) log.warn(problem)
@@ -160,7 +166,7 @@ export class Connection {
     })
   }
 
-  /** Reads the log entries in a shipper's topic in the same way. */
+  /** Reads the log entries in a shipper's topic, starting at `offsets`, until the connection is closed. */
   logEntries(topic: LogTopic, offsets: ReadonlyMap<number, number>): ReturnType<typeof entriesIn> {
     return entriesIn(this.#shipped, topic, { offsets, last: Number.POSITIVE_INFINITY, signal: this.signal })
   }

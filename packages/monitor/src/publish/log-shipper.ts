@@ -16,11 +16,14 @@ const quietMs = 250
 /** The shipper checks its file at least this often. */
 const idleMs = 3_000
 /**
- * How long the shipper waits for entries from the rules' reader before it reads the log itself. That reader
- * passes on the last entry of a log only after two polls without new bytes.
+ * How long the shipper waits for relayed entries before it reads the log itself. The relay delivers a log's
+ * last entry only after two polls without new data.
  */
 const relayMs = 1_000
-/** The line with which our servers report missing log lines, once they can write their log again. */
+/**
+ * Matches the line with which a Vivarium server reports the lines that it dropped while its log was not
+ * writable.
+ */
 const unwritten = /^(\d+) log lines are missing here/m
 
 /**
@@ -45,7 +48,7 @@ export class LogShipper {
 
   /** Call it when the file has grown. */
   wake(): void {
-    // Without an abort reason, each call would create an exception with a stack trace.
+    // Pass a reason, because `abort()` would otherwise create an exception with a stack trace on every call.
     this.#wakeUp.abort('the log has grown')
   }
 
@@ -82,8 +85,7 @@ export class LogShipper {
             continue
           }
         }
-        // Wait for the relay. Reading now would parse the same lines that the rules' reader is about to pass
-        // on.
+        // Wait for the relay to deliver the next entries, so that the same lines are not parsed twice.
         if (position !== null && relay.hasMore && runs.isNewest(position)) {
           await sleep(this.#clock, relayMs, signal)
           if (signal.aborted) continue
@@ -91,7 +93,8 @@ export class LogShipper {
         await this.#shipChunk(reader, signal)
       }
     } finally {
-      // The shipper of a later publisher may have replaced the listener with its own.
+      // Remove only our own listener. After a restart of the publisher, a new shipper may already have
+      // replaced it.
       if (relay.listener === listener) relay.listener = null
     }
   }
@@ -159,7 +162,7 @@ function unwrittenLinesIn(record: LogRecord | DeadLetter): string | undefined {
   return text === undefined ? undefined : unwritten.exec(text)?.[1]
 }
 
-/** The record that an entry of this log becomes; null if the entry is not published. */
+/** Converts a log entry to a Kafka record. Returns null if the entry should not be published. */
 export function outgoingOf(
   log: Omit<PublishedLog, 'path'>,
   entry: LogRecord | DeadLetter,

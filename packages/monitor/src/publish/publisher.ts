@@ -32,7 +32,7 @@ export interface PublisherEvents {
 export class Publisher {
   readonly alerts: AlertLog
   readonly #world: MonitorWorld & { logs: LogSources }
-  /** Gaps in the published logs, by name. */
+  /** The gaps detected in each published log, keyed by log name. */
   readonly losses = new Map<string, { count: number; last: string; atMs: number }>()
   readonly #events: PublisherEvents
   readonly #connection: Connection
@@ -146,7 +146,7 @@ export class Publisher {
 
   #noteLoss(name: string, last: string): void {
     const before = this.losses.get(name)
-    // A shipper that retries finds the same gap again.
+    // Ignore a repeated report, because a shipper detects the same gap again on every retry.
     if (before?.last === last) return
     this.#world.log.warn(last)
     this.losses.set(name, { count: (before?.count ?? 0) + 1, last, atMs: this.#world.clock.wallMs() })

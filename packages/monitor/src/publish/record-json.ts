@@ -1,6 +1,6 @@
 /**
- * Serialises log records. The result is that of `JSON.stringify`, which is slower: most fields of a record repeat
- * from line to line, and most messages need no escaping. Pure.
+ * A fast serialiser for log records, with the same output as `JSON.stringify`. It relies on the fact that
+ * most fields repeat from line to line, and that most messages need no escaping.
  */
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { LogRecord } from '../records.ts'
@@ -8,7 +8,9 @@ import type { LogRecord } from '../records.ts'
 /** Control characters, quotes, backslashes, and anything outside ASCII, which includes unpaired surrogates. */
 const special = /[^ !#-[\]-~]/
 
-/** The JSON of the fields that the records of one log statement share, by the statement's template and its thread. */
+/**
+ * Caches the JSON of the fields that are constant for a log statement, keyed by message template and thread.
+ */
 const origins = new Map<
   string,
   Map<string, Pick<LogRecord, 'myid' | 'level' | 'class' | 'line'> & { json: string }>
@@ -39,10 +41,16 @@ function flat(text: string): string {
 
 /** The fields that all records of one file share, and their JSON. */
 let latest = { server: '', cluster: '', file: '', afterMessage: '', afterParams: '' }
-/** Large numbers are slow to print, and consecutive records are often from the same millisecond. */
+/**
+ * Caches the formatted timestamp, because formatting large numbers is slow and consecutive records often
+ * share a millisecond.
+ */
 let latestTime = { ts: Number.NaN, json: '' }
 
-/** The record must be from `recordOf`: its `params` are parts of its message, and its numbers are finite. */
+/**
+ * Serialises a record created by `recordOf`. The fast path assumes that `params` are substrings of the
+ * message, and that all numbers are finite.
+ */
 export function jsonOf(record: LogRecord): string {
   const { ts, message, server, cluster, params, source } = record
   const isOrdinary = record.stack === undefined && record.truncated === undefined && source.line === undefined

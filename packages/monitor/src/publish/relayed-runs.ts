@@ -42,8 +42,8 @@ interface Held extends Omit<Run, 'records'> {
 }
 
 /**
- * The memory limit for held records. It covers the lines that the rules can read during a produce request of
- * 200 ms.
+ * The memory limit for cached records. It is enough for all lines that the monitor can read during a 200 ms
+ * produce request.
  */
 const maxBytes = 32 * 2 ** 20
 const maxRuns = 2_000
@@ -60,7 +60,7 @@ export class RelayedRuns {
     this.#outgoingOf = outgoingOf
   }
 
-  /** Whether the rules have read up to this entry, and no further. */
+  /** Whether `position` is the latest entry that has been read for the alert rules. */
   isNewest(position: Position): boolean {
     return this.#newest?.file === position.file && this.#newest.offset === position.offset
   }
@@ -73,7 +73,10 @@ export class RelayedRuns {
     while (this.#bytes > maxBytes || this.#held.length > maxRuns) this.#shift()
   }
 
-  /** Notes entries that are not held, so that the publisher reads them itself. */
+  /**
+   * Advances past a batch of entries without caching it, so the publisher has to read those entries from the
+   * file.
+   */
   skip({ file, lastOffset }: Run): void {
     this.#newest = { file, offset: lastOffset }
   }
@@ -88,8 +91,8 @@ export class RelayedRuns {
       (run.afterOffset ?? run.offsets[0] ?? run.lastOffset) <= last &&
       last < run.lastOffset
     const isPublished = (run: Held) => run.file === file && run.lastOffset <= offset
-    // Discard the runs that are no longer needed: all before the run that follows the position. If no run
-    // follows it, discard all up to the last published run.
+    // Discard the cached runs that precede the position. If no run continues from the position, discard
+    // everything up to the last published run.
     const runs = [...this.#held]
     const next = runs.findIndex(run => follows(run, offset))
     for (let old = next < 0 ? runs.findLastIndex(isPublished) + 1 : next; old > 0; old--) this.#shift()
@@ -138,7 +141,7 @@ export class RelayedRuns {
       destinations.push(isSame ? previous : { topic, key, ...(timestampMs !== undefined && { timestampMs }) })
     }
     const values = Buffer.from(text)
-    // Outside ASCII, a character takes several bytes.
+    // If the text is not pure ASCII, convert the character offsets to byte offsets.
     if (values.length !== text.length)
       for (let i = 0, start = 0, bytes = 0; i < destinations.length; i++) {
         bytes += Buffer.byteLength(text.slice(start, ends[i]))

@@ -11,8 +11,8 @@ const searchedRecords = 100_000
 type Source = LogRecord['source']
 
 /**
- * Publishes the entries in a shipper's topic to `target`, until the connection is closed. As with files, the target shows the
- * progress: each of its records names its position in the shipper's topic.
+ * Copies parsed entries from a shipper's topic to `target` until the connection is closed. Each published
+ * record contains its source position, so publishing resumes from the newest records in `target`.
  */
 export async function shipTopic(connection: Connection, raw: LogTopic, target: string): Promise<void> {
   await connection.retry(`publish the logs in ${raw.name}`, async () => {

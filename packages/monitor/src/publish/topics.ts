@@ -30,7 +30,7 @@ const always = new Map<string, Readonly<Record<string, string>>>([
   [topics.deadLetters, keptFor(7)],
 ])
 
-/** Creates the monitor's topics, limits their size, and adds replicas to those that were created with too few. */
+/** Creates the monitor's topics, limits their size, and raises their replication factor if it is too low. */
 export class MonitorTopics {
   readonly #cluster: Cluster
   readonly #expectedBrokers: number
@@ -111,8 +111,8 @@ export class MonitorTopics {
         ['cleanup.policy', 'retention.ms'].every(key => own.get(key) === configs[key])
       const missing = Object.entries(configs).filter(([key]) => !own.has(key))
       if (!isUntouched || missing.length === 0) continue
-      // If a topic is merely compacted, somebody else may have created the topic. The size limit would make
-      // it look as if the monitor had created it, so it is also marked as foreign.
+      // A compacted topic may have been created by an operator. The size limit alone would identify the topic
+      // as created by the monitor, so also mark it as foreign, which leaves its replication factor untouched.
       const isForeign = configs === compacted
       const added = { ...Object.fromEntries(missing), ...(isForeign && replicationRecord(0)) }
       await admin.alterConfigs({ type: 'topic', name }, added, { awaitsBrokers: false })

@@ -86,8 +86,9 @@ export class RuleEngine {
   }
 
   /**
-   * Like `advance`, after a time in which the monitor did not run. That time counts neither for `forSeconds` nor as
-   * grace period. The first call is the monitor's start, and each later call ends a suspension.
+   * Like `advance`, but for use at startup or after a suspension. The time in which the monitor was not
+   * running does not count towards `forSeconds` or restart grace periods. The first call is treated as the
+   * startup.
    */
   wake(now: Moment): void {
     const { view, open } = this.state
@@ -113,7 +114,10 @@ export class RuleEngine {
     return unknown
   }
 
-  /** Replaces the open alerts by those of another monitor. They stay open until this one has had the time to check them. */
+  /**
+   * Replaces the open alerts with the peer monitor's alerts. They stay open until this monitor has had time
+   * to evaluate them.
+   */
   mirror(open: OpenAlerts): void {
     this.state.open = open
     this.#adoptedUntilMs = this.state.view.nowMs + adoptedMs
@@ -143,7 +147,8 @@ export class RuleEngine {
     if (!isWarm && view.nowMs - view.wokeMs < warmUpMs) return null
     const found = this.rules.map(rule => ({ rule, findings: rule.find(view, rule.thresholds) }))
     const isUnknown = (alert: OpenAlert) => view.nowMs < this.#adoptedUntilMs || isUnobservable(view, alert)
-    // The delay is bounded for each alert, so that a monitor that is suspended again and again still alerts.
+    // After a suspension, each alert is delayed by at most `recoveryMs`, so that repeated suspensions cannot
+    // suppress it forever.
     return step(open, found, view, isUnknown, isAftermath(view.suspension, view.nowMs) ? recoveryMs : 0)
   }
 }

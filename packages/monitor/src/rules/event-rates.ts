@@ -51,7 +51,7 @@ export function countEntry(habits: EventRates, record: LogRecord): boolean {
   return anomalyOf(known) !== null
 }
 
-/** The keys of recent templates. A string that is concatenated for each entry is slow to look up. */
+/** Caches the map key for each recent template, because looking up a freshly concatenated string is slow. */
 const keys = new Map<string, string>()
 
 function keyOf(template: string): string {

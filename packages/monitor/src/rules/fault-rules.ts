@@ -1,7 +1,7 @@
 import type { BrokerFault, FaultKind } from '../records.ts'
 import { type Finding, type Rule, rule } from './rule.ts'
 
-/** A rule with one alert for each fault of a kind that a live broker reports. */
+/** Creates a rule that raises an alert for each fault of the given kind that a live broker reports. */
 function faultRule(
   kind: FaultKind,
   declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'keepSeconds' | 'advice'>,
@@ -27,7 +27,8 @@ export const faultRules: readonly Rule[] = [
       when: 'a partition has an open transaction that no coordinator will end, and that its leader cannot safely abort',
       severity: 'critical',
       forSeconds: 0,
-      // A new leader needs two checks to find it again.
+      // Keep the alert open across a leader change, because the new leader needs two checks to detect the
+      // transaction again.
       keepSeconds: 60,
       advice:
         'Consumers with read_committed are blocked behind it. A broker has lost records, so the transaction may be committed in other partitions. Save its records with a read_uncommitted consumer, run the command in the summary, and produce them again if the application had committed them; see docs/concepts/exactly-once.md.',
@@ -43,7 +44,7 @@ export const faultRules: readonly Rule[] = [
       name: 'DeadLettersFailing',
       when: "a broker cannot write to a share group's dead-letter topic, or has dropped dead letters in the last five minutes",
       severity: 'critical',
-      // An election of the topic's leader fails a few writes.
+      // Wait before firing, because a leader election in the dead letter topic makes a few writes fail.
       forSeconds: 15,
       advice:
         "While the topic is unavailable, the group stalls. If the topic is misconfigured or refuses a record, that record is dropped. The broker's `/health` names the topic and the error, and its log the offsets.",

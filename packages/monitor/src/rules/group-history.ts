@@ -73,7 +73,10 @@ export class GroupHistory {
     return [...this.#stuck.keys()]
   }
 
-  /** For how long the group, or one of its members, has made no progress, if that is unusual; else 0. It is not stuck yet. */
+  /**
+   * Returns how long the group or one of its members has made no progress, or 0 if the pause is normal for
+   * this group. A stall is reported earlier than the `stuck` verdict.
+   */
   stalledMs(assignments: GroupSample['assignments'] = []): number {
     const ofMember = (keys: readonly string[]) => {
       const own = keys.flatMap(key => this.#partitions.get(key)?.progress ?? [])
@@ -115,7 +118,8 @@ export class GroupHistory {
       written += partition.end
       if (isCommit) hasMoved = true
     }
-    // The offsets of an additional partition would look like a burst of records.
+    // Reset the trend when the partition count changes, because a new partition's offsets would look like a
+    // burst of records.
     if (known.size !== this.#partitions.size) this.#trend.clear()
     this.#partitions = known
     this.#committed = new Map([...partitions].map(([key, { committed }]) => [key, committed]))

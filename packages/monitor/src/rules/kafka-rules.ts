@@ -25,7 +25,7 @@ function partitionsIn(
   })
 }
 
-/** A rule that is evaluated per broker, also while it is down. */
+/** Creates rules that are evaluated for every broker, including brokers that are down. */
 const brokersThat = thresholdRules('broker', brokersIn)
 
 interface GroupDeclaration extends Declaration {
@@ -257,7 +257,7 @@ export const kafkaRules: readonly Rule[] = [
             labels: { group },
             summary: `Group ${group} has a lag of ${lag} records${wait}`,
             value: lag,
-            // The alert must not resolve because the consumers have exited.
+            // If all consumers have exited, keep a firing alert open, but do not start a new alert.
             isExcused: members === 0,
           }
         }),

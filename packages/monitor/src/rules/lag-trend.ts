@@ -13,12 +13,18 @@ import type { Point } from './backlog.ts'
 
 type Trend = NonNullable<GroupRecord['trend']>
 
-/** The short window shows a steep change early. The long window shows a change of a few percent. */
+/**
+ * The short window detects a steep change in lag quickly, and the long window detects a slow drift of a few
+ * percent.
+ */
 const shortWindowMs = 30_000
 const longWindowMs = 150_000
 /** A window is extended until it has this many points, for groups that commit rarely. */
 const minPoints = 4
-/** Slightly more than the interval between two samples of a group. */
+/**
+ * A change in lag smaller than this many seconds of traffic is noise. The value is slightly above the
+ * sampling interval.
+ */
 const noiseSeconds = 6
 
 export class LagTrend {
@@ -37,7 +43,7 @@ export class LagTrend {
     this.#points = this.#window(longWindowMs)
   }
 
-  /** Undefined until there are enough points. */
+  /** The current lag trend; undefined until there are enough samples. */
   get current(): Trend | undefined {
     if (this.#points.length < minPoints) return undefined
     const short = trendOver(this.#window(shortWindowMs))

@@ -25,7 +25,7 @@ export interface OpenAlert {
   /** From the latest finding. */
   summary: string
   value?: number | null
-  /** The highest value since it fired. */
+  /** The highest value since the alert fired. */
   peak?: number
   /** The severity with which it fired, so that its resolution reaches the same receivers. */
   severity?: Severity
@@ -42,9 +42,11 @@ export function sinceOf({ sinceMs, startsAt }: OpenAlert): number {
 }
 
 /**
- * inactive → pending → firing → resolved: compares the findings of the rules with the open alerts. Returns the transitions and
- * updates `open`. A firing alert without a finding stays open while `isUnknown` says that its subject cannot be observed.
- * A pending alert waits `delayMs` longer than its rule says.
+ * Advances alerts through the states inactive → pending → firing → resolved, based on the rules' findings.
+ * Updates `open` and returns the transitions.
+ *
+ * A firing alert is not resolved while `isUnknown` reports that its subject cannot be observed. `delayMs` is
+ * added to the time for which an alert stays pending.
  */
 export function step(
   open: OpenAlerts,

@@ -7,20 +7,20 @@ import type { BrokerStatus, MetricsRecord } from '../records.ts'
 import type { Dictionary } from './dictionary.ts'
 
 export interface LogEvidence {
-  /** The process has logged at this time or later. */
+  /** The process must have written a log line at or after this time. */
   notBeforeMs: number
   event: 'start' | 'election'
 }
 
-/** Allows for the estimated times of log entries and samples. */
+/** A tolerance for comparing the times of log entries and samples, which are both estimates. */
 const slackMs = 2_000
-/** An uptime and the age of a file come from different clocks, which drift apart by less than this ratio. */
+/** The maximum relative drift between the clocks that measure a process's uptime and a file's age. */
 const drift = 0.001
 const quorumRoles: readonly string[] = ['leader', 'follower', 'observer', 'looking']
-/** Unlike a timeout, this shows that the process is not running. */
+/** A refused connection, unlike a timeout, proves that the process is not running. */
 const refused = /ECONNREFUSED/
 
-/** `before`: the previous sample of this server. */
+/** Records a start or election that the server must have logged. `before` is the server's previous sample. */
 export function noteServerEvents(
   evidence: Dictionary<LogEvidence>,
   { server, ts, role, values: { uptime }, error = '' }: MetricsRecord,
@@ -46,10 +46,10 @@ export function noteServerEvents(
   if (hasChangedRole) evidence[server] = { notBeforeMs: before.ts - slackMs, event: 'election' }
 }
 
-/** A broker that is not running, or not registered, logs its start or its registration before it is up again. */
+/** Records that a stopped or unregistered broker must write a log line before it can be up again. */
 export function noteBrokerEvents(evidence: Dictionary<LogEvidence>, broker: BrokerStatus, ts: number): void {
   const { id, isUp, hasLeft, error = '' } = broker
-  // A scrape of the brokers takes longer than a probe of a server.
+  // Double the tolerance, because scraping the brokers takes longer than probing a ZooKeeper server.
   if (!isUp && (hasLeft || refused.test(error)))
     evidence[`broker-${id}`] = { notBeforeMs: ts - 2 * slackMs, event: 'start' }
 }

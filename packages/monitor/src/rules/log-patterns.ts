@@ -9,7 +9,10 @@ export interface LogPattern {
   severity: Severity
   /** How long that must hold; zero if missing. */
   forSeconds?: number
-  /** By default one entry within a minute, as for custom rules. */
+  /**
+   * The rule fires at `atLeast` matching entries within `withinSeconds`. The default is one entry within a
+   * minute.
+   */
   atLeast?: number
   withinSeconds?: number
   /** Entries of a process that has exited do not count. */
@@ -29,12 +32,15 @@ function message(expression: RegExp): (record: LogRecord) => boolean {
   return record => mayMatch(record) && statementsOf(record).some(matches)
 }
 
-/** The latest entry that was searched, and the result. */
+/** Memoizes the result for the latest log entry, because every rule checks the same entry in turn. */
 let searched: LogRecord | null = null
 let isFound = false
 const hasAnyText = (statement: string) => anyExpression.test(statement)
 
-/** Few entries contain the text of any built-in pattern, and one search for all is faster than one for each rule. */
+/**
+ * A prefilter that tests all built-in patterns with a single regular expression. Most entries match no
+ * pattern, and skip the per-rule checks.
+ */
 function mayMatch(record: LogRecord): boolean {
   if (searched !== record) {
     searched = record
@@ -209,5 +215,5 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
   },
 }
 
-/** Finds the text of any built-in pattern, anywhere in a statement. */
+/** Combines all built-in patterns into a single unanchored regular expression. */
 const anyExpression = new RegExp(expressions.map(({ source }) => source.replace(/^\^/, '')).join('|'), 'i')

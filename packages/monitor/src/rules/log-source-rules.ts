@@ -1,12 +1,18 @@
 import { type Finding, type Rule, rule } from './rule.ts'
 import type { View } from './view.ts'
 
-/** A process always logs at startup. Allow this long for those lines to pass through a shipper, or to precede the probe. */
+/**
+ * A process always logs at startup. This tolerance covers the shipper's delay, and the time between those
+ * lines and the first successful probe.
+ */
 const shippingMs = 120_000
 /** Allow this long for a line to reach a file, and for the monitor to read it. */
 const readingMs = 60_000
 
-/** Rules about logs that do not reach the monitor. No other log rule can fire for them. */
+/**
+ * Rules that detect logs that do not reach the monitor. Without these rules, log-based alerting would fail
+ * silently.
+ */
 export const logSourceRules: readonly Rule[] = [
   rule({
     name: 'LogUnreadable',
@@ -19,7 +25,7 @@ export const logSourceRules: readonly Rule[] = [
       Object.entries(own.logs).map(([log, problem]) => ({
         labels: { log },
         summary: `The log of ${log} cannot be read: ${problem}`,
-        // A server that is down does not serve its log, and has an alert of its own.
+        // A server that is down cannot serve its log. A separate alert already reports that server.
         isExcused: own.logSources?.[log] === 'network' && log in presence.away,
       })),
   }),
@@ -79,7 +85,7 @@ function silentTopic(view: View, log: string, seconds: number): Finding[] {
   return [{ labels: { log }, summary, value, isExcused: !isCarried }]
 }
 
-/** A file that can be read, but to which its process no longer writes. */
+/** Detects a log file that is readable, but to which its process no longer writes. */
 function deadFile(view: View, log: string, seconds: number): Finding[] {
   const { nowMs, wokeMs, logEvidence, presence } = view
   const writtenMs = lastWriteOf(view, log)

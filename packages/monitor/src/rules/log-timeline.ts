@@ -4,21 +4,25 @@ import type { Moment } from './lifecycle.ts'
 import type { Rule } from './rule.ts'
 import { stepForward, stepMs } from './steps.ts'
 
-/** Threads write their lines slightly out of order. A longer step back means that the clock was set. */
+/**
+ * Threads can write their lines slightly out of order. A timestamp that goes back by more than this indicates
+ * a clock change.
+ */
 const maxDisorderMs = 60_000
 /**
- * After an entry, the rules are evaluated for at most this long in log time, whatever their thresholds are.
+ * Limits how much simulated time the rules are evaluated for after each log entry, even if a rule has a
+ * longer window.
  */
 const maxFollowedMs = 24 * 3_600_000
 
-/** Runs the log rules on the entries of one log, in the time of their timestamps. Pure. */
+/** Replays a log through the log rules, using the entries' timestamps as the clock. */
 export class LogTimeline {
   readonly #engine = new RuleEngine('log', [])
   #now: Moment | null = null
   /** Whether an entry has matched a rule since the last evaluation. */
   #hasMatch = false
 
-  /** Rules that need more than a log are left out. */
+  /** Only log-based rules are used. Rules that need metrics or probes are ignored. */
   constructor(rules: readonly Rule[]) {
     this.#engine.rules = rules.filter(({ counts }) => counts !== undefined)
     this.#engine.state.view.expectsBrokers = false
@@ -35,7 +39,8 @@ export class LogTimeline {
       transitions.push(...stepForward(this.#engine, now))
       this.#hasMatch = false
     }
-    // Skip the remaining time until this entry, which may be months. No alert can fire or resolve in it.
+    // Jump ahead to this entry's time, which may be months later. No alert changes state during the skipped
+    // time.
     const skippedMs = Math.max(0, Math.floor((record.ts - now.wallMs) / stepMs) * stepMs)
     now.nowMs += skippedMs
     now.wallMs += skippedMs
@@ -44,7 +49,10 @@ export class LogTimeline {
     return transitions
   }
 
-  /** Lets time pass beyond the end of the log, and returns the alerts that fire meanwhile. Whether they resolve is unknown. */
+  /**
+   * Advances the clock past the end of the log, and returns the pending alerts that then fire. Resolutions
+   * are omitted, because the rest of the log is unknown.
+   */
   end(): AlertRecord[] {
     const now = this.#now
     if (now === null) return []

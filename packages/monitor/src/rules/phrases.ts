@@ -1,19 +1,28 @@
 /**
- * Matches rules against messages that may begin with fields of the layout, such as a host or a method, which the parser could not
- * tell from the message. A `^` in a rule then stands for the end of such a prefix, too.
+ * Matches rules against messages that may start with unrecognised header fields, such as a host or method
+ * name. A `^` in a rule also matches directly after these fields.
  */
 
 /** The longest prefix that is skipped. A layout has only a few short fields before the message. */
 const maxPrefixLength = 400
-/** Fields end in a space or a separator. A slash or a quote would make the phrase a part of a path or a quotation. */
+/**
+ * A prefix of header fields must end in a space or a separator. Text after a slash or a quote belongs to a
+ * path or quotation, and must not match.
+ */
 const prefixEnd = /[\s\])}>:|,;-]$/
 const bracketed = /\[[^\]]*\]|\([^)]*\)/g
-/** A sentence: a capitalised word with a plain word after it, or four plain words in a row. */
+/**
+ * Recognises ordinary sentences: a capitalised word followed by two lower-case words, or four lower-case
+ * words in a row.
+ */
 const prose = /(?:^|\s)(?:[A-Z][a-z]+ (?!main\b)[a-z]+ [a-z]+|(?:[a-z]+ ){3}[a-z]+)[\s:,]/
 /** Patterns such as `%m %ex` put the exception on the line of the message. */
 const exceptionName = /(?:Exception|Error): $/
 
-/** Returns a test for texts that match the expression, at once or after a prefix. */
+/**
+ * Returns a predicate that matches the expression either at the start of a text or after a prefix of header
+ * fields.
+ */
 export function afterAnyPrefix(expression: RegExp): (text: string) => boolean {
   const { source, flags } = expression
   if (!source.startsWith('^')) return text => expression.test(text)

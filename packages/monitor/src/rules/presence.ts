@@ -7,7 +7,10 @@ interface Absence {
   sinceMs: number
   /** Whether it began with a graceful shutdown. */
   isRestart: boolean
-  /** Whether it has been down since the monitor started, has logged its start since, or may be starting unobserved. */
+  /**
+   * Whether the process may still be starting: it has not been up since the monitor started, it has logged a
+   * start, or the monitor could not observe a start.
+   */
   isStarting?: boolean
 }
 
@@ -43,7 +46,10 @@ const stoppingMs = 5 * 60_000
 const startingMs = 12_000
 /** Grace period while several servers, or several brokers, are down. */
 const concurrentDownGraceMs = 4_000
-/** A broker that crashes stays in the metadata for longer than this after a probe has failed, with KRaft too. */
+/**
+ * A broker that leaves the metadata within this time of a failed probe has shut down gracefully. A crashed
+ * broker stays listed for longer, with both ZooKeeper and KRaft.
+ */
 const deregistrationMs = 4_500
 
 /** Only Vivarium's servers have this value. */
@@ -52,7 +58,8 @@ const ownValue = 'event_loop_heap_used'
 /** Returns whether the entry announces a graceful shutdown. */
 export function noteLogEntry(presence: Presence, { server, message, ts }: LogRecord): boolean {
   presence.logged[server] = true
-  // Almost no entry is about a start or a stop, and this search is much faster than the two below.
+  // A cheap prefilter for the two regular expressions below, since very few entries are about a start or a
+  // stop.
   if (!message.includes('Server id=') && !/^(?:Stopping|shutting down)/.test(message)) return false
   const absence = presence.away[server]
   // The restart is over, even if no probe sees the broker before it crashes.
@@ -97,7 +104,10 @@ export function followServer(
   else if (isFirst && role === 'looking' && before?.role !== 'looking') noteReturn(presence, server, ts, true)
 }
 
-/** `isFirst`: there was no sample of it since the monitor started. `isOnly`: the cluster has no other broker. */
+/**
+ * Tracks whether a broker is up, restarting or failed. `isFirst` marks the broker's first sample since the
+ * monitor started. `isOnly` is set in a single-broker cluster.
+ */
 export function followBroker(
   presence: Presence,
   broker: BrokerStatus,
@@ -114,14 +124,17 @@ export function followBroker(
   const hasHandedOver =
     !(name in presence.logged) && name in presence.hasLed && broker.leads === 0 && !isFirst
   const isRestart = isStopping(presence, name, ts) || hasHandedOver
-  // A single broker gives no such sign, so it gets the time to start.
+  // In a single-broker cluster without logs, a restart looks the same as a crash, so allow the broker time to
+  // start.
   const isStarting = isFirst || (isOnly && !(name in presence.logged))
   presence.away[name] ??= { sinceMs: ts, isRestart, isStarting }
   const absence = presence.away[name]
-  // A broker that leads no partition moves no leaders in a graceful shutdown, but it deregisters at once.
+  // If a broker leads no partitions, the only sign of its graceful shutdown is that it deregisters
+  // immediately.
   const hasLeft = broker.hasLeft && broker.leads === 0 && ts - absence.sinceMs < deregistrationMs
   if (hasLeft && !(name in presence.logged) && !absence.isStarting) absence.isRestart = true
-  // Fast failover moves the leaders of a crashed broker just as quickly.
+  // A fenced broker has crashed, even though fast failover moved its leaderships as quickly as a graceful
+  // shutdown would.
   if (broker.isFenced) absence.isRestart = false
   delete presence.hasLed[name]
 }
@@ -170,8 +183,8 @@ export function hasRestarted({ starts }: Presence, name: string, sinceMs: number
 }
 
 /**
- * Whether any server or broker is down, or has started or resumed in the last `seconds`. Logs contain many rare entries
- * then.
+ * Whether any server or broker is down, or has started or resumed in the last `seconds`. Unusual log entries
+ * are expected during these periods.
  */
 export function isUnsettled(
   { presence: { away, starts }, nowMs, suspension }: Present,

@@ -56,7 +56,10 @@ export class Progress {
     return Math.max(this.#gaps < knownGaps ? unknownGapMs : 0, this.#longestGapMs * tolerance)
   }
 
-  /** For how long records have waited without a commit, if that is longer than `minMs` and than ever before; else 0. */
+  /**
+   * Returns how long records have waited without a commit. Returns 0 unless the wait exceeds both `minMs` and
+   * the longest known gap between commits.
+   */
   stalledMs(minMs: number): number {
     const waitedMs = this.#nowMs - (this.waitingSinceMs ?? this.#nowMs)
     return waitedMs > Math.max(minMs, this.#longestGapMs * stalledTolerance) ? waitedMs : 0

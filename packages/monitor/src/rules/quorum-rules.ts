@@ -1,7 +1,10 @@
 import { type Rule, rule } from './rule.ts'
 import type { View } from './view.ts'
 
-/** The voters of a KRaft quorum that has a leader. Without one, their state is unknown. */
+/**
+ * Returns the voters of the KRaft quorum. Returns an empty list if there is no leader, because only the
+ * leader knows their state.
+ */
 function votersOf({ brokers }: View) {
   return brokers?.quorum?.leaderId == null ? [] : brokers.quorum.voters
 }
@@ -12,7 +15,7 @@ export const quorumRules: readonly Rule[] = [
     name: 'ControllerQuorumLost',
     when: 'brokers of a KRaft cluster are up, but reach no leader of the controller quorum',
     severity: 'critical',
-    // An election takes a few seconds.
+    // Wait before firing, because a normal controller election takes a few seconds.
     forSeconds: 10,
     advice:
       'No partition gets a new leader, no ISR changes, and no broker can start. Start controllers until a majority of the voters is up, and check their network; kafka-metadata-quorum.sh shows the quorum.',

@@ -26,7 +26,10 @@ export interface Rule {
   readonly severity: Severity
   /** How long a finding must hold before the alert fires. */
   readonly forSeconds: number
-  /** Rules of one family find stages of the same problem. A new alert counts `forSeconds` from the start of a pending one. */
+  /**
+   * Rules in the same family detect different stages of one problem. A new alert inherits the time for which
+   * another alert of its family has been pending.
+   */
   readonly family?: string
   /** How long the alert keeps firing after its finding is gone, so that a value near a threshold does not make it flap. */
   readonly keepSeconds?: number
@@ -53,15 +56,18 @@ export function rule<T extends Thresholds>(
 }
 
 interface Measurement<Subject> extends Declaration {
-  /** The default of `above`; 0 if missing. */
+  /** The default value of the rule's `above` threshold. Defaults to 0. */
   threshold?: number
   urgentFrom?: number
   read(subject: Subject, view: View): number | undefined
-  /** Completes a sentence that begins with the subject's name. */
+  /** Returns the alert's summary, to which the server's or broker's name is prepended. */
   summarize(value: number, subject: Subject): string
 }
 
-/** Returns a function that declares rules on one value of each server or broker. They fire while it is above the threshold. */
+/**
+ * Returns a factory for threshold rules. Each rule reads a value per server or broker, and fires while the
+ * value is above the threshold.
+ */
 export function thresholdRules<Subject extends { name: string }>(
   label: 'server' | 'broker',
   subjectsIn: (view: View) => Subject[],

@@ -205,7 +205,7 @@ export const serverRules: readonly Rule[] = [
     threshold: 0.2,
     read: ({ server, values }, view) => {
       const before = (view.history[server] ?? []).findLast(({ ts }) => view.nowMs - ts >= 50_000)
-      // Sessions expire when a whole machine resumes.
+      // Ignore a drop right after a suspension, because sessions expire whenever the whole machine resumes.
       if (before !== undefined && before.ts < (view.suspension?.recoveredMs ?? 0)) return 0
       const then = before?.values.ephemerals_count ?? 0
       return then < 10 ? 0 : 1 - (values.ephemerals_count ?? then) / then

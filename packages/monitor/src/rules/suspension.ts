@@ -12,23 +12,26 @@
  * cluster kept running, and ends these exceptions at once. Signs of lost or diverged data always count.
  */
 
-/** The times are on the clock that the rules use. */
+/** A period in which the monitor was suspended. All times are on the rule engine's clock. */
 export interface Suspension {
   beganMs: number
   resumedMs: number
-  /** The end of the time in which the cluster may recover. */
+  /** The end of the grace period in which the cluster is expected to recover. */
   recoveredMs: number
 }
 
-/** Enough for an election and for the brokers' new sessions. A real outage is still reported within 30 s. */
+/**
+ * The grace period after a suspension. It is long enough for a ZooKeeper election and new broker sessions,
+ * yet a real outage is still reported within 30 s.
+ */
 export const recoveryMs = 15_000
-/** A pause below the shortest usual session timeout causes little more than a log entry about the pause. */
+/** A pause shorter than a typical session timeout has few effects, so it gets a shorter grace period. */
 const shortPauseMs = 6_000
 const shortRecoveryMs = 3_000
 /** The time of a log entry is estimated, and may be off by this much. */
 const estimateMs = 2_000
 
-/** The log rules that match entries which a stall of all processes causes. */
+/** The log rules that a suspension of the whole cluster would trigger. */
 export const stallEntries: ReadonlySet<string> = new Set([
   'QuorumLost',
   'SessionExpiryBurst',
@@ -40,7 +43,7 @@ export const stallEntries: ReadonlySet<string> = new Set([
   'ErrorBurst',
 ])
 
-/** Counters that such a stall raises. */
+/** The metrics that increase when the whole cluster is suspended. */
 export const stallCounters: ReadonlySet<string> = new Set([
   'stale_sessions_expired',
   'cnt_election_time',

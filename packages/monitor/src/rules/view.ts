@@ -78,13 +78,18 @@ export interface OwnHealth {
   receivers: Readonly<Record<string, ReceiverTrouble>>
   /** Why logs cannot be read, by the name of their server or broker. */
   logs: Readonly<Record<string, string>>
-  /** How each log arrives, by the name of its server or broker. Missing where the rules run without a collector. */
+  /**
+   * How each log is collected, keyed by server or broker name. Absent if the rules run without a collector,
+   * as in a replay.
+   */
   logSources?: Readonly<Record<string, 'file' | 'network' | 'topic'>>
   /** How long ago each log file was modified. A file that is missing or unreachable has no entry. */
   logFiles?: Readonly<Record<string, { ageMs: number; isEmpty: boolean }>>
-  /** Gaps in the published logs, each with the wall time and the description of the latest. */
+  /**
+   * For each published log, the number of gaps, and the description and wall-clock time of the latest gap.
+   */
   logLosses?: Readonly<Record<string, { count: number; last: string; atMs: number }>>
-  /** Why the other monitor of a pair could not take over. */
+  /** The reason why the standby monitor would be unable to take over, if any. */
   standby?: string | null
   /** null while the brokers accept the monitor's records. */
   publishing: { stalledMs: number; reason: string } | null
@@ -338,7 +343,7 @@ export function serving(view: View): MetricsRecord[] {
   return view.expected.flatMap(server => view.servers[server] ?? []).filter(isServing)
 }
 
-/** All brokers, with their names in alerts. */
+/** Returns all brokers, each with the name that alerts use for it, such as `broker-1`. */
 export function brokersIn({ brokers }: View): (BrokerStatus & { name: string })[] {
   return (brokers?.brokers ?? []).map(broker => ({ ...broker, name: `broker-${broker.id}` }))
 }

@@ -18,7 +18,7 @@ async function start(seed: number, options: ConstructorParameters<typeof Site>[1
   return { site, told, roles, active, standby, pass: (seconds: number) => site.world.pass(seconds * 1000) }
 }
 
-test('an incident pages once and is resolved once, although the monitor that paged dies in between and returns', async () => {
+test('an incident is notified once and resolved once, even if the active monitor crashes and restarts in between', async () => {
   const { site, told, roles, active, pass } = await start(1)
   assert.deepEqual(roles(), ['active', 'standby'])
   site.brokers[2]!.kill()
@@ -32,7 +32,7 @@ test('an incident pages once and is resolved once, although the monitor that pag
   assert.deepEqual(roles(), ['active', 'standby'])
 })
 
-test('the standby delivers what the active monitor could not before it died, while Kafka and ZooKeeper are down', async () => {
+test('the standby sends a crashed monitor’s undelivered notifications, even while Kafka and ZooKeeper are down', async () => {
   const { site, told, active, pass } = await start(2)
   site.receiver = 'hangs'
   site.servers[0]!.warn('fsync-ing the write ahead log in SyncThread:1 took 2345ms')
@@ -51,7 +51,7 @@ test('the standby takes over from a monitor that cannot reach the receiver', asy
   assert.deepEqual([told, site.monitor.name], [['firing BrokerDown broker-1'], standby.name])
 })
 
-test('monitors that cannot reach each other both page, say so, and each resolve their page', async () => {
+test('monitors that cannot reach each other report the split, and each sends and resolves its own notifications', async () => {
   const { site, told, roles, active, standby, pass } = await start(4)
   site.world.partition([active.host], [standby.host], false)
   await pass(10)
@@ -84,7 +84,7 @@ test('a silence that the dashboard gives to the standby reaches the active monit
   assert.deepEqual(told, [])
 })
 
-test('without logs, a crash with fast failover pages, and a graceful restart does not', async () => {
+test('without logs, a broker crash with fast failover triggers a notification, but a graceful restart does not', async () => {
   for (const [seed, end] of [
     [6, 'kill'],
     [7, 'kill'],

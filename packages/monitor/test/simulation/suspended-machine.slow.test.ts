@@ -8,7 +8,7 @@ for (const [seed, seconds] of [
   [6, 30],
   [1, 1_200],
 ] as const)
-  test(`a machine with the whole cluster resumes after ${seconds} s, and no alert fires`, async () => {
+  test(`no alert fires when the machine that runs the whole cluster is suspended for ${seconds} s`, async () => {
     const site = new Site(seed)
     const { world, monitors, members, brokers } = site
     const told: string[] = []

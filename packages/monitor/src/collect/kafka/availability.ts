@@ -1,6 +1,9 @@
 /** A partition counts as unavailable while a canary record has been on its way for longer than this. */
 const overdueMs = 2_000
-/** The first record also waits for the new topic, the connections and a producer id. That is not an outage. */
+/**
+ * A grace period for the first canary record, which has to wait for topic creation, connections and a
+ * producer id.
+ */
 const warmUpMs = 30_000
 
 /**
@@ -14,7 +17,10 @@ export class Availability {
   #checks = 0
   #failures = 0
 
-  /** Notes an attempt to write to every partition. Without `partitions`, the last known number applies. */
+  /**
+   * Records an attempt to write to every canary partition. `partitions` defaults to the last known partition
+   * count.
+   */
   noteAttempt(nowMs: number, partitions: number = this.#waitingSinceMs.length): void {
     this.#waitingSinceMs = Array.from(
       { length: partitions },

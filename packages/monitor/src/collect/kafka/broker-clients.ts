@@ -38,10 +38,13 @@ export class BrokerClients {
   }
 }
 
-/** Timeouts of the cluster-wide clients that scrape. */
+/** Timeouts for the Kafka clients that scrape the whole cluster. */
 export const scrapeTimeouts = { connectTimeoutMs: 2_000, requestTimeoutMs: 5_000, retryForMs: 2_000 }
 
-/** A handler for `catch`. A broker can fail in the middle of a scrape; the next probe reports that. */
+/**
+ * A `catch` handler that turns Kafka errors into null. If a broker fails during a scrape, the next probe
+ * reports the failure.
+ */
 export function nullIfUnavailable(error: unknown): null {
   if (error instanceof KafkaError) return null
   throw error

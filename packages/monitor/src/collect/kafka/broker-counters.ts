@@ -24,7 +24,7 @@ const metricNames: Readonly<Record<keyof BrokerCounters, string>> = {
   bytesOut: 'kafka_server_brokertopicmetrics_bytesout_total',
 }
 
-/** The labels that select a series, for counters that cover only a part of their metric. */
+/** Label filters for counters that use only some of a metric's series. */
 const requiredLabels: Readonly<Partial<Record<keyof BrokerCounters, Labels>>> = {
   heapUsed: { area: 'heap' },
   heapMax: { area: 'heap' },

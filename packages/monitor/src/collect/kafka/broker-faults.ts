@@ -1,7 +1,10 @@
 import type { BrokerFault, FaultKind } from '../../records.ts'
 import type { MetricsPage } from './metrics-page.ts'
 
-/** Metrics of Vivarium's brokers that have one series for each occurrence of a fault. The labels describe it. */
+/**
+ * Vivarium broker metrics that report faults. Each active fault has its own series, whose labels describe the
+ * fault.
+ */
 const metricNames: Readonly<Record<FaultKind, string>> = {
   'hanging-transaction': 'vivarium_hanging_transaction',
   'dead-letters-failing': 'vivarium_share_group_dead_letters_failing',

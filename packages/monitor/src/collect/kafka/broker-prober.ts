@@ -40,8 +40,8 @@ export class BrokerProber {
   }
 
   /**
-   * With KRaft, metadata names a random broker as the controller, so pass the id of the quorum's leader, or −1 while the quorum has no
-   * leader.
+   * Probes all brokers. With KRaft, Metadata responses name a random broker as the controller, so the caller
+   * must pass `quorumLeader`: the id of the quorum's leader, or −1 if there is no leader.
    */
   async probe(quorumLeader?: number): Promise<Probe> {
     const answers = new Map<string, Answer | Error>()

@@ -92,8 +92,9 @@ export class BrokerScraper implements AsyncDisposable {
   }
 
   /**
-   * Probes the brokers. Unless `isDue`, scrapes them only if something has changed or is unhealthy, and otherwise returns null.
-   * With KRaft, `quorumLeader` is the id of the controller quorum's leader, or −1 while it has no leader.
+   * Probes the brokers, and runs a full scrape if `isDue` is set or the cluster has changed or is unhealthy.
+   * Returns null if the scrape was skipped. With KRaft, `quorumLeader` is the id of the controller quorum's
+   * leader, or −1 if there is no leader.
    */
   async scrape(isDue = true, quorumLeader?: number): Promise<BrokersRecord | null> {
     const ts = this.#clock.wallMs()

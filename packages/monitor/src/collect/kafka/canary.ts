@@ -7,14 +7,20 @@ const everyMs = 5_000
 const maxReplicas = 3
 const configs = { 'retention.ms': '3600000', 'segment.ms': '3600000', 'min.insync.replicas': '1' }
 
-/** Measures the time from a write with acks=all until a consumer has the record, in a topic with a partition for each broker. */
+/**
+ * Measures end-to-end latency, from a write with acks=all until a consumer receives the record. The canary
+ * topic has one partition per broker.
+ */
 export class Canary {
-  /** Why nothing can be measured. */
+  /** The error that prevents the canary from measuring latency, or null. */
   problem: string | null = null
   readonly availability: Availability = new Availability()
   readonly #cluster: Cluster
   readonly #clock: Clock
-  /** The latest record of each partition. Its value tells it from those of another monitor. */
+  /**
+   * The latest canary record sent to each partition. The value distinguishes this monitor's record from
+   * records of other monitors.
+   */
   readonly #probes = new Map<
     number,
     { value: string; leader: number; sentMs: number; tookMs: number | null }
@@ -26,7 +32,10 @@ export class Canary {
     this.#clock = client.clock
   }
 
-  /** The latency through a broker. While a record is overdue, that is its age. Undefined if the broker leads no partition. */
+  /**
+   * Returns the end-to-end latency through a broker. An overdue record counts with its current age. Returns
+   * undefined if the broker leads no canary partition.
+   */
   latencyOf(id: number): number | undefined {
     const nowMs = this.#clock.monotonicMs()
     const latencies = [...this.#probes]
@@ -55,7 +64,7 @@ export class Canary {
     }
   }
 
-  /** Gives each broker a partition that prefers it as the leader. Returns the ids of the brokers. */
+  /** Ensures that every broker is the preferred leader of a canary partition. Returns the broker ids. */
   async #prepare(): Promise<number[]> {
     const [found] = await this.#cluster.refresh([topic])
     const ids = [...this.#cluster.brokers.keys()].sort((a, b) => a - b)
@@ -71,7 +80,7 @@ export class Canary {
     return ids
   }
 
-  /** Resolves when a broker has joined, or the signal is aborted. */
+  /** Produces and consumes canary records until a new broker joins or the signal is aborted. */
   async #measure(ids: readonly number[], signal: AbortSignal): Promise<void> {
     const producer = new Producer(this.#cluster, { deliveryTimeoutMs: 24 * 3_600_000 })
     signal.addEventListener('abort', () => producer.stop())
@@ -97,7 +106,8 @@ export class Canary {
   }
 
   async #read(signal: AbortSignal): Promise<void> {
-    // The first records may be written before the reader has its positions.
+    // Start a few records before the end, because the first canary records may be written before the consumer
+    // has its offsets.
     for await (const records of readTopics(this.#cluster, [{ topic, last: 10 }], { signal }))
       for (const { partition, value } of records) {
         const probe = this.#probes.get(partition)

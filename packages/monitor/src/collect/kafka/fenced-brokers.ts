@@ -8,15 +8,19 @@ import type { MonitorWorld } from '../../world.ts'
 const timeoutMs = 2_000
 
 /**
- * Tells a crash from a graceful shutdown without the broker's log. Fast failover moves the leaders of a crashed broker as quickly as
- * a shutdown does, and Metadata shows no difference. But its registration in ZooKeeper stays until its session expires.
+ * Distinguishes a broker crash from a graceful shutdown when the broker's log is not available. With fast
+ * failover, both look the same in Metadata responses. However, a crashed broker stays registered in ZooKeeper
+ * until its session expires.
  */
 export function fencedBrokers(config: MonitorConfig, world: MonitorWorld, cluster: Cluster) {
-  /** The verdict on each broker that is down and has left the metadata. */
+  /** For each broker that is down and missing from the metadata, whether it was fenced after a crash. */
   const isFenced = new Map<number, boolean>()
   let chroot: string | null = null
 
-  /** Sets `isFenced`. `needsCheck`: whether a broker that is down has left the metadata, and has no log. */
+  /**
+   * Sets `isFenced` on the crashed brokers in a sample. `needsCheck` selects the brokers that are missing
+   * from the metadata and whose logs are not collected.
+   */
   async function mark({ brokers }: BrokersRecord, needsCheck: (id: number) => boolean): Promise<void> {
     const live = brokers.find(({ isUp }) => isUp)
     for (const broker of brokers) {

@@ -71,7 +71,8 @@ export async function readGroups(
 export function subscribedTopics({ state, members }: GroupOffsets): Set<string> | null {
   if (state !== 'Stable' || members.every(({ partitions }) => partitions.length === 0)) return null
   try {
-    // A subscription by regular expression may show only in the assignment.
+    // Include assigned topics, because topics subscribed to by regular expression may appear only in the
+    // assignment.
     return new Set(
       members.flatMap(({ metadata, partitions }) => [
         ...decodeSubscription(metadata).topics,
@@ -79,7 +80,7 @@ export function subscribedTopics({ state, members }: GroupOffsets): Set<string> 
       ]),
     )
   } catch {
-    // Members may agree on a format of their own.
+    // The members use a custom metadata format, so their subscription is unknown.
     return null
   }
 }

@@ -122,7 +122,10 @@ export class GroupScraper {
     return { groups: records, deleted }
   }
 
-  /** Committed offsets outlive a subscription. While the subscription is not known, the last known one holds. */
+  /**
+   * Returns the topics in which a group has committed offsets but to which it no longer subscribes. While the
+   * subscription is unknown, the previous result is kept.
+   */
   #unsubscribed(group: GroupOffsets, positions: readonly PartitionOffset[]): string[] {
     const subscribed = subscribedTopics(group)
     const before = this.#watched.get(group.groupId)?.unsubscribed ?? []

@@ -6,18 +6,27 @@ import type { QuorumStatus } from '../../records.ts'
 import { BrokerClients } from './broker-clients.ts'
 
 const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
-/** A broker that is cut off from the controllers cannot tell, so this many are asked before the quorum counts as lost. */
+/**
+ * The number of brokers to ask before the quorum counts as lost. A single broker may merely be cut off from
+ * the controllers.
+ */
 const askedBrokers = 2
 
-/** Samples the controller quorum of a KRaft cluster. Brokers forward the request to its leader, and do not respond if it has none. */
+/**
+ * Samples the controller quorum of a KRaft cluster. Brokers forward DescribeQuorum to the quorum's leader, so
+ * the request times out if there is no leader.
+ */
 export class QuorumProber {
   /** null unless the cluster runs KRaft. */
   status: QuorumStatus | null
-  /** Why the quorum cannot be observed, whatever its state. */
+  /** An error that prevents the monitor from reading the quorum's state, such as a missing ACL. */
   problem: string | null = null
   readonly #clients: BrokerClients
   readonly #clock: Clock
-  /** When each voter last fetched, on the monotonic clock. A new leader does not know that. */
+  /**
+   * The monotonic time of each voter's last fetch. The monitor tracks it because a newly elected leader does
+   * not know about earlier fetches.
+   */
   readonly #heardMs = new Map<number, number>()
   #turn = 0
 
@@ -27,7 +36,9 @@ export class QuorumProber {
     this.status = known
   }
 
-  /** `addresses`: the brokers that are up. Returns whether one of them has answered. */
+  /**
+   * Requests the quorum's state through the live brokers at `addresses`. Returns whether any broker answered.
+   */
   async probe(addresses: readonly string[]): Promise<boolean> {
     await this.#clients.keep(new Set(addresses))
     let failure: string | null = null
@@ -47,7 +58,10 @@ export class QuorumProber {
     return this.#clients.close()
   }
 
-  /** Returns why the broker could not tell, or null. */
+  /**
+   * Requests the quorum's state through one broker. Returns an error message if the broker could not
+   * determine the state, and null otherwise.
+   */
   async #ask(address: string): Promise<string | null> {
     const broker = this.#clients.at(address)
     const software = { clientSoftwareName: 'vivarium-monitor', clientSoftwareVersion: '1' }

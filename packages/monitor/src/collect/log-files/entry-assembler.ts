@@ -14,7 +14,7 @@ export interface Entry {
   more: string[]
   /** The fields of the entry; null if its layout is unknown. */
   fields: LogLine | null
-  /** Whether the garbage collector has written the entry, not the server. */
+  /** Whether the entry is JVM garbage collector output rather than a server log message. */
   isGc: boolean
   /** The entry was longer than `maxEntryBytes`; the rest is dropped. */
   isTruncated: boolean
@@ -28,8 +28,8 @@ const carriageReturn = 0x0d
 /** The number of characters of a line that are enough to recognise its layout. */
 const maxProbeLength = 1_000
 /**
- * The number of bytes that are decoded into one string. A message is a slice of that string, so a message
- * that the rules remember keeps the whole string in memory. This size is therefore much smaller than a chunk.
+ * The number of bytes decoded into one string. Messages are slices of that string, and retaining a single
+ * message keeps the whole string in memory, so this size is kept small.
  */
 const pieceBytes = 8 * 1024
 
@@ -73,7 +73,7 @@ export class EntryAssembler {
     return this.#open !== null
   }
 
-  /** The fields of the entry that is still open. */
+  /** The fields of the latest entry, which may still receive continuation lines. */
   get openFields(): LogLine | null {
     return this.#open?.fields ?? null
   }
@@ -82,7 +82,7 @@ export class EntryAssembler {
   push(bytes: Buffer): Entry[] {
     const chunk = this.#lineEnd === 'LF' ? bytes : this.#withNewlines(bytes)
     const entries: Entry[] = []
-    // In ASCII, characters are bytes, so several lines can be decoded at once.
+    // In pure ASCII text, character offsets equal byte offsets, so several lines can be decoded at once.
     const isPlain = isAscii(chunk)
     let from = 0
     while (from < chunk.length) {
@@ -126,7 +126,7 @@ export class EntryAssembler {
       return chunk
     }
     this.#lineEnd = 'CR'
-    // The bytes that were kept as the start of a line are split again.
+    // Process the buffered partial line again, because it may contain several CR-terminated lines.
     const all = Buffer.concat([...this.#partial, chunk])
     this.#position -= this.#partialBytes
     this.#partial = []
@@ -218,7 +218,7 @@ export class EntryAssembler {
   }
 }
 
-/** Replaces each CR that no LF follows with LF, in place. */
+/** Replaces each lone CR with LF, in place. CRLF pairs are left unchanged. */
 function replaceCarriageReturns(bytes: Buffer): Buffer {
   for (let at = bytes.indexOf(carriageReturn); at >= 0; at = bytes.indexOf(carriageReturn, at + 1))
     if (bytes[at + 1] !== newline) bytes[at] = newline

@@ -49,23 +49,23 @@ interface FollowerOptions {
   path: string
   files: LogFiles
   parser: LineParser
-  /** Where an earlier follower stopped; null for the beginning, or for the last `maxBacklogBytes`. */
+  /**
+   * The position at which to resume. If null, reading starts at the beginning of the file, but at most
+   * `maxBacklogBytes` before its end.
+   */
   position: Position | null
   maxBacklogBytes?: number
-  /** Called when lines are lost, or probably are. */
+  /** Called when log lines have certainly or probably been lost. */
   onGap: (problem: string) => void
-  /**
-   * Called for an ordinary event, such as a truncation, that may have lost lines without the follower being
-   * able to tell.
-   */
+  /** Called for routine events, such as a truncation, that can lose lines undetectably. */
   onNote?: (note: string) => void
 }
 
 /** The last entry counts as complete after this many polls have found no new bytes. */
 const quietPollsToFinish = 2
 /**
- * Chunks are small, so that their entries are garbage-collected early, and other logs and the probes do not
- * wait long.
+ * Chunks are small, so that parsed entries are freed quickly and a busy log does not delay other logs or the
+ * health probes.
  */
 const chunkBytes = 64 * 1024
 const pollAgain: Polled = { batch: null, isCaughtUp: false }
@@ -77,7 +77,9 @@ export class LogFollower {
   readonly #buffer = Buffer.alloc(chunkBytes)
   #tracked: TrackedLog | null = null
   #file: LogFile | null = null
-  /** The file that is being read or was read last, and the inode in which it was read. null before the first file. */
+  /**
+   * The id and inode of the file that is being read or was read last; null until the first file is opened.
+   */
   #own: { id: string; inode: string } | null
   #assembler: EntryAssembler
   #quietPolls = 0
@@ -88,13 +90,19 @@ export class LogFollower {
    * once. It is also true at the start of a file, where zeros are not reported.
    */
   #isInHole = true
-  /** True from a truncation until the follower is back in the current file. The files in between are copies. */
+  /**
+   * True while the follower reads the rotated copies of a truncated log, until it returns to the current
+   * file.
+   */
   #isAmongCopies = false
-  /** The current file at the latest search. */
+  /** The state of the current log file during the most recent search through the log's files. */
   #seenCurrent: Seen | null = null
   /** Fingerprints of the rotated files that existed before the log's first line was seen. They are not read. */
   #history: ReadonlySet<string> | null = null
-  /** Inode, size and modification time of the current file when there was nothing left to do. */
+  /**
+   * The inode, size and modification time of the current file when the follower last caught up. Polls skip
+   * reading until these values change.
+   */
   #restingAt: string | null = null
   /**
    * Inode, size and modification time of the current file when a search last found no file newer than the
@@ -147,8 +155,8 @@ export class LogFollower {
   }
 
   /**
-   * Continues at a line of the open file, because another follower has read up to it. Returns false, and changes
-   * nothing, if that file is not open. `isAtEnd`: the other follower found the end of the log there.
+   * Skips ahead to a position that another follower has reached. Returns false without any change if the
+   * position is not in the open file. `isAtEnd` says whether that position was the end of the log.
    */
   skipTo({ file, offset }: Position, isAtEnd: boolean): boolean {
     if (this.#file === null || this.#own?.id !== file) return false
@@ -203,15 +211,15 @@ export class LogFollower {
   /** Opens the first file of a follower that has no position. */
   async #start(version: string | null): Promise<Polled> {
     const { files, path, maxBacklogBytes = Number.POSITIVE_INFINITY } = this.#options
-    // A spool is written only for monitors, so its older files must be read too, instead of being skipped as
-    // history.
+    // A spool (the files in which a server buffers its log for monitors) is read from its oldest file. For
+    // ordinary logs, older files are skipped.
     if (files.isSpool && maxBacklogBytes === Number.POSITIVE_INFINITY) this.#history ??= new Set()
     const history = this.#history
     if (history === null) {
       const current = await look(this.#files, path, null)
       this.isMissing = current === null
       if (current?.id != null) return this.#begin(current, maxBacklogBytes)
-      // A remote source that has not responded shows no files, although it may have some.
+      // A remote source lists no files until it has responded, so try again later.
       if (current === null && this.#tracked === null) return pollLater
     }
     const place = await findPlace(this.#files, path, null, { acceptsCopy: false })
@@ -227,7 +235,10 @@ export class LogFollower {
     return first === undefined ? this.#wait(version) : this.#begin(first)
   }
 
-  /** Continues after the open file has ended or was lost, or at the position of an earlier follower. */
+  /**
+   * Finds the file in which to continue, after the open file has ended or vanished, or when resuming from a
+   * saved position.
+   */
   async #moveOn(version: string | null): Promise<Polled> {
     const { files, path, onGap } = this.#options
     const wanted = { ...this.#own!, offset: this.#assembler.position }
@@ -239,23 +250,28 @@ export class LogFollower {
     this.#seenCurrent = current
     if (own === null) return this.#giveUp(place, version)
     const isOpen = own.inode === this.#file?.inode
-    // A file can be shorter than what was read: after a power loss, or if it is a copy that was made earlier.
+    // Resume only if the file reaches our offset. It can be shorter after a power loss, or if it is an older
+    // copy.
     if (!isOpen && own.sizeBytes >= wanted.offset) return this.#resume(own)
     const [next] = later
     if (next === undefined) {
       this.#searchedAt = version
       return this.#wait(isOpen ? null : version)
     }
-    // The writer has moved on, but it may have added to this file since the last read.
+    // The writer has switched to a newer file, but may have appended to this file since our last read.
     if (isOpen && (await this.#file!.size()) > wanted.offset) return pollAgain
     return this.#begin(next, Number.POSITIVE_INFINITY, () => {
-      // The inode distinguishes this gap from the next, because the publisher counts equal reports once.
+      // Include the inode to make the message unique, because the publisher deduplicates identical gap
+      // reports.
       if (own.gapAfter !== undefined)
         onGap(`Lines of ${path} may be missing after its file with inode ${own.inode}: ${own.gapAfter}`)
     })
   }
 
-  /** Whether the current file has kept its inode, but lost the content that was read or seen in it. */
+  /**
+   * Whether the current file was truncated: it has the same inode as before, but no longer its earlier
+   * content.
+   */
   #showsTruncation({ current, own }: Place): boolean {
     if (current === null) return false
     if (current.inode === this.#own!.inode) return own?.inode !== current.inode
@@ -324,7 +340,7 @@ export class LogFollower {
     return { batch, isCaughtUp: false }
   }
 
-  /** null if the file has been rotated since it was seen. */
+  /** Opens a file that a search has found. Returns null if the file has been rotated since the search. */
   async #open({ path, inode }: Seen): Promise<LogFile | null> {
     const file = await this.#files.open(path)
     if (file?.inode === inode) return file

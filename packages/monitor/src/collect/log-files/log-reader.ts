@@ -17,7 +17,7 @@ export interface LogSource {
   timeZone?: string | undefined
   /** The conversion pattern with which the server writes the log. */
   logPattern?: string | undefined
-  /** Passes entries from the reader for the rules to the reader that publishes the same log. */
+  /** Hands parsed entries from the reader that feeds the alert rules to the publisher of the same log. */
   relay?: LogRelay
   /** For an audit log: the name of its server, and whether the file is that server's ordinary log. */
   audit?: { server: string; isShared: boolean }
@@ -51,7 +51,7 @@ export class LogReader {
   readonly #follower: LogFollower
   readonly #zone: LogZone
   readonly #parser: LineParser
-  /** Set if this reader passes its entries on. */
+  /** Set if this reader forwards its parsed entries to the log's publisher. */
   readonly #relay: LogRelay | undefined
   /**
    * Whether an entry of the server itself has been parsed, which shows that the file is not just a GC log.
@@ -59,7 +59,7 @@ export class LogReader {
   #hasParsed = false
   /** The last entry of the backlog: its timestamp, and when it was written on the monotonic clock. */
   #anchor: { writtenMs: number; atMs: number } | null = null
-  /** The modification time of the file when the anchor was read. */
+  /** The file's modification time when its newest entry (the anchor) was last read. */
   #anchoredMs: number | undefined
   #caughtUpMs = Number.NEGATIVE_INFINITY
 
@@ -131,8 +131,8 @@ export class LogReader {
   }
 
   /**
-   * Continues after a later entry of the file that is being read, because another reader has read up to it. Returns false, and changes
-   * nothing, if this reader is not in that file. `isAtEnd`: the other reader found nothing after the entry.
+   * Skips past an entry that another reader has already read. Returns false without any change if the entry
+   * is in a different file. `isAtEnd` says whether that entry was the last in the log.
    */
   skipTo({ file, offset, end }: Position & { end: number }, isAtEnd: boolean): boolean {
     if (!this.#follower.skipTo({ file, offset: end }, isAtEnd)) return false
@@ -141,7 +141,10 @@ export class LogReader {
     return true
   }
 
-  /** The end of the log moves while its source is unreachable, and during a storm. */
+  /**
+   * Rereads the log's newest entry (the anchor) if the file has changed, as happens during a burst of lines
+   * or while the source is unreachable.
+   */
   async #moveAnchor(): Promise<void> {
     const modifiedMs = this.#world.files.stat?.(this.#source.path)?.modifiedMs
     if (this.#anchor !== null && modifiedMs === this.#anchoredMs) return

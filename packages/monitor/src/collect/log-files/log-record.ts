@@ -13,7 +13,7 @@ export interface ReadEntry {
 
 const unknownLayout = 'the layout of the line is not recognised; set logPattern to the pattern of its server'
 
-/** An entry without fields becomes a dead letter. */
+/** Converts a log entry to a record. An entry that could not be parsed becomes a dead letter. */
 export function recordOf(
   { head, more, fields: parsed, isTruncated }: EntryText,
   about: { cluster: string; name: string; source: LogRecord['source']; zone: LogZone; wallMs: number },

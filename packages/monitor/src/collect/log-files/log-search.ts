@@ -1,18 +1,18 @@
-/** Finds a reader's place among the files of a log, after a rotation or a restart. */
+/** Finds the file in which a reader should continue after a log rotation or a restart. */
 import type { LogFiles } from '@vivarium/platform/internal'
 import { identify, inodeIn, isCopyOf } from './file-identity.ts'
 
 export type Opener = Pick<LogFiles, 'open' | 'rotated'>
 
-/** A file of the log, as it was a moment ago. */
+/** A snapshot of the state of one log file. */
 export interface Seen {
   path: string
   inode: string
   /** The id of the file; null while the file has no line. */
   id: string | null
   /**
-   * Whether this file begins with the same bytes as the file that the reader was reading. The size is
-   * determined only if it does.
+   * Whether this file begins with the same bytes as the file that was being read. `sizeBytes` is only
+   * determined for such files.
    */
   hasSameHead: boolean
   sizeBytes: number
@@ -30,11 +30,11 @@ export interface Wanted {
 }
 
 export interface Place {
-  /** The file that has the log's name. */
+  /** The file at the log's configured path, as opposed to the rotated files. */
   current: Seen | null
   /** The reader's file or a copy of it; null if it is gone. */
   own: Seen | null
-  /** The files with lines that follow `own`, oldest first. Without `own`, all files with lines. */
+  /** The non-empty files newer than `own`, oldest first. If `own` is null, all non-empty files. */
   later: Seen[]
 }
 

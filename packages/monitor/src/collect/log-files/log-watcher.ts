@@ -27,7 +27,8 @@ export class LogWatcher {
   ) {
     this.source = source
     this.#world = world
-    // A remote log has not responded yet, which is no reason for a warning.
+    // A remote log starts out as "not responded yet". Treat that state as already logged, so that it causes
+    // no warning.
     this.#logged = world.files.problem ?? null
     const following = {
       position,
@@ -78,7 +79,7 @@ export class LogWatcher {
   }
 
   #setProblem(problem: string | null): void {
-    // A source on another machine needs a moment to respond.
+    // Warn only if a problem occurs twice in a row, because a remote source needs a moment to respond.
     if (problem !== null && problem === this.problem && problem !== this.#logged)
       this.#world.log.warn(`The log of ${this.source.name} cannot be read: ${problem}`)
     if (problem === this.problem) this.#logged = problem

@@ -20,28 +20,30 @@ const maxTailParts = 2_000
  */
 const keptFiles = 8
 const keptBytes = 2 ** 19
-/** Lines that are written in quick succession share a response. */
+/** The delay between polls, so that lines written in quick succession arrive in a single response. */
 const batchMs = 20
 /**
- * The interval between connection attempts. It must be well below the time for which a server that fails at
- * startup waits for a monitor.
+ * The interval between connection attempts. A server that fails at startup waits only briefly for a monitor
+ * to fetch its log, so this interval must be much shorter than that wait.
  */
 const reconnectMs = 500
 const timeoutMs = feedHeartbeatMs + 3_000
 /** The free disk space that a source has reported is considered current for this long. */
 const diskKnownMs = 60_000
 
-/** A file, with as much of its content as is in memory. */
+/** A remote log file, with the parts of its content that are cached in memory. */
 interface Known {
   inode: string
   sizeBytes: number
   head: Buffer
   gapAfter: string | undefined
-  /** Adjacent parts of the file, up to its end. */
+  /** The cached end of the file, as contiguous chunks. */
   tail: Fifo<{ position: number; bytes: Buffer }>
 }
 
-/** `modifiedMs`: when it last grew, on this machine's wall clock. */
+/**
+ * The current log file. `modifiedMs` is the time at which the file last grew, on the monitor's wall clock.
+ */
 type Current = Known & { modifiedMs: number }
 
 type Asked<Ask> = Omit<FeedRequest & { ask: Ask }, 'log'>
@@ -59,7 +61,9 @@ export class RemoteLog implements LogFiles {
   readonly #clock: Clock
   readonly #client: ChannelClient
   #current: Current | null = null
-  /** A state of the current file that is known to be outdated, while the response with the next state is on its way. */
+  /**
+   * Set when the cached current file is known to have been replaced, until the source reports the new file.
+   */
   #replaced: Current | null = null
   #version: Asked<'follow'>['after'] = null
   /** The rotated files, oldest first, keyed by the paths that `rotated` returns. */
@@ -86,7 +90,8 @@ export class RemoteLog implements LogFiles {
         this.#apply(value, bytes)
         waits = true
       } catch (error) {
-        // Node gives no message if all addresses of a name refuse the connection.
+        // Node's error has an empty message if every address of a host name refuses the connection, so fall
+        // back to the error code.
         const { message, code } = error as NodeJS.ErrnoException
         this.problem = message || `no connection: ${code}`
         waits = false
@@ -97,7 +102,7 @@ export class RemoteLog implements LogFiles {
     const opened = path === this.#path ? this.#current : this.#rotated.get(path)
     if (opened == null || opened === this.#replaced) return null
     const { inode } = opened
-    // Only the rotated files of a spool never change.
+    // Use cached data for a rotated file only if the source is a spool. Other rotated files can still change.
     const known = () =>
       this.#current?.inode === inode
         ? this.#current
@@ -147,7 +152,10 @@ export class RemoteLog implements LogFiles {
     return `${this.#path}.${inode}`
   }
 
-  /** Whether the source's current file is still the known one. A new file can get the inode of a deleted file. */
+  /**
+   * Whether the source's current file is the file that we have cached. The content is compared too, because a
+   * new file can reuse a deleted file's inode.
+   */
   #isCurrent(state: FileState | null): boolean {
     const known = this.#current
     if (known === null || state === null) return known === state

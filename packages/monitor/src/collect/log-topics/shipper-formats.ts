@@ -2,7 +2,7 @@
 import { beginsWithTime, isStackLine } from '../../parse/envelopes.ts'
 import { type JsonObject, jsonIn, listAt, namesOrigin, stringsAt, valueAt } from '../../parse/json-layout.ts'
 
-/** One or several lines of a log, and what the shipper says about them. */
+/** One or more log lines, with the metadata that the shipper has added. */
 export interface ShippedText {
   text: string
   /** Names and addresses of the machine or pod. */
@@ -15,7 +15,10 @@ export interface ShippedText {
   readUs: number | null
 }
 
-/** The fields of Filebeat, Logstash, Vector, Fluent Bit, OpenTelemetry, GELF and syslog daemons. A name with dots may also be nested. */
+/**
+ * The field names used by Filebeat, Logstash, Vector, Fluent Bit, OpenTelemetry, GELF and syslog daemons. A
+ * dotted name also matches nested objects.
+ */
 const fields = {
   text: ['message', 'log', 'MESSAGE', 'msg', 'short_message'],
   hosts: [
@@ -42,9 +45,12 @@ const fields = {
 const binaryProblem =
   'its records are binary; in the kafka exporter of the OpenTelemetry Collector, set `encoding: otlp_json` in the section `logs`'
 
-/** The value may be a shipper's JSON, or the bare line. Returns a problem for a value that is neither. */
+/**
+ * Extracts log lines from a record value, which is either a shipper's JSON or a plain line. Returns `problem`
+ * if the value is binary.
+ */
 export function textsIn(value: Buffer): ShippedText[] | { problem: string } {
-  // The tag of `resource_logs`, in the default encoding of the OpenTelemetry Collector.
+  // Detect Protobuf, the OpenTelemetry Collector's default encoding, by the tag of its `resource_logs` field.
   if (value[0] === 0x0a && value.includes(0x12)) return { problem: binaryProblem }
   const raw = value.toString()
   if (!raw.startsWith('{')) return [{ text: raw, hosts: [], sources: [], fileOffset: null, readUs: null }]
@@ -63,7 +69,7 @@ export function textsIn(value: Buffer): ShippedText[] | { problem: string } {
 function isOwnLayout(json: JsonObject, text: string): boolean {
   if (valueAt(json, 'level') === undefined && valueAt(json, 'log.level') === undefined) return false
   if (namesOrigin(json)) return true
-  // The current time only completes a timestamp, whose value does not matter here.
+  // Pass 0 as the current time, because only the presence of a timestamp matters here, not its value.
   if (beginsWithTime(text, 0)) return false
   const isShipped = stringsAt(json, [...fields.hosts, ...fields.sources]).length > 0
   const isContinuation = text.startsWith('\t') || isStackLine(text)

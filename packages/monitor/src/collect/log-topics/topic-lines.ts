@@ -41,20 +41,20 @@ interface Held extends PlacedLine {
   isTruncated: boolean
   source: LogRecord['source']
   arrivedMs: number
-  /** Whether the line has been taken for output, possibly as a part of an entry that arrived before it. */
+  /** Whether the line has already been consumed, either as an entry or as a continuation line of an entry. */
   isTaken: boolean
 }
 
 /** The lines of one file of a log. */
 interface Stream {
   state: LogState
-  /** In the order of their arrival. */
+  /** The buffered lines, in order of arrival. */
   held: Fifo<Held>
   /** The number of held lines that do not begin an entry. */
   heldContinuations: number
   /** The line that has arrived last in each partition. */
   latest: Map<number, Held>
-  /** Consecutive entries whose layout is unknown. */
+  /** The number of consecutive entries that could not be parsed. */
   unparsed: number
   hasParsed: boolean
 }
@@ -67,19 +67,22 @@ interface LogState {
   streams: Map<string, Stream>
   /** The entry that has arrived last. */
   newest: { writtenMs: number; shippedMs: number } | null
-  /** Why records that may belong to this log cannot be used. It is cleared by the next usable record. */
+  /** The error that makes this log's records unusable, or null. The next usable record clears the error. */
   problem: string | null
 }
 
-/** The continuation lines of a stream's entries, and the entry of each such line. */
+/** Maps each entry to its continuation lines, and each continuation line back to its entry. */
 interface Assignment {
   continuations: Map<Held, Held[]>
   owners: Map<Held, Held>
 }
 
-/** An entry waits this long after its last line: a stack trace may come in later records. */
+/** How long an entry is buffered after its last line, because its stack trace may arrive in later records. */
 export const holdMs = 500
-/** An entry waits at most this long for a partition that is being read, but has not reached the entry's time. */
+/**
+ * The maximum time that an entry is buffered while a lagging partition may still deliver its continuation
+ * lines.
+ */
 const maxHoldMs = 5_000
 const maxHeldBytes = 32 * 2 ** 20
 /** The memory overhead that is counted for each held line, in addition to its text. */
@@ -90,13 +93,19 @@ const maxStreamsPerLog = 100
  * stray lines, such as a JVM banner.
  */
 const maxUnparsed = 3
-/** The file names of Kafka's and ZooKeeper's scripts: `kafkaServer-gc.log.0.current`, `zookeeper-gc.log`. */
+/**
+ * Matches the names that Kafka's and ZooKeeper's scripts give to GC logs, such as
+ * `kafkaServer-gc.log.0.current` and `zookeeper-gc.log`.
+ */
 const gcFile = /(?:^|[/\\_.-])gc(?:[_.-][\w-]{1,40})?\.log[\w.]*$/
 const strayReason =
   'the entry of this continuation line was not found; let the shipper key its records by host, so that they stay in order'
 
 export class TopicLines {
-  /** Why the latest record could not be used for any log; null if it could, or belongs to another machine. */
+  /**
+   * The reason why the latest record was unusable. null if the record was usable, or came from a machine that
+   * is not monitored.
+   */
   problem: string | null = null
   readonly #topic: string
   readonly #logs: readonly ShippedLog[]
@@ -104,7 +113,10 @@ export class TopicLines {
   readonly #envelopes = new Envelopes()
   readonly #held = new Fifo<Held>()
   #heldBytes = 0
-  /** The timestamp of the latest record, which completes timestamps without a date. */
+  /**
+   * The timestamp of the latest Kafka record. It supplies the date for log lines that have only a time of
+   * day.
+   */
   #shippedMs = 0
 
   constructor(topic: string, logs: readonly ShippedLog[]) {
@@ -123,13 +135,13 @@ export class TopicLines {
     return this.#held.length === 0
   }
 
-  /** Why the rules do not get the lines of logs, by the name of their server or broker. */
+  /** The error for each log that cannot be read, keyed by server or broker name. */
   get problems(): Map<string, string> {
     const problems = new Map<string, string>()
     for (const { log, problem: own, streams } of this.#states.values()) {
       const problem = this.problem ?? own
       const all = [...streams]
-      // The machine may ship the logs of other programs, too.
+      // A single parsable file is enough, because the machine may also ship the logs of other programs.
       const isRead = all.some(([, { hasParsed, unparsed }]) => hasParsed && unparsed < maxUnparsed)
       const [file] = all.find(([, { unparsed }]) => !isRead && unparsed >= maxUnparsed) ?? []
       if (problem !== null) problems.set(log.name, problem)
@@ -216,7 +228,8 @@ export class TopicLines {
 
   /** Returns null if the record belongs to no monitored log, or if its log cannot be determined. */
   #streamOf(shipped: ShippedText, first: Unwrapped, key: Buffer | null): Stream | null {
-    // A shipper that reads the file of a syslog daemon names that file and its own machine.
+    // Prefer the host and tag in the syslog prefix. The shipper only reports the syslog daemon's file and
+    // machine.
     const hosts = first.host === null ? shipped.hosts : [first.host]
     const sources = first.tag === null ? shipped.sources : [first.tag, ...shipped.sources]
     if (sources.some(source => gcFile.test(source))) return null
@@ -305,7 +318,7 @@ export class TopicLines {
     if (fields?.isZoned === false && newest !== null) zone.learn(newest.writtenMs, newest.shippedMs)
     const behindMs = fields === null || newest === null ? 0 : distanceMs(fields, newest)
     const record = recordOf(entry, { name: log.name, cluster: log.cluster, source, zone, wallMs })
-    // A stack trace without its entry says nothing about the layout.
+    // A stack trace line whose entry is missing does not count towards reporting an unsupported layout.
     if (head.role === 'stack' && 'reason' in record) record.reason = strayReason
     else stream.unparsed = fields === null ? stream.unparsed + 1 : 0
     stream.hasParsed ||= fields !== null

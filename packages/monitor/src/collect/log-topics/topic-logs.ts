@@ -2,15 +2,16 @@ import { type Cluster, readTopics } from '@vivarium/kafka-client'
 import { sleep } from '@vivarium/platform'
 import { holdMs, type ShippedEntry, type ShippedLog, TopicLines } from './topic-lines.ts'
 
-/** A topic to which shippers write raw lines, and the logs in it that the monitor wants. */
+/** A topic to which log shippers write raw lines, and the monitored logs in that topic. */
 export interface LogTopic {
   name: string
   logs: readonly ShippedLog[]
 }
 
 /**
- * Yields the log entries in a shipper's topic until the signal is aborted, each time with the problems of its logs by name. Starts at
- * `offsets`, and in other partitions at the `last` records.
+ * Yields batches of log entries from a shipper's topic, along with each log's current error, until the signal
+ * is aborted. Reading resumes at `offsets`. Partitions without an offset start `last` records before their
+ * end.
  */
 export async function* entriesIn(
   cluster: Cluster,
@@ -24,7 +25,7 @@ export async function* entriesIn(
     signal: AbortSignal.any([signal, ended.signal]),
     fetchMaxWaitMs: 5_000,
   })
-  // A failure is thrown where the result is used, which may be much later.
+  // Return errors as values to avoid an unhandled rejection, because the promise may be awaited much later.
   const fetchNext = () => records.next().catch((error: Error) => error)
   try {
     for (let next = fetchNext(); ; ) {

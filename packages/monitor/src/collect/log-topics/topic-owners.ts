@@ -10,11 +10,11 @@ export interface ShippedLog {
   topic: string
   /** The host names that the shipper may report for the server's machine. */
   hosts: readonly string[]
-  /** A part of the path, unit or container that the shipper names. */
+  /** A substring of the file path, systemd unit or container name that the shipper reports for this log. */
   source?: string | undefined
 }
 
-/** The owner of a record, or the reason why it cannot be decided. */
+/** The log to which a record belongs, or the reason why that log cannot be determined. */
 export type Ownership =
   | { owner: ShippedLog }
   /** `candidates` lists the logs that the problem affects. If it is missing, the problem affects all logs. */
@@ -33,7 +33,8 @@ export function ownershipOf(
   // A record's key need not be a host name. So only a host field, and not the key, can prove that a record is
   // from another machine.
   const possible = onHost.length > 0 || hosts.length > 0 ? onHost : logs
-  // By default, Fluent Bit names no file. `source` cannot be checked then, and must not drop every line.
+  // Skip the `source` check for records without a file name, which Fluent Bit sends by default. Otherwise
+  // every line would be dropped.
   const matching = possible.filter(
     ({ source }) => source === undefined || sources.length === 0 || sources.some(one => one.includes(source)),
   )

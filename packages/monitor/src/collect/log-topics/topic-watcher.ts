@@ -5,7 +5,7 @@ import type { Position } from '../log-files/log-follower.ts'
 import { isParsed } from '../log-files/log-reader.ts'
 import { entriesIn, type LogTopic } from './topic-logs.ts'
 
-/** At the very first start, the rules get this many records of each partition. */
+/** The number of existing records per partition that are read when there is no saved position. */
 const maxBacklogRecords = 5_000
 const retryMs = 2_000
 
@@ -13,9 +13,9 @@ const retryMs = 2_000
 export class TopicWatcher {
   readonly #topic: LogTopic
   readonly #cluster: Cluster
-  /** The last entry that the rules have seen of each partition, by `source.file`. */
+  /** For each partition, the position of the last entry passed to the alert rules, keyed by `source.file`. */
   readonly #positions: Map<string, Position>
-  /** Why the records of single logs cannot be used, by the name of the log. */
+  /** Errors that affect an individual log rather than the whole topic, keyed by log name. */
   #logProblems: ReadonlyMap<string, string> = new Map()
   /** Why the topic cannot be read. */
   #problem: string | null = null
@@ -30,7 +30,7 @@ export class TopicWatcher {
     return [...this.#positions]
   }
 
-  /** Why logs cannot be read, by name. */
+  /** The name and error of each log that cannot be read. */
   get problems(): [string, string][] {
     const { name: topic, logs } = this.#topic
     return logs.flatMap(({ name }): [string, string][] => {
@@ -47,7 +47,7 @@ export class TopicWatcher {
         if (exists) await this.#read(onEntry, signal)
       } catch (error) {
         if (!(error instanceof KafkaError) && !signal.aborted) throw error
-        // Other rules report brokers that are down.
+        // Ignore retriable errors, because separate alerts report unavailable brokers.
         if (error instanceof KafkaError && !error.isRetriable) this.#problem = error.message
       }
   }

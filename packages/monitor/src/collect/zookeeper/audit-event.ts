@@ -3,7 +3,7 @@ import type { AuditRecord, LogRecord } from '../../records.ts'
 
 /** Whether an entry belongs to ZooKeeper's audit log. Before 3.8, the logger was named after log4j. */
 export function isAuditEntry(record: LogRecord): boolean {
-  // The class may begin with its package, which Logback abbreviates to `o.a.z.a.`.
+  // Compare only the end of the class name, which may have a package prefix such as Logback's `o.a.z.a.`.
   return record.class.endsWith('Slf4jAuditLogger') || record.class.endsWith('Log4jAuditLogger')
 }
 

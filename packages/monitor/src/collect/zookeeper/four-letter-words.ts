@@ -18,7 +18,7 @@ export function parseResponses({
   if (notServing.test(srvr) || notServing.test(mntr)) return { role: 'looking', values: {} }
   const version = /^Zookeeper version: ([^,\n-]+)/m.exec(srvr)?.[1]
   const zxid = /^Zxid: (\S+)/m.exec(srvr)?.[1] ?? ''
-  // By default, Apache's servers allow only `srvr`.
+  // Fall back to `srvr`, the only command that Apache ZooKeeper allows by default.
   const values = notAllowed.test(mntr) ? readSrvr(srvr) : readMntr(mntr)
   const mode = /^Mode: (\S+)/m.exec(srvr)?.[1] ?? /^zk_server_state\t(\S+)$/m.exec(mntr)?.[1]
   const role = servingRoles.find(one => one === mode)
@@ -65,7 +65,7 @@ export function readMntr(text: string): Record<string, number> {
   return values
 }
 
-/** The lines of a `srvr` response, by the names that `mntr` has for the same values. */
+/** Patterns that extract values from a `srvr` response, keyed by the equivalent `mntr` metric names. */
 const srvrLines = {
   avg_latency: /^Latency min\/avg\/max: [\d.]+\/([\d.]+)\//m,
   packets_received: /^Received: (\d+)/m,
