@@ -4,7 +4,7 @@ import { warnOfUnknownOptions } from './option-names.ts'
 import { hasQuorum } from './persist.ts'
 import type { ZooKeeper } from './zookeeper.ts'
 
-/** Options that end a wait. */
+/** Options that limit how long a call waits. */
 export interface Deadline {
   /** Rejects with a TimeoutError after this time, even if no server is reachable. Default: waits forever. */
   timeoutMs?: number
@@ -14,7 +14,7 @@ export interface Deadline {
 
 export const deadlineNames = { timeoutMs: true, signal: true } as const
 
-/** Checks the options against the names in `known`, and returns the `signal` option. */
+/** Warns about options whose names are not in `known`, and returns the validated `signal` option. */
 export function signalOf(
   zk: ZooKeeper,
   subject: string,
@@ -29,7 +29,10 @@ export function signalOf(
   )
 }
 
-/** Runs work with a signal that aborts when `signal` does, or after `timeoutMs`. `goal` completes "waiting for …". */
+/**
+ * Runs `work` with a signal that aborts when the caller's `signal` aborts, or after `timeoutMs`. `goal`
+ * appears in the timeout error: "timed out after 500 ms waiting for <goal>".
+ */
 export async function withDeadline<T>(
   zk: ZooKeeper,
   goal: string,

@@ -1,9 +1,13 @@
-// Checks of the values that programs pass to the client. A value of the wrong type is a TypeError that names the
-// argument and the fix. A path that a server would refuse is BADARGUMENTS, as if the server had refused it.
+// Validates the arguments that applications pass to the client. A value of the wrong type causes a TypeError
+// that names the argument and the fix. An invalid path causes BADARGUMENTS, the same error that a server
+// would return.
 import { inspect } from 'node:util'
 import { type Acl, errorCode, pathProblem, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 
-/** Names a value in an error message. Shows no content of an object, which may be large or secret. */
+/**
+ * Describes a value for an error message. The content of an object is omitted, because it may be large or
+ * secret.
+ */
 export function describe(value: unknown): string {
   if (typeof value === 'function') return 'a function'
   if (typeof value !== 'object' || value === null) return inspect(value, { maxStringLength: 40 })
@@ -13,7 +17,10 @@ export function describe(value: unknown): string {
   return 'an object'
 }
 
-/** Throws if the path is invalid. A sequential path may end with a slash; then the name is just the number. */
+/**
+ * Throws if the path is invalid. The path of a sequential znode may end with a slash, in which case the
+ * znode's name is just the sequence number.
+ */
 export function checkPath(path: string, { isSequential = false } = {}): void {
   if (typeof path !== 'string')
     throw new TypeError(`the path is ${describe(path)}; it takes a string such as '/app/config'`)
@@ -66,7 +73,7 @@ export function checkNumber(value: unknown, min: number, name: string): void {
 
 /** Throws unless the value is text that can name a znode. */
 export function checkName(value: unknown, name: string): void {
-  // A number, such as a process id, has always been accepted.
+  // Numbers, such as process ids, are accepted as names for backward compatibility.
   if (typeof value === 'number' || (typeof value === 'string' && value !== '')) return
   throw new TypeError(`${name} is ${describe(value)}; it takes a string that is not empty`)
 }

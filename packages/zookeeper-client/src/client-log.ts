@@ -1,6 +1,6 @@
 import { type Clock, type Log, silentLog } from '@vivarium/platform'
 
-/** The part of a logger that the client uses. `console`, pino and winston fit. */
+/** The logger methods that the client calls. `console`, pino and winston all implement this interface. */
 export interface Logger {
   warn(message: string): void
   info?(message: string): void
@@ -9,7 +9,7 @@ export interface Logger {
 
 /** A problem that recurs is logged again after this time. */
 const logIntervalMs = 30_000
-/** Number of messages that are remembered to suppress their repetition. */
+/** Maximum number of recent messages that the log remembers in order to suppress duplicates. */
 const maxMessages = 1_000
 
 /** Reports the problems of a client and its recipes to the user's logger, or else as process warnings. */
@@ -24,7 +24,9 @@ export class ClientLog {
     this.#logger = logger
   }
 
-  /** Reports something that the people who run the program must know. Suppresses the same message for `quietMs`. */
+  /**
+   * Logs a warning for the application's operators, and suppresses duplicates of the message for `quietMs`.
+   */
   warn(message: string, quietMs = logIntervalMs): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs < (this.#quietUntilMs.get(message) ?? Number.NEGATIVE_INFINITY)) return
@@ -36,12 +38,17 @@ export class ClientLog {
     else this.#write('warn', message)
   }
 
-  /** Reports a mistake in the program, which is the same at each call. */
+  /**
+   * Logs a warning only once. Used for programming mistakes, which would otherwise be logged on every call.
+   */
   warnOnce(message: string): void {
     this.warn(message, Number.POSITIVE_INFINITY)
   }
 
-  /** The log for the events of connections and sessions. They are routine, so only a logger gets them. */
+  /**
+   * The log for connection and session events. These events are routine, so they are discarded unless the
+   * user has configured a logger.
+   */
   get sessionLog(): Log {
     if (!this.#logger) return silentLog
     const log: Log = {

@@ -24,7 +24,9 @@ export interface ZooKeeperOptions {
    * warnings go to `process.emitWarning`, and the events of the session are not logged.
    */
   logger?: Logger | false | undefined
-  /** The log of a Vivarium server, which gets the events of the session instead of `logger`. */
+  /**
+   * Used when the client runs inside a Vivarium server: session events go to this log instead of to `logger`.
+   */
   log?: Log
   /**
    * The servers' `jute.maxbuffer`. The client refuses a larger request with BADARGUMENTS, and keeps its

@@ -27,8 +27,9 @@ export interface CreateOptions {
   /** Deletes a persistent znode if it has no children and has not changed for this long. */
   ttlMs?: number | undefined
   /**
-   * Creates missing parents, without data and with the same ACL. `true` makes them persistent; a `'container'` is
-   * deleted after its last child. Default: false.
+   * Creates missing parent znodes, without data and with the ACL of the new znode. `true` creates persistent
+   * parents. `'container'` creates container znodes, which the server deletes once their last child is gone.
+   * Default: false.
    */
   parents?: boolean | 'container' | undefined
 }
@@ -52,7 +53,8 @@ export function creation(
   const isSequential = mode.endsWith('sequential')
   checkPath(path, { isSequential })
   checkAcl(acl, path)
-  // Below a chroot, the sequential path `/` must keep its slash, or the znode would be a sibling of the chroot.
+  // A sequential create of `/` must keep its trailing slash when the chroot is prepended. Otherwise the new
+  // znode would be a sibling of the chroot instead of its child.
   const fullPath = isSequential ? full(`${path}1`).slice(0, -1) : full(path)
   const request = { path: fullPath, data: bytesOf(data, path), acl: [...acl] }
   if (ttlMs !== undefined) {

@@ -6,15 +6,18 @@ import type { ZooKeeper } from './zookeeper.ts'
 
 /** A value that is read from ZooKeeper and watched for changes. */
 export interface Source<T> {
-  /** Reads the current value. The watches call `changed`, which is the same function at each call. */
+  /**
+   * Reads the current value, and sets watches that call `changed`. Every read receives the same `changed`
+   * function.
+   */
   read(changed: () => void): Promise<T>
   /** Drops the watches. Called only after the last read has ended. */
   forget(changed: () => void): void
 }
 
 /**
- * Yields what the source reads, and again after each change. Changes that arrive faster than they are read are
- * coalesced. Ends when the client is closed or the signal aborts.
+ * Yields the current value of the source, and a new value after each change. Changes that arrive faster than
+ * the caller consumes them are coalesced. The iteration ends when the client is closed or the signal aborts.
  */
 export async function* follow<T>(
   zk: ZooKeeper,
@@ -22,7 +25,8 @@ export async function* follow<T>(
   signal?: AbortSignal,
 ): AsyncGenerator<T, void, void> {
   let wake = () => {}
-  // The client keeps a listener until its watch fires. A new function for each read would pile up on quiet znodes.
+  // All reads share one listener. The client keeps a listener until its watch fires, so a new listener for
+  // each read would leak memory on znodes that never change.
   const changed = () => wake()
   const stopListening = zk.onState(() => isOver(zk) && wake())
   signal?.addEventListener('abort', changed)

@@ -1,13 +1,14 @@
 import type { Address, Clock, Connection, Network, Timer } from '@vivarium/platform'
 
-/** Longer than any reply that an inquiry expects. */
+/** Size limit for a server's reply. All valid replies are much shorter. */
 const maxReplyBytes = 1024
 
 /**
- * Sends one short message to each of several servers, on connections of their own. Calls `onOutcome` once for
- * each server that closes its connection or cannot be connected to: with the reply, or with null if there was
- * none. Ends after `timeoutMs`, or when the returned timer is cancelled, and closes the remaining
- * connections.
+ * Sends the same short message to several servers, using a new connection for each server.
+ *
+ * `onOutcome` is called once per server, when the connection closes or cannot be established. It receives the
+ * server's reply, or null if there was no reply. Connections that are still open are closed after
+ * `timeoutMs`, or when the returned timer is cancelled.
  */
 export function inquire(
   { network, clock }: { network: Network; clock: Clock },
@@ -42,7 +43,8 @@ export function inquire(
   for (const host of hosts) {
     network.connect(host, { timeoutMs }).then(
       connection => ask(host, connection),
-      // The session's own attempts report why a server cannot be reached.
+      // The connection error is not logged here, because the session logs the same error when it tries this
+      // server.
       () => report(host, ''),
     )
   }

@@ -63,7 +63,10 @@ export type Output =
   | { kind: 'fail-requests'; code: number }
   | { kind: 'state'; state: State }
 
-/** The next phase for each phase and event. Other events have no meaning in that phase, and do not change it. */
+/**
+ * The state machine's transition table: the next phase for each phase and event. An event that is not listed
+ * leaves the phase unchanged.
+ */
 const transitions: Record<Phase, Partial<Record<Event['kind'], Phase>>> = {
   waiting: { wake: 'dialling', close: 'closed' },
   dialling: { opened: 'handshaking', lost: 'waiting', close: 'closed' },
@@ -106,10 +109,13 @@ const avoidMs = 3_000
 const lateTickMs = 200
 const maxCloseMs = 10_000
 
-/** Timing that a server asks for. Each value replaces the timing of Apache's client if it is shorter. */
+/**
+ * The ping interval and reconnect delay that a server requests. Each value applies only if it is shorter than
+ * the default, which follows Apache's client.
+ */
 export interface Pace {
   readonly pingIntervalMs: number
-  /** The delay after losing a server. */
+  /** The range of the delay before the client reconnects after losing its connection. */
   readonly reconnect: { minMs: number; maxMs: number }
 }
 
@@ -123,9 +129,12 @@ export class Lifecycle {
   #sentMs = 0
   /** Time by which dialling, the handshake or closing must be complete. */
   #deadlineMs = 0
-  /** The servers that are skipped because they are silent, and until when. */
+  /** Unresponsive servers that connection attempts skip until `untilMs`. */
   #avoided: { hosts: readonly Address[]; untilMs: number } = { hosts: [], untilMs: 0 }
-  /** The timing that an ensemble with fast failover has asked for; null with any other server. */
+  /**
+   * The ping interval and reconnect delay that the server has requested; null if the server does not support
+   * fast failover.
+   */
   pace: Pace | null = null
 
   /** Tries `hosts` in this order. The server may change `sessionTimeoutMs`. */
@@ -172,7 +181,7 @@ export class Lifecycle {
     this.#avoided.hosts = this.#avoided.hosts.filter(avoided => avoided !== host)
   }
 
-  /** Skips these servers in the next attempts, unless there is no other. */
+  /** Makes the next connection attempts skip these servers, unless no other server is available. */
   avoid(hosts: readonly Address[], nowMs: number): void {
     this.#avoided = { hosts, untilMs: nowMs + avoidMs }
   }

@@ -5,12 +5,17 @@ import type { ClientLog } from './client-log.ts'
 /** Lists every option of `T`. The type checker keeps the list complete. */
 export type OptionNames<T> = Readonly<Record<keyof T, true>>
 
-/** One of our options, with the names that users of other clients know it by. */
+/**
+ * An option of this client, together with its names in other ZooKeeper clients. Used for "did you mean"
+ * hints.
+ */
 interface Counterpart {
   option: string
   /** The option with an example value, if its name alone does not show how to use it. */
   usage?: string
-  /** Names that users may try instead: letters only, in lower case, separated by spaces. */
+  /**
+   * Wrong names that users are likely to try for this option, as a space-separated list of lower-case words.
+   */
   guesses: string
   curator?: string
   nodeClient?: string
@@ -80,7 +85,8 @@ const counterparts: readonly Counterpart[] = [
 ]
 
 /**
- * Warns about each option that `subject` does not have, and about an argument that is not an options object.
+ * Logs a warning for each unknown option, or if `options` is not an object. `subject` is the name of the
+ * function that was called.
  */
 export function warnOfUnknownOptions(log: ClientLog, subject: string, options: unknown, known: object): void {
   if (options === undefined) return
@@ -115,7 +121,10 @@ function hintFor(name: string, known: object): string {
   return `; did you mean ${usage}?${elsewhere.length === 0 ? '' : ` That is ${elsewhere.join(', and ')}.`}`
 }
 
-/** Throws if an unknown option asks for TLS or authentication that the connection would lack. */
+/**
+ * Throws if an unknown option looks like an attempt to enable TLS or authentication. Ignoring that option
+ * would silently leave the connection unprotected.
+ */
 export function refuseMissingProtection(
   options: { tls?: unknown; sasl?: unknown; auth?: unknown; kerberos?: unknown },
   known: object,

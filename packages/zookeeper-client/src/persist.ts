@@ -19,7 +19,10 @@ export async function persist<T>(zk: ZooKeeper, attempt: () => Promise<T>): Prom
   }
 }
 
-/** Backoff after a server, or the client's own queue, has refused a request because of overload. */
+/**
+ * Backoff before retrying a request that was throttled, either by a server or by the client's own request
+ * queue.
+ */
 const throttledMs = 100
 
 /** Waits until a request that has failed with this error can be sent again. Rethrows the error if it is permanent. */

@@ -5,8 +5,8 @@ const retries = { initialMs: 100, maxMs: 10_000 }
 const timeoutMs = 1_000
 
 /**
- * Looks for a read-write server while a client is connected to a read-only one that has lost its quorum. Queries `hosts`, with
- * exponential backoff, until one accepts writes or the returned function is called.
+ * Searches for a read-write server while the client is connected to a read-only server. Polls `hosts` with
+ * exponential backoff until a server accepts writes. Returns a function that stops the search.
  */
 export function searchQuorum(
   hosts: readonly Address[],

@@ -1,6 +1,9 @@
 import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 
-/** The default of the servers' `jute.maxbuffer`. No request tells a client the actual value. */
+/**
+ * The default value of the server setting `jute.maxbuffer`. A client has no way to query the configured
+ * value.
+ */
 export const defaultMaxRequestBytes = 0xfffff
 
 /** The xid and the opcode, which count towards the size of a request. */
@@ -13,8 +16,8 @@ export const requestHeaderBytes = 8
 export const maxOversizedAttempts = 3
 
 /**
- * The connection broke during a request that exceeds the default limit of servers. A server gives no other answer to
- * such a request, so the code is CONNECTIONLOSS.
+ * The connection broke during a request that exceeds the servers' default size limit. The error code is
+ * CONNECTIONLOSS, because a server rejects an oversized request by closing the connection.
  */
 export class OversizedRequestError extends ZooKeeperError {
   constructor(path: string | null, bytes: number, cause: Error | null) {

@@ -29,28 +29,32 @@ import { inquire } from './inquiry.ts'
 import type { Pace } from './lifecycle.ts'
 
 /**
- * The time after which an attempt to connect first causes a roll call. Source: RFC 8305, Connection Attempt
- * Delay.
+ * How long the first connection attempt may hang before the client probes all servers (a roll call). The
+ * value is the Connection Attempt Delay of RFC 8305.
  */
 const firstAttemptTimeoutMs = 250
 /**
- * The time before a roll call if a server has accepted the connection, and is not known to have fast
- * failover. It is longer, because the server may be waiting for a quorum to write the new session to disk.
+ * How long a session handshake may hang before the client probes all servers, unless the ensemble is known to
+ * support fast failover. The timeout is generous, because the server may be waiting for a quorum to write the
+ * new session to disk.
  */
 const handshakeTimeoutMs = 2_500
 /**
- * After the first reply to a roll call, the client waits for the other servers as long as that reply took,
- * but at least this long.
+ * Minimum time to wait for the remaining servers after the first server has replied to a probe. If the first
+ * reply took longer than this, the client waits that long instead.
  */
 const minRollCallGraceMs = 50
 const rollCallTimeoutMs = 2_000
 const rollCallWord = Buffer.from('isro', 'latin1')
-/** The number of other servers that are asked at a time. One of them may have failed, too. */
+/**
+ * How many other servers the client asks at once whether its own server has failed. Asking only one server is
+ * not enough, because that server may have failed too.
+ */
 const askedServers = 2
 /**
- * The client repeats an unanswered question after this many of the ensemble's failover timeouts. It repeats
- * sooner if there are further servers to ask, because the servers that it asked may be unreachable or have no
- * leader.
+ * How long the client waits before asking again whether its server has failed, in multiples of the ensemble's
+ * failover timeout. The wait is shorter if the client can ask different servers next, because the servers
+ * that did not answer may be unreachable or have no leader.
  */
 const questionTimeouts = { sameServers: 2, furtherServers: 1 }
 /**
@@ -62,9 +66,9 @@ const minTermMs = 100
 const maxReconnectDelayMs = 500
 
 export interface WatchEffects {
-  /** Skip these servers in the next attempts. */
+  /** Makes the next connection attempts skip these servers. */
   avoid(hosts: readonly Address[]): void
-  /** Give up the connection, or the attempt to connect. */
+  /** Closes the current connection, or aborts the current connection attempt. */
   abandon(reason: string): void
 }
 
@@ -72,7 +76,7 @@ interface WatchOptions {
   readonly hosts: readonly Address[]
   readonly network: Network
   readonly clock: Clock
-  /** The session that the client takes over; null if it opens a new one. */
+  /** The existing session that the client resumes; null if the client opens a new session. */
   readonly session: object | null
 }
 
@@ -85,11 +89,11 @@ export class ServerWatch {
   #terms: FailoverTerms | null = null
   #attemptTimeoutMs = firstAttemptTimeoutMs
   /**
-   * Whether the handshake must finish within the short timeout for dialling. True if the ensemble has fast
-   * failover, or if the client takes over a session whose timeout has been running for an unknown time.
+   * Whether the short connect timeout also covers the session handshake. True if the ensemble supports fast
+   * failover, or if the client resumes an existing session, which may be about to expire.
    */
   #isUrgent: boolean
-  /** Starts a roll call if the current attempt hangs. */
+  /** Timer that probes all servers (a roll call) if the current connection attempt hangs. */
   #attemptTimer: Timer | null = null
   #rollCall: Timer | null = null
   /**
@@ -99,11 +103,11 @@ export class ServerWatch {
   #overdueTimer: Timer | null = null
   #question: Timer | null = null
   /**
-   * The server that the ensemble has just replaced. It may still reply to a roll call, if it is cut off only
-   * from the other servers.
+   * The server that the ensemble has just declared failed. The client avoids this server even if it answers
+   * probes, because it may be cut off only from the other servers.
    */
   #replaced: Address[] = []
-  /** The number of servers that have been asked, so that the next question goes to others. */
+  /** Round-robin position in the server list, so that each failover query goes to different servers. */
   #turn = 0
 
   constructor(options: WatchOptions, effects: WatchEffects) {
@@ -119,7 +123,10 @@ export class ServerWatch {
     this.#watchAttempt(host, this.#attemptTimeoutMs)
   }
 
-  /** The server's machine has accepted the connection. It does so even if the server is frozen. */
+  /**
+   * Called when the TCP connection is established. This does not prove that the server is alive: the kernel
+   * accepts connections even for a frozen process.
+   */
   opened(): void {
     if (this.#isUrgent) return
     this.#stopAsking()
@@ -139,8 +146,9 @@ export class ServerWatch {
   }
 
   /**
-   * Holds a roll call, and avoids the servers that stay silent while another server replies. If no server
-   * replies in time, only `onNoReply` is called.
+   * Probes all servers (a roll call). If at least one server replies, the servers that did not reply are
+   * passed to `onSilent`, and the next connection attempts skip them. If no server replies in time,
+   * `onNoReply` is called instead.
    */
   #callRoll(onSilent: (silent: readonly Address[]) => void, onNoReply = () => {}): void {
     const { hosts, clock } = this.#options
@@ -156,7 +164,8 @@ export class ServerWatch {
     const request = { hosts, message: rollCallWord, timeoutMs: rollCallTimeoutMs }
     const noReply = clock.after(rollCallTimeoutMs, onNoReply)
     const inquiry = inquire(this.#options, request, (host, reply) => {
-      // An attempt on a server that refuses connections fails by itself.
+      // A server that refuses the connection does not count as silent, because an attempt to connect to it
+      // fails quickly anyway.
       silent.delete(host)
       if (reply === null) return
       noReply.cancel()
@@ -171,7 +180,10 @@ export class ServerWatch {
     }
   }
 
-  /** The connection or the attempt has ended. `willRetry` is false if the session has ended, too. */
+  /**
+   * Called when a connection closes or a connection attempt fails. `willRetry` is false if the session has
+   * ended too.
+   */
   disconnected(willRetry: boolean): void {
     const hadFastFailover = this.#terms !== null
     this.#terms = null
@@ -179,8 +191,8 @@ export class ServerWatch {
     this.#overdueTimer?.cancel()
     this.#overdueTimer = null
     this.#stopAsking()
-    // Followers close their connections when the leader fails, and the next server in turn may be that
-    // leader.
+    // Probe all servers before reconnecting. Followers disconnect their clients when the leader fails, and
+    // the next server in the list may be the failed leader.
     if (willRetry && hadFastFailover) this.#callRoll(() => {})
   }
 
@@ -196,7 +208,8 @@ export class ServerWatch {
   // ---- established connections ----------------------------------------------------------------------------
 
   /**
-   * Takes the body of a ping's reply. Returns the pace that the server asks for; null if it asks for none.
+   * Handles the reply to a ping. Returns the ping interval and reconnect delay that the server requests, or
+   * null if the server does not support fast failover.
    */
   pinged(body: ByteReader): Pace | null {
     if (body.remaining === 0) {
@@ -211,14 +224,15 @@ export class ServerWatch {
     }
     this.#isUrgent = true
     this.#replaced = []
-    // The reconnect delay leaves time for the roll call. It also grows with the ping interval, which reflects
-    // the number of clients, so that many clients spread their reconnects over a longer time.
+    // The minimum reconnect delay leaves time to probe the servers first. The maximum delay grows with the
+    // ping interval, which a server raises when it has many clients, so that a large number of clients do not
+    // all reconnect at once.
     const minMs = minRollCallGraceMs + 10
     const maxMs = Math.min(maxReconnectDelayMs, minMs + Math.ceil(this.#terms.pingIntervalMs / 20))
     return { pingIntervalMs: this.#terms.pingIntervalMs, reconnect: { minMs, maxMs } }
   }
 
-  /** The client has sent something that the server must answer. */
+  /** Called when the client has sent a request or ping, to start timing the server's reply. */
   sent(): void {
     if (this.#terms === null || this.#awaitedSinceMs !== null) return
     this.#awaitedSinceMs = this.#options.clock.monotonicMs()
@@ -227,7 +241,10 @@ export class ServerWatch {
     if (this.#overdueTimer === null) this.#checkOverdue()
   }
 
-  /** The server has sent something. `isReplyPending` says whether it still owes a reply. */
+  /**
+   * Called when data arrives from the server. `isReplyPending` is true if other requests are still waiting
+   * for replies.
+   */
   heard(isReplyPending: boolean): void {
     this.#attemptTimeoutMs = firstAttemptTimeoutMs
     this.#stopAsking()
@@ -240,14 +257,17 @@ export class ServerWatch {
     const terms = this.#terms
     if (terms === null || this.#awaitedSinceMs === null) return
     const { clock } = this.#options
-    // Ask after half the timeout. The ensemble needs the whole timeout to suspect the server, so the question
-    // is already waiting when the ensemble decides.
+    // Query the other servers after half the failover timeout. The ensemble needs the whole timeout to
+    // declare a server failed, so the query is already pending and can be answered immediately.
     const leftMs = this.#awaitedSinceMs + terms.timeoutMs / 2 - clock.monotonicMs()
     if (leftMs >= 1) this.#overdueTimer = clock.after(leftMs, () => this.#checkOverdue())
     else this.#ask(terms)
   }
 
-  /** Asks other servers repeatedly, until the current server sends something or the client leaves it. */
+  /**
+   * Repeatedly asks other servers whether the current server has failed, until the current server responds or
+   * the client disconnects from it.
+   */
   #ask(terms: FailoverTerms): void {
     const current = this.#host!
     const others = this.#options.hosts.filter(host => host !== current)

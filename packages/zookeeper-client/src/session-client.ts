@@ -41,7 +41,7 @@ export abstract class SessionClient implements AsyncDisposable {
   protected readonly watches: WatchRegistry = new WatchRegistry()
   readonly #stateListeners = new Set<(state: State) => void>()
   readonly #maxRequestBytes: number | null
-  /** Known after a server first rejects multiRead. */
+  /** Set to true once a server has rejected a multiRead request as unimplemented. */
   #lacksMultiRead = false
   /** @internal Time, random numbers and logging for the recipes, so that they can be simulated with their client. */
   readonly runtime: { readonly clock: Clock; readonly random: Random; readonly log: ClientLog }
@@ -280,7 +280,8 @@ export abstract class SessionClient implements AsyncDisposable {
     try {
       return multiReadResults(paths, await this.request(opCode.multiRead, null, body, readMultiResponse))
     } catch (error) {
-      // Vivarium's server also answers with this code if the response would exceed its `reply.maxBytes`.
+      // The caller falls back to separate reads. CONNECTIONLOSS can also mean that the response would exceed
+      // `reply.maxBytes` on a Vivarium server.
       if (isCode(error, errorCode.CONNECTIONLOSS)) return null
       if (!isCode(error, errorCode.UNIMPLEMENTED)) throw error
       this.#lacksMultiRead = true
@@ -355,8 +356,9 @@ export abstract class SessionClient implements AsyncDisposable {
 }
 
 /**
- * Errors are created while a reply is read, so their stacks show only the socket. In a handler of the rejection, V8
- * knows the functions that await it. That costs far less than to capture a stack for every request.
+ * Rethrows an error with a stack trace that shows the application's calls. The original stack shows only
+ * socket code, because the error is created while a reply is parsed. Inside a rejection handler, V8 can list
+ * the awaiting functions, which is much cheaper than capturing a stack for every request.
  */
 function throwWithCallersStack(error: Error): never {
   Error.captureStackTrace(error, throwWithCallersStack)

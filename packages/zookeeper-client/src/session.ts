@@ -314,9 +314,9 @@ export class Session {
   }
 
   /**
-   * Sends the first ping of a connection, whose reply tells whether the server has fast failover. It waits
-   * for the first request, because a server that requires authentication would close the connection before
-   * `addAuth`.
+   * Sends the first ping of a connection, whose reply shows whether the server supports fast failover. The
+   * ping is deferred until the application's first request, because a server that requires authentication
+   * would close the connection if a ping arrived before `addAuth`.
    */
   #askForTerms(): void {
     if (!this.#hasAskedForTerms && this.#options.hosts.length > 1) this.#ping()
@@ -382,7 +382,8 @@ export class Session {
         this.#events.watch(watcherEvent.read(reader), zxid)
         break
       case specialXid.ping:
-        // Apache's servers answer every ping with this xid.
+        // Apache's servers answer every ping with the standard ping xid, which means that they do not support
+        // fast failover.
         this.#lifecycle.pace = this.#serverWatch.pinged(noBody)
         break
       case failoverXid:

@@ -1,4 +1,5 @@
-// Operations on whole branches of the tree. Each takes several requests, so other clients can interfere.
+// Operations on whole subtrees. These operations take several requests and are not atomic, so other clients
+// can interfere.
 import { type Acl, errorCode, parentOf, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { ignore, isCode } from './persist.ts'
 import type { ZooKeeper } from './zookeeper.ts'
@@ -6,14 +7,20 @@ import type { ZooKeeper } from './zookeeper.ts'
 /** Number of requests that the client pipelines when it reads or deletes many znodes. */
 export const batchSize = 500
 
-/** Number of times that other clients may undo a step before the operation gives up. */
+/**
+ * Maximum number of attempts when other clients concurrently delete a new parent znode, or add children to a
+ * subtree that is being deleted.
+ */
 const maxAttempts = 20
 
 export function childPath(parent: string, name: string): string {
   return parent === '/' ? `/${name}` : `${parent}/${name}`
 }
 
-/** Calls `create`, which creates `path`. If parents are missing, creates them without data and calls it again. */
+/**
+ * Runs the `create` callback. If the callback fails because parents of `path` are missing, creates empty
+ * parents and retries.
+ */
 export async function withParents<T>(
   zk: ZooKeeper,
   path: string,
@@ -28,7 +35,8 @@ export async function withParents<T>(
       if (!isCode(error, errorCode.NONODE) || attempt === maxAttempts) throw error
       if (parent === '/') throw missingChroot(path)
     }
-    // Another client may create the parent first. A server may also delete an empty container again.
+    // NODEEXISTS means that another client created the parent first. The loop also retries if the server
+    // deletes an empty container parent in the meantime.
     await withParents(zk, parent, options, () => zk.create(parent, null, options)).catch(
       ignore(errorCode.NODEEXISTS),
     )
@@ -41,14 +49,17 @@ export function missingChroot(path: string): ZooKeeperError {
   })
 }
 
-/** Deletes a znode and its descendants, the deepest first. Znodes that others delete meanwhile are no error. */
+/**
+ * Deletes a znode and its descendants, deepest first. Ignores znodes that other clients delete concurrently.
+ */
 export async function deleteSubtree(zk: ZooKeeper, path: string): Promise<void> {
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
     const listed = await zk.getChildren(path).catch(ignore(errorCode.NONODE))
     if (listed === undefined) return
     for (let at = 0; at < listed.children.length; at += batchSize) {
       const paths = listed.children.slice(at, at + batchSize).map(name => childPath(path, name))
-      // Most znodes are leaves, which need no listing.
+      // Try to delete each child before listing its children. Most znodes are leaves, so this saves a request
+      // for each.
       const areDeleted = await Promise.all(paths.map(child => deleteIfLeaf(zk, child)))
       for (const [index, child] of paths.entries()) if (!areDeleted[index]) await deleteSubtree(zk, child)
     }

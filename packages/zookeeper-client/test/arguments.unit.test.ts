@@ -85,7 +85,7 @@ test('an oversized request fails with an error about its size, and is not retrie
     assert.equal(limited.state, 'connected')
   }))
 
-test('an error has the path, the name of its code, and the stack of its caller', () =>
+test('an error carries the znode path, the name of the error code and the caller’s stack trace', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     async function readSettings() {
@@ -96,7 +96,7 @@ test('an error has the path, the name of its code, and the stack of its caller',
     assert.match(error.stack!, /readSettings/)
   }))
 
-test('paths stay below the chroot, and a missing chroot is named', () =>
+test('paths are confined to the chroot, and the error for a missing chroot says that the chroot is missing', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect({}, '/app')
     await assert.rejects(zk.create('relative'), { codeName: 'BADARGUMENTS', path: 'relative' })

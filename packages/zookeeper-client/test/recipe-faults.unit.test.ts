@@ -18,7 +18,7 @@ import {
 } from '../src/recipes/index.ts'
 import { first, SimulatedClients } from './simulated-clients.ts'
 
-test('in a rolling update, the old process neither deletes nor overwrites the new one', () =>
+test('in a rolling update, the old process neither deletes nor overwrites the znode of the new process', () =>
   SimulatedClients.run(async clients => {
     const [a, b, c] = [await clients.connect(), await clients.connect(), await clients.connect()]
     const old = await joinGroup(a, '/group', 'worker', 'old')
@@ -41,7 +41,7 @@ test('in a rolling update, the old process neither deletes nor overwrites the ne
     assert.equal((await c.exists('/group/other'))?.czxid, czxid)
   }))
 
-test('a member comes back when its znode is deleted, or when the process that replaced it has gone', () =>
+test('a group member recreates its znode after a deletion, and after a process that took over its name exits', () =>
   SimulatedClients.run(async clients => {
     const [a, b] = [await clients.connect(), await clients.connect()]
     const listed = (text: string) =>
@@ -57,7 +57,7 @@ test('a member comes back when its znode is deleted, or when the process that re
     }
   }))
 
-test('services leave out disabled and damaged instances, and find gives up after its timeout', () =>
+test('service discovery omits disabled and invalid instances, and find() times out if no instance is available', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     const services = new ServiceDirectory(zk, '/services', { payloadClass: 'com.example.Details' })
@@ -77,7 +77,7 @@ test('services leave out disabled and damaged instances, and find gives up after
     }
   }))
 
-test('a double barrier opens for a member that was disconnected while the last one entered and exited', () =>
+test('a member passes a double barrier that opened while the member was disconnected', () =>
   SimulatedClients.run(async clients => {
     const [a, b] = [await clients.connect(), await clients.connect()]
     const waiting = enterDoubleBarrier(a, '/barrier', 'a', 2)
@@ -108,7 +108,7 @@ test('members leave a double barrier together, and a waiter enters again after i
     assert.deepEqual((await a.getChildren('/barrier')).children, [])
   }))
 
-test('a queue adds and takes an item once although the reply is lost', () =>
+test('a queue item is added and taken exactly once even if the server’s reply is lost', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     await zk.createRecursive('/queue/README', 'not an item')
@@ -148,7 +148,7 @@ test('a queue reports an unknown outcome if the session has expired or an ACL fo
     })
   }))
 
-test('the early signal of a holder that is cut off aborts long before a successor starts', () =>
+test('the earlySignal of a disconnected lock holder aborts long before another client gets the lock', () =>
   SimulatedClients.run(async clients => {
     const [a, b] = [await clients.connect(), await clients.connect()]
     const lock = await acquireLock(a, '/lock')
@@ -158,7 +158,7 @@ test('the early signal of a holder that is cut off aborts long before a successo
     assert.ok(clients.world.nowMs - (await noticeMs) >= a.sessionTimeoutMs / 3 - 10)
   }))
 
-test('a short disconnection aborts only the early signal', () =>
+test('a short disconnection aborts a lock’s earlySignal, but not its main signal', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     const lock = await acquireLock(zk, '/lock')
@@ -167,7 +167,7 @@ test('a short disconnection aborts only the early signal', () =>
     assert.deepEqual([lock.earlySignal.aborted, lock.signal.aborted], [true, false])
   }))
 
-test('locks and elections ignore children that are not in their queue', () =>
+test('locks and elections ignore unrelated child znodes under their path', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     await acquireLock(zk, '/locks/0')
@@ -177,7 +177,7 @@ test('locks and elections ignore children that are not in their queue', () =>
     assert.deepEqual(await candidatesOf(zk, '/election'), ['a'])
   }))
 
-test('a waiter for a lease whose session has expired does not block the next waiter', () =>
+test('a semaphore waiter whose session has expired does not block the next waiter', () =>
   SimulatedClients.run(async clients => {
     const [a, b, c] = [await clients.connect(), await clients.connect(), await clients.connect()]
     const lease = await acquireLease(a, '/leases', 1)
@@ -191,7 +191,7 @@ test('a waiter for a lease whose session has expired does not block the next wai
     await Promise.all([lease.release(), ...waiters])
   }))
 
-test('a cache follows a subtree through an expired session, down to its maximum depth', () =>
+test('a TreeCache stays current across a session expiry, and respects maxDepth', () =>
   SimulatedClients.run(async clients => {
     const [zk, writer] = [await clients.connect(), await clients.connect()]
     await using cache = await TreeCache.open(zk, '/routes', { maxDepth: 2 })

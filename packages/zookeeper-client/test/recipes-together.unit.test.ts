@@ -17,7 +17,7 @@ const [read, create] = [1, 4]
 const anyoneMay = (perms: number) => [{ perms, id: { scheme: 'world', id: 'anyone' } }]
 const many = Array.from({ length: 30 }, (_, i) => i)
 
-test('queues, counters and configurations work in a local session, which cannot own a receipt', () =>
+test('queues, counters and configurations work in a local session, which cannot create ephemeral receipt znodes', () =>
   SimulatedClients.run(
     async clients => {
       const zk = await clients.connect()
@@ -34,7 +34,7 @@ test('queues, counters and configurations work in a local session, which cannot 
     { localSessionsEnabled: 'true', standaloneEnabled: 'false' },
   ))
 
-test('receipts do not pile up if the client may create them, but not delete them', () =>
+test('receipt znodes do not accumulate if the ACL lets the client create them but not delete them', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     await zk.create('/counters', null, { acl: anyoneMay(read | create) })
@@ -65,7 +65,7 @@ test('caches, service directories and queues do not see the receipts of other re
     assert.doesNotMatch(clients.warnings.join(), /receipt/)
   }))
 
-test('a client that may only write settings is told why it cannot compare a setting without a znode', () =>
+test('compareAndSet on a setting without a znode explains that the client needs create and delete permissions', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     await zk.createRecursive('/app/config/size', '1')
@@ -83,7 +83,7 @@ test('a client that may only write settings is told why it cannot compare a sett
     )
   }))
 
-test('the additions of one client to a counter do not make each other fail', () =>
+test('concurrent counter increments from one client do not cause version conflicts', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     const writes = test.mock.method(zk, 'multi')
@@ -95,7 +95,7 @@ test('the additions of one client to a counter do not make each other fail', () 
     assert.equal(writes.mock.callCount(), many.length)
   }))
 
-test('the updates of one configuration do not make each other start again', () =>
+test('concurrent updates through one SharedConfig do not force each other to retry', () =>
   SimulatedClients.run(async clients => {
     const config = await SharedConfig.open(await clients.connect(), '/config', { size: 0 })
     const change = test.mock.fn(({ size }: { size: number }) => ({ size: size + 1 }))
@@ -104,7 +104,7 @@ test('the updates of one configuration do not make each other start again', () =
     await assert.rejects(config.update((async () => ({})) as never), /update is an async function/)
   }))
 
-test('a process that replaces many members at once needs one transaction for each', () =>
+test('a process that takes over many group members at once needs only one transaction per member', () =>
   SimulatedClients.run(async clients => {
     const [old, zk] = [await clients.connect(), await clients.connect()]
     await Promise.all(many.map(i => joinGroup(old, '/group', `worker-${i}`)))
@@ -113,7 +113,7 @@ test('a process that replaces many members at once needs one transaction for eac
     assert.deepEqual([(await zk.getEphemerals()).length, writes.mock.callCount()], [many.length, many.length])
   }))
 
-test('without a payload class, a list is stored as the first release reads it', () =>
+test('with payloadClass null, an array payload is stored in the format that the first release can read', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     const services = new ServiceDirectory(zk, '/services', { payloadClass: null })
@@ -123,7 +123,7 @@ test('without a payload class, a list is stored as the first release reads it', 
     assert.deepEqual((await services.find('billing')).payload, payload)
   }))
 
-test('a slow consumer does not delete a later item after the queue has been empty', () =>
+test('a slow consumer does not delete an unread item that was added after the queue became empty', () =>
   SimulatedClients.run(
     async clients => {
       const [slow, other] = [await clients.connect(), await clients.connect()]

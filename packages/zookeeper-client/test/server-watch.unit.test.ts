@@ -4,7 +4,7 @@ import { errorCode } from '@vivarium/zookeeper-protocol'
 import { failoverTerms, failoverXid } from '@vivarium/zookeeper-protocol/internal'
 import { outcome, scripted, settled } from './scripted-server.ts'
 
-test('a client does not ask other servers about a slow server without fast failover', async () => {
+test('a client sends no failover queries about a slow server if that server lacks fast failover', async () => {
   const { zk, clock, network, join } = scripted()
   const visit = await join()
   const reading = outcome(zk.exists('/a'))
@@ -34,7 +34,7 @@ test('a client pings as often as its server asks, down to a minimum interval', a
   assert.equal(clock.timerCount, 0)
 })
 
-test('a client that takes over a session skips a server that is silent while another replies', async () => {
+test('a client that resumes a session skips an unresponsive server if another server replies', async () => {
   const { zk, clock, network } = scripted({ session: { id: 7n, password: Buffer.alloc(16) } })
   await clock.elapse(260)
   const [attempt, ...rollCall] = network.visits
@@ -52,7 +52,7 @@ test('a client that takes over a session skips a server that is silent while ano
   assert.equal(clock.timerCount, 0)
 })
 
-test('a client keeps waiting for a slow handshake if that server replies to the roll call', async () => {
+test('a client keeps waiting for a slow handshake as long as the server answers probes', async () => {
   const { zk, clock, network } = scripted({ session: { id: 7n, password: Buffer.alloc(16) } })
   await clock.elapse(260)
   const [attempt, ...rollCall] = network.visits

@@ -59,7 +59,7 @@ test('a reader makes progress while another client writes without a pause', () =
     assert.notEqual(config.values.setting0, 0)
   }))
 
-test('a change of one setting is read without the others', () =>
+test('when one setting changes, the other settings are not read again', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     const defaults = Object.fromEntries(Array.from({ length: 600 }, (_, i) => [`setting${i}`, 0]))
@@ -70,7 +70,7 @@ test('a change of one setting is read without the others', () =>
     assert.deepEqual([config.values.setting7, reads.mock.callCount()], [7, 1])
   }))
 
-test('an invalid value holds back the settings of its transaction, and is reported', () =>
+test('an invalid value is reported, and all settings written in the same transaction keep their old values', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     const config = await SharedConfig.open(zk, '/config', { host: 'a', port: 1, isOpen: false })
@@ -118,7 +118,7 @@ test('compareAndSet writes only if the expected values still hold at that moment
     assert.deepEqual((await zk.getChildren('/config')).children.sort(), ['epoch', 'isFrozen'])
   }))
 
-test('a write whose reply is lost is not repeated over a later one', () =>
+test('a write whose reply is lost is not retried in a way that overwrites a later write', () =>
   SimulatedClients.run(async clients => {
     const [zk, other] = [await clients.connect(), await clients.connect()]
     const config = await SharedConfig.open(zk, '/config', { size: 0 })

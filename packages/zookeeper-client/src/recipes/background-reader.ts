@@ -18,7 +18,8 @@ export class BackgroundReader<T> {
     this.#zk = zk
     this.#path = path
     this.#running = this.#run(source, take)
-    // `refresh` and `close` pass the error on, but the program may never call them.
+    // Prevent an unhandled rejection. `refresh` and `close` rethrow the reader's error, but the application
+    // may never call them.
     this.#running.catch(() => {})
   }
 
@@ -52,8 +53,8 @@ export class BackgroundReader<T> {
   }
 
   /**
-   * Waits until `take` has got a value whose read began after this call. Returns false if the reader or its client is
-   * closed first, and rejects if the source cannot be read.
+   * Triggers a new read, and waits until its result has been passed to the `take` callback. Returns false if
+   * the reader or its client is closed first. Rejects if the source cannot be read.
    */
   async refresh(): Promise<boolean> {
     if (this.#isRunning)

@@ -25,7 +25,8 @@ export async function removeBarrier(zk: ZooKeeper, path: string): Promise<void> 
     await zk.sync()
     const stat = await zk.exists(path)
     czxid ??= stat?.czxid
-    // If the reply to the deletion was lost, another client may have set the next barrier since.
+    // Delete only the barrier that the first attempt saw. If this is a retry after a lost reply, another
+    // client may already have set a new barrier at the same path.
     if (stat !== null && stat.czxid === czxid) await zk.delete(path).catch(ignore(errorCode.NONODE))
   })
 }
@@ -53,13 +54,16 @@ export async function waitAtBarrier(
   checkPath(path)
   const signal = signalOf(zk, subject, options, deadlineNames)
   await withDeadline(zk, `the barrier ${path}`, { timeoutMs: options.timeoutMs, signal }, deadline => {
-    // A follower that lags would let the client pass a barrier that has just been set.
+    // Sync with the leader first. Otherwise a lagging follower could let the client pass a barrier that has
+    // just been set.
     const waiting = catchUp(zk).then(() => wait(deadline))
     return abortable(zk, waiting, deadline)
   })
 }
 
-/** Returns the reason why a wait has ended although the barrier is still there. */
+/**
+ * Returns the error for an interrupted wait at a barrier: the signal's abort reason, or else SESSIONEXPIRED.
+ */
 export function interruption(path: string, signal: AbortSignal | undefined): unknown {
   return signal?.aborted ? signal.reason : new ZooKeeperError(errorCode.SESSIONEXPIRED, path)
 }

@@ -36,7 +36,8 @@ async function add(zk: ZooKeeper, path: string, amount: bigint): Promise<bigint>
       const write = { path, operations: [operation], isUntouched, timeoutMs: zk.sessionTimeoutMs }
       if (await commitOnce(zk, write)) return value
     } catch (error) {
-      // After these errors, another client was faster or a parent is missing.
+      // These errors are retried. They mean that another client changed the counter first, or that the parent
+      // znode must be created.
       if (!isCode(error, errorCode.BADVERSION, errorCode.NODEEXISTS, errorCode.NONODE)) throw error
       if (isCode(error, errorCode.NONODE)) await ensureParent(zk, path)
     }

@@ -98,7 +98,10 @@ class Entry {
     this.#count = count
   }
 
-  /** Acts on the children of the barrier. After a write, whatever its outcome, the caller reads them again. */
+  /**
+   * Decides this member's next step from the barrier's current children. If the step writes to ZooKeeper, the
+   * caller must read the children again, whether or not the write succeeded.
+   */
   async step(view: View): Promise<Step> {
     const own = childPath(this.#path, this.#name)
     const ready = childPath(this.#path, readyName)
@@ -121,7 +124,8 @@ class Entry {
     }
     this.#lastClosed = { stat: view.stat, sessionId: this.#zk.sessionId }
     if (isListed && members.length < this.#count) return 'wait'
-    // The `check` operation keeps a member that was paused from opening the barrier for a later round.
+    // The `check` operation verifies that this member's znode still exists. Without the check, a member that
+    // resumes after a long pause could open the barrier for a later round.
     await this.#write(
       isListed
         ? [
@@ -133,7 +137,11 @@ class Entry {
     return 'read again'
   }
 
-  /** A whole round deletes the znodes of all members and `ready`. Fewer deletions prove that no round has ended. */
+  /**
+   * Whether a whole round may have passed while this member's session was expired. A complete round deletes
+   * every member's znode and the `ready` znode, so a smaller number of deletions proves that no round has
+   * ended.
+   */
   #mayHaveMissedRound(view: View): boolean {
     const before = this.#lastClosed
     if (before === null || before.sessionId === this.#zk.sessionId) return false
@@ -145,7 +153,8 @@ class Entry {
     try {
       await this.#zk.multi(operations)
     } catch (error) {
-      // Another member was faster, or a server has deleted the empty container.
+      // These errors are harmless races: another member made the change first, or a server deleted the
+      // barrier's empty container znode.
       if (isCode(error, errorCode.NODEEXISTS, errorCode.NONODE)) return
       await recover(this.#zk, error)
       await catchUp(this.#zk)
@@ -177,7 +186,8 @@ export async function leaveDoubleBarrier(
     const present = znodes.filter(znode => znode !== null)
     const ready = present.find(znode => znode.path === childPath(path, readyName))
     const members = present.filter(znode => znode !== ready)
-    // A znode with this name from another session belongs to a process that has replaced this one, or that has died.
+    // Match the session as well as the name. A znode with the same name from another session belongs to a
+    // different process, and must not be deleted here.
     const own = members.find(znode => znode.path === childPath(path, name) && znode.owner === zk.sessionId)
     if (ready === undefined) return await deleteTogether(zk, [own])
 
@@ -203,7 +213,10 @@ async function identify(zk: ZooKeeper, path: string): Promise<Identity | null> {
   return stat && { path, czxid: stat.czxid, owner: stat.ephemeralOwner }
 }
 
-/** Atomically deletes the znodes that still exist. Leaves the znodes of a later round alone. */
+/**
+ * Deletes the given znodes in one transaction. Skips znodes that are already gone, or that have been
+ * recreated for a later round of the barrier.
+ */
 async function deleteTogether(zk: ZooKeeper, znodes: readonly (Identity | undefined)[]): Promise<void> {
   for (;;) {
     try {

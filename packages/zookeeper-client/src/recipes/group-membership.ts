@@ -15,7 +15,7 @@ import { followChildTexts } from './watched-children.ts'
  * Compatible with Curator's `GroupMember`.
  */
 export async function joinGroup(zk: ZooKeeper, path: string, name: string, data = ''): Promise<Presence> {
-  // The empty path stands for the root, too.
+  // An empty path is accepted, and means the root znode.
   if (path !== '') checkPath(path)
   checkName(name, 'the name of a member')
   return await Presence.create(zk, childPath(path, name), data)

@@ -30,9 +30,12 @@ export class Held implements AsyncDisposable {
    */
   readonly signal: AbortSignal
   /**
-   * Aborts as soon as the connection is lost, which is Curator's state SUSPENDED, and whenever `signal` does. That leaves
-   * about a third of the session timeout to stop before a successor can start. It stays aborted even if the session
-   * survives: release, and acquire again.
+   * An early warning that the lock, lease or leadership may be lost. This signal aborts as soon as the
+   * connection breaks (Curator's SUSPENDED state), and also whenever `signal` aborts. After a broken
+   * connection, the holder has about a third of the session timeout to stop working before a successor can
+   * start.
+   *
+   * The signal stays aborted even if the session survives. To continue, call `release` and acquire again.
    */
   readonly earlySignal: AbortSignal
   readonly #zk: ZooKeeper
@@ -66,7 +69,8 @@ export class Held implements AsyncDisposable {
   #stateChanged(state: State): void {
     if (state !== 'connected' && state !== 'connecting') return this.#lose('the ZooKeeper session has ended')
     if (hasQuorum(this.#zk)) return this.#cancelLossTimer()
-    // The client notices a silent server after at most two thirds of the timeout.
+    // The client can take two thirds of the session timeout to notice an unresponsive server, so the session
+    // may expire after the remaining third.
     this.#lossTimer ??= this.#zk.runtime.clock.after(this.#zk.sessionTimeoutMs / 3, () =>
       this.#lose('no ZooKeeper server is reachable, so the session may have ended'),
     )
@@ -87,9 +91,11 @@ export class Held implements AsyncDisposable {
   }
 
   /**
-   * Releases the lock, lease or leadership for the next client. Does not wait for a server: the znode is then
-   * deleted after reconnecting, or with the session. Call it after a signal has aborted, too, because the
-   * session and its znode may have survived.
+   * Releases the lock, lease or leadership. If the client is disconnected, this method returns immediately,
+   * and the znode is deleted after reconnecting or when the session expires.
+   *
+   * Call this method even after `signal` or `earlySignal` has aborted, because the session and its znode may
+   * have survived.
    */
   async release(): Promise<void> {
     this.#isReleased = true
@@ -123,8 +129,8 @@ const waitOptionNames: OptionNames<WaitOptions> = {
 }
 
 /**
- * Checks the arguments, and runs `take` until the timeout or the signal ends the wait. If `take` succeeds
- * after that, its result is released.
+ * Validates the arguments, and calls `take` to acquire a lock or lease, subject to the timeout and signal in
+ * `options`. A lock or lease that is acquired after the caller has stopped waiting is released immediately.
  */
 export async function waitToHold(
   zk: ZooKeeper,
@@ -141,8 +147,9 @@ export async function waitToHold(
 }
 
 /**
- * Joins the queue and waits for its turn; rejoins if the session expires in the meantime. `blocker` returns the queue
- * node that must go before the client's own.
+ * Adds a znode to the wait queue at `path`, and waits until it is this client's turn. Joins the queue again
+ * if the session expires in the meantime. `blocker` returns the name of the znode that the client must wait
+ * for, or null if there is none.
  */
 export function acquire(
   zk: ZooKeeper,

@@ -8,7 +8,10 @@ import { namesBelow } from './znodes.ts'
 
 const kind = 'latch-'
 
-/** A leadership term. `signal` aborts when it ends, and `earlySignal` when Curator's leader would step down. */
+/**
+ * A leadership term. Its `signal` aborts when the leadership is lost. Its `earlySignal` already aborts when
+ * the connection breaks, which is when a Curator leader steps down.
+ */
 export type Term = Held
 
 /**

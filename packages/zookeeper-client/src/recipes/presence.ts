@@ -27,7 +27,7 @@ import { hasQuorum, ignore, isCode, isOver, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { inTurnFor, Turns } from './turns.ts'
 
-/** The open presences of each client by path, the newest last. */
+/** The open `Presence` objects of each client, grouped by znode path and ordered from oldest to newest. */
 const presences = new WeakMap<ZooKeeper, Map<string, Presence[]>>()
 
 /** An ephemeral znode that the client creates again when it is gone, for example after the session has expired. */
@@ -35,16 +35,19 @@ export class Presence implements AsyncDisposable {
   readonly path: string
   readonly #zk: ZooKeeper
   readonly #stopListening: () => void
-  /** This presence and the others that its client has for the path. */
+  /** All open `Presence` objects that this client has for the same path, including this object. */
   readonly #siblings: Presence[]
   #data: string
   /** Whether the current data may not have been written to this session's znode yet. */
   #isUnwritten = true
-  /** Whether the process is starting, and so is newer than any other owner. */
+  /**
+   * True until the first write. A process that is just starting counts as newer than the znode's current
+   * owner, and may replace the znode.
+   */
   #isNewest = true
-  /** The czxid of the znode that this presence last tried to replace. */
+  /** The czxid of the existing znode that this process most recently tried to replace. */
   #predecessor: bigint | null = null
-  /** The session in which this presence last wrote. */
+  /** The id of the session that was used for the most recent write to the znode. */
   #sessionId: bigint | null = null
   #isReplaced = false
   #isClosed = false
@@ -83,8 +86,8 @@ export class Presence implements AsyncDisposable {
   }
 
   /**
-   * Replaces the data. While `isReplaced` is true, the data is only kept, and is written when this process
-   * gets the name back.
+   * Replaces the data of the znode. While another process owns the znode (`isReplaced`), the new data is kept
+   * in memory, and is written when this process recreates the znode.
    */
   async update(data: string): Promise<void> {
     bytesOf(data, this.path)
@@ -95,7 +98,8 @@ export class Presence implements AsyncDisposable {
       try {
         await this.#untilDone(() => this.#claim())
       } catch (error) {
-        // Data that the servers refuse must not keep the znode from being created again.
+        // Restore the previous data. If the servers rejected the new data, keeping it would make every later
+        // attempt to recreate the znode fail.
         this.#data = before
         throw error
       }
@@ -114,7 +118,9 @@ export class Presence implements AsyncDisposable {
       })
   }
 
-  /** Repeats an attempt after a lost connection, and after another client has changed the znode. */
+  /**
+   * Runs `attempt`, and retries if the connection is lost or another client changes the znode concurrently.
+   */
   #untilDone(attempt: () => Promise<void>): Promise<void> {
     return persist(this.#zk, async () => {
       for (;;) {
@@ -128,7 +134,10 @@ export class Presence implements AsyncDisposable {
     })
   }
 
-  /** Takes the step that the table at the top of this file prescribes. */
+  /**
+   * Creates, keeps, replaces or watches the znode, depending on which session owns it. See the table at the
+   * top of this file.
+   */
   async #claim({ hasTurn = false } = {}): Promise<void> {
     if (this.#siblings.at(-1) !== this) return
     const zk = this.#zk
@@ -146,7 +155,8 @@ export class Presence implements AsyncDisposable {
       stat.czxid === this.#predecessor ||
       stat.ephemeralOwner === this.#sessionId
     ) {
-      // Each replacement raises the version of the parent, and so would make the client's other replacements fail.
+      // Replace the znodes under one parent one at a time. Each replacement increments the parent's version,
+      // so concurrent replacements would fail each other's version checks.
       if (!hasTurn) return await inTurnFor(zk, parentOf(path) ?? '/', () => this.#claim({ hasTurn: true }))
       this.#predecessor = stat.czxid
       const removal: Operation = { op: 'delete', path, version: stat.version }
@@ -178,8 +188,8 @@ export class Presence implements AsyncDisposable {
     try {
       await request()
     } catch (error) {
-      // The write may have been applied, and a newer process may replace the znode before this process reads
-      // it again.
+      // The write may have succeeded despite the lost connection, and a newer process may replace the znode
+      // before the retry. This process must therefore stop assuming that it is the newest.
       if (isCode(error, errorCode.CONNECTIONLOSS)) this.#isNewest = false
       throw error
     }
@@ -187,7 +197,10 @@ export class Presence implements AsyncDisposable {
     this.#isUnwritten = false
   }
 
-  /** Applies operations if the parent still has the version that was read, and raises that version if asked to. */
+  /**
+   * Applies the operations only if the parent znode's version is unchanged since it was read. The action
+   * 'raise' also increments the parent's version.
+   */
   async #fenced(
     action: 'check' | 'raise',
     parent: Znode | null,
@@ -201,7 +214,8 @@ export class Presence implements AsyncDisposable {
         await this.#zk.multi([fence, ...operations])
         return
       } catch (error) {
-        // Without the permission to write the parent, only the version of the znode itself protects it.
+        // If the ACL denies access to the parent, retry without the parent's version check. The write is then
+        // guarded only by the znode's own version.
         const isFenceRefused =
           error instanceof MultiError && error.failedIndex === 0 && isCode(error, errorCode.NOAUTH)
         if (!isFenceRefused) throw error
@@ -210,7 +224,10 @@ export class Presence implements AsyncDisposable {
     await this.#zk.multi(operations)
   }
 
-  /** Stops maintaining the znode, and hands it to an older presence of the same client, if there is one. */
+  /**
+   * Stops maintaining the znode. If this client has an older open `Presence` for the same path, that object
+   * takes over the znode.
+   */
   #withdraw(): void {
     this.#isClosed = true
     this.#stopListening()
@@ -226,8 +243,8 @@ export class Presence implements AsyncDisposable {
   }
 
   /**
-   * Deletes the znode, unless another process has taken it over. Does not wait for a server: the znode is then deleted
-   * after reconnecting, or with the session.
+   * Deletes the znode, unless another process has taken it over. If the client is disconnected, this method
+   * returns immediately, and the znode is deleted after reconnecting or when the session expires.
    */
   async close(): Promise<void> {
     if (this.#isClosed)
@@ -239,14 +256,16 @@ export class Presence implements AsyncDisposable {
     const removal = this.#steps
       .take(() => this.#untilDone(() => this.#deleteIfOwned()))
       .catch(error => {
-        // The znode ends with the session.
+        // Ignore the error if the session has ended, because the server then deletes the ephemeral znode
+        // itself.
         if (!isOver(this.#zk)) throw error
       })
     await whileConnected(this.#zk, removal)
   }
 
   async #deleteIfOwned(): Promise<void> {
-    // If the reply to a create was lost, this client's server may not have the new znode yet.
+    // Sync before reading. If the reply to a create request was lost, the znode may exist on the leader but
+    // not yet on this client's server.
     await this.#zk.sync()
     const { parent, stat } = await this.#read({})
     const isInUse = presences.get(this.#zk)?.has(this.path)

@@ -1,4 +1,5 @@
-// The wait queue behind locks, leases and elections: ephemeral sequential znodes, of which the lowest is served first.
+// The wait queue that locks, leases and elections are built on. Each waiter creates an ephemeral sequential
+// znode, and the lowest sequence number is served first.
 import { errorCode } from '@vivarium/zookeeper-protocol'
 import { isCode, persist, recover } from '../persist.ts'
 import { OversizedRequestError } from '../request-size.ts'
@@ -13,13 +14,17 @@ export interface QueueNode {
   path: string
   /** Increases from node to node. */
   czxid: bigint
-  /** The owner; default: the client's session. The znode of an expired session can stay visible for a moment. */
+  /**
+   * The session that owns the znode; defaults to the client's current session. The owner matters because a
+   * znode can stay visible briefly after its session has expired.
+   */
   sessionId?: bigint
 }
 
 /**
- * Joins the queue below `parent`. The name contains a unique id, so that the client finds the znode again if the
- * connection broke after its creation. A second znode would wait behind the first one forever.
+ * Creates this client's znode in the wait queue under `parent`. The znode's name contains a unique id, so
+ * that the client can find the znode if the reply to the create request is lost. A blind retry would create a
+ * duplicate, which would wait forever behind the original.
  */
 export async function createQueueNode(
   zk: ZooKeeper,
@@ -55,8 +60,8 @@ export async function createQueueNode(
 }
 
 /**
- * Sorts queue nodes by their sequence numbers. In a node's name, the number comes after one of the `kinds`.
- * Leaves out other children, such as the parent of a nested lock.
+ * Sorts the names of queue znodes by sequence number. A name must end with one of the `kinds` (such as
+ * `lock-`) followed by a number. Other names, such as the parent znode of a nested lock, are omitted.
  */
 export function inOrder(names: readonly string[], ...kinds: readonly string[]): string[] {
   const pattern = new RegExp(`(?:${kinds.join('|')})(-?\\d+)$`)
@@ -64,12 +69,15 @@ export function inOrder(names: readonly string[], ...kinds: readonly string[]): 
     const number = pattern.exec(name)?.[1]
     return number === undefined ? [] : [{ name, number }]
   })
-  // Curator compares the numbers as text, and all clients must agree on the order.
+  // Compare the sequence numbers as strings, as Curator does, because all clients must agree on the order.
   numbered.sort((a, b) => Number(a.number > b.number) - Number(a.number < b.number))
   return numbered.map(({ name }) => name)
 }
 
-/** Returns the `blocker` of an exclusive holder: the node just before its own. */
+/**
+ * Returns the `blocker` function for an exclusive lock: each waiter waits for the znode directly before its
+ * own znode in the queue.
+ */
 export function predecessor(...kinds: readonly string[]) {
   return (names: readonly string[], own: string): string | null => {
     const sorted = inOrder(names, ...kinds)
@@ -81,14 +89,18 @@ export function isOfCurrentSession(zk: ZooKeeper, { sessionId = zk.sessionId }: 
   return sessionId === zk.sessionId
 }
 
-/** Whether a queue node is among these children, and its session is still the client's. */
+/**
+ * Whether `node` is still in the queue: its name is in `names`, and it belongs to the client's current
+ * session.
+ */
 export function isQueued(zk: ZooKeeper, node: QueueNode, names: readonly string[] | null): boolean {
   return isOfCurrentSession(zk, node) && names?.includes(node.name) === true
 }
 
 /**
- * Waits for a queue node's turn. From the names of all nodes, `blocker` picks the node to wait for, or null if it is this
- * node's turn. Returns false if the node has disappeared, because the session has expired or an operator has deleted it.
+ * Waits until no other znode in the queue blocks `node`. `blocker` receives the names of all queued znodes,
+ * and returns the name to wait for, or null if the wait is over. Returns false if `node` has disappeared,
+ * because its session expired or an operator deleted it.
  */
 export async function awaitTurn(
   zk: ZooKeeper,

@@ -19,7 +19,7 @@ const itemPrefix = 'qn-'
  * Compatible with Curator's `SimpleDistributedQueue`.
  */
 export async function addToQueue(zk: ZooKeeper, path: string, item: Buffer | string): Promise<void> {
-  // The empty path stands for the root, too.
+  // An empty path is accepted, and means the root znode.
   if (path === '') return await addToQueue(zk, '/', item)
   checkPath(path)
   const operations = [
@@ -30,8 +30,9 @@ export async function addToQueue(zk: ZooKeeper, path: string, item: Buffer | str
       if (await commitOnce(zk, { path, operations, timeoutMs: zk.sessionTimeoutMs })) return
     } catch (error) {
       if (!isCode(error, errorCode.NONODE)) throw error
-      // A server would delete an empty container, and the names of items would then begin at zero again. A deletion
-      // cannot tell two items with the same name apart, so a slow consumer could delete an item that it has not read.
+      // The queue znode must be persistent. The server deletes an empty container znode, which resets the
+      // sequence numbers. Item names would then be reused, and a slow consumer could delete a new item that
+      // it has never read.
       await ensure(zk, path, 'persistent')
     }
   }
@@ -86,10 +87,10 @@ async function take(
   for (;;) {
     const found = await abortable(zk, persist(zk, read), signal)
     if (found === undefined || signal?.aborted) return null
-    // A queue that Curator has created is a container, so item names can be reused. If this process was
-    // paused after the first read, the name may now belong to a new item. A second read, sent together with
-    // the deletion, returns that new item, unless the server lags by as long as the pause. If the connection
-    // breaks before the second reply, the client uses the data from the first read.
+    // Read the item again, pipelined with the deletion. Curator creates queues as container znodes, in which
+    // item names can be reused. If this process was paused after the first read, the deletion may therefore
+    // remove a newer item with the same name. The second read returns that newer item, unless the server lags
+    // by as long as the pause. If the second read fails, the data from the first read is used.
     const latest = read().catch(() => undefined)
     const dataOfItem = async () => ((await latest) ?? found).data ?? Buffer.alloc(0)
     try {

@@ -29,7 +29,10 @@ import { catchUp, removeOwn, uniqueId } from './znodes.ts'
 
 /** The connection broke during a write, and the client cannot find out whether it was applied. */
 export class UnknownOutcomeError extends ZooKeeperError {
-  /** For `takeFromQueue`: the item. Either this client has removed it from the queue, or another one has. */
+  /**
+   * The affected queue item, if `takeFromQueue` threw this error. It is unknown whether this client or
+   * another client removed the item from the queue.
+   */
   item: Buffer | null = null
 
   constructor(path: string, reason: string, cause?: unknown) {
@@ -49,12 +52,14 @@ export function isReceipt(name: string): boolean {
 const parentsThatKeepReceipts = new WeakMap<ZooKeeper, Set<string>>()
 
 interface Write {
-  /** The recipe's znode, beside which the receipt is created. */
+  /**
+   * The path of the queue, counter or configuration. The receipt znode is created as a sibling of this path.
+   */
   path: string
   operations: readonly Operation[]
   /** Returns true if the znodes show that the write was not applied. */
   isUntouched?: () => Promise<boolean>
-  /** Limits each wait for a server. */
+  /** Timeout for each wait for a connection to a server. */
   timeoutMs?: number | undefined
   signal?: AbortSignal | undefined
 }
@@ -94,13 +99,16 @@ export async function commitOnce(zk: ZooKeeper, write: Write): Promise<boolean> 
   }
 }
 
-/** An ACL or a quota may forbid the receipt, and a local session may be unable to own ephemeral znodes at all. */
+/**
+ * Whether the transaction failed only because its receipt znode could not be created. An ACL or a quota may
+ * forbid the znode, and a local session may be unable to own ephemeral znodes.
+ */
 function isRefusalOfReceipt(error: unknown, write: Write): boolean {
   if (isCode(error, errorCode.EPHEMERALONLOCALSESSION)) return true
   return error instanceof MultiError && error.failedIndex === write.operations.length && !isTemporary(error)
 }
 
-/** Waits for a server, and returns whether the write was applied. */
+/** Waits until the client has reconnected, and returns whether the interrupted write was applied. */
 async function outcomeOf(
   zk: ZooKeeper,
   write: Write,
@@ -147,7 +155,10 @@ async function inquire(
   return (await persist(zk, write.isUntouched)) ? false : null
 }
 
-/** Deletes a receipt in the background. Later requests of this client already see it gone. */
+/**
+ * Deletes a receipt znode without waiting for the reply. ZooKeeper processes a session's requests in order,
+ * so this client's later requests do not see the receipt.
+ */
 function discard(zk: ZooKeeper, receipt: string | null): void {
   if (receipt === null) return
   removeOwn(zk, receipt).catch(error => {

@@ -29,8 +29,11 @@ export async function acquireLease(
 }
 
 /**
- * Only the holder of a lock waits for a lease, so clients get leases in the order of their requests. Returns null if the
- * client loses that lock. It must then withdraw, because two waiters would count each other's znodes and block each other.
+ * Makes one attempt to acquire a lease. The client holds the semaphore's internal lock while it waits, so
+ * that leases are granted in request order.
+ *
+ * If the client loses the lock, it deletes its lease znode and returns null. Otherwise two waiters could
+ * count each other's znodes as leases and deadlock.
  */
 async function tryForLease(
   zk: ZooKeeper,

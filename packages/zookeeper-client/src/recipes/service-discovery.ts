@@ -28,7 +28,7 @@ export class ServiceDirectory<Payload = unknown> {
   readonly #payloadClass: string | null | undefined
 
   constructor(zk: ZooKeeper, path: string, options: { payloadClass?: string | null } = {}) {
-    // The empty path stands for the root, too.
+    // An empty path is accepted, and means the root znode.
     if (path !== '') checkPath(path)
     warnOfUnknownOptions(zk.runtime.log, 'ServiceDirectory', options, { payloadClass: true })
     if (options.payloadClass !== undefined && options.payloadClass !== null)
@@ -87,7 +87,8 @@ export class ServiceDirectory<Payload = unknown> {
       const instances: ServiceInstance<Payload>[] = []
       for (const [id, text] of entries) {
         const entry = decodeInstance<Payload>(text)
-        // One damaged entry must not hide the whole service.
+        // Skip an invalid entry with a warning, so that clients can still find the other instances of the
+        // service.
         if (entry === null)
           this.#zk.runtime.log.warn(`${childPath(path, id)} is left out: it is not the JSON of an instance`)
         else if (entry.enabled) instances.push(entry.instance)

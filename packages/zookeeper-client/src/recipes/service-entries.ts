@@ -13,7 +13,9 @@ export interface ServiceInstance<Payload = unknown> {
   payload: Payload | null
 }
 
-/** Matches the classes with which Jackson wraps values that are not objects: the JDK's own, and arrays. */
+/**
+ * Matches the Java class names that Jackson writes in a `[class, value]` pair: JDK classes and array types.
+ */
 const wrapperClass = /^(java\.(util|lang|math)\.[\w.$]+|\[+(L[\w.$]+;|[BCDFIJSZ]))(<.*>)?$/
 
 export function encodeInstance(
@@ -31,17 +33,18 @@ export function encodeInstance(
     registrationTimeUTC: extras.nowMs,
     serviceType: 'DYNAMIC',
     uriSpec: null,
-    // Old versions of Curator reject this property, so it is written only where it matters.
+    // Old versions of Curator reject the `enabled` property, so it is written only for disabled instances.
     ...(!extras.enabled && { enabled: false }),
   })
 }
 
 function withJavaClass(payload: unknown, payloadClass: string | undefined): unknown {
-  // The round trip applies `toJSON`, which may turn an object into a string.
+  // Serialize and parse the payload to find its JSON type, because a `toJSON` method may turn an object into
+  // a string.
   const plain: unknown = JSON.parse(JSON.stringify(payload) ?? 'null')
   if (Array.isArray(plain)) return ['java.util.ArrayList', plain]
   if (!isJsonObject(plain)) return plain
-  // A class that the payload names itself takes precedence.
+  // If the payload has its own `@class` property, that property overrides the default class.
   return { '@class': payloadClass ?? 'java.util.LinkedHashMap', ...plain }
 }
 

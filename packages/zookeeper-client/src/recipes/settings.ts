@@ -21,7 +21,7 @@ export interface Schema<T> {
   }
 }
 
-/** The result of `setting`. */
+/** A setting's schema and default value, as returned by the `setting()` function. */
 export class ValidatedSetting<T> {
   readonly schema: Schema<T>
   readonly byDefault: T
@@ -45,7 +45,10 @@ export function setting<T>(schema: Schema<T>, byDefault: NoInfer<T>): ValidatedS
   return new ValidatedSetting(schema, byDefault)
 }
 
-/** The defaults of a configuration: simple settings, lists, objects, and results of `setting`. */
+/**
+ * The default values of a configuration, by name. Each value is a string, number, boolean, array or object,
+ * or is declared with `setting()`.
+ */
 export type Defaults = Record<string, Setting | object>
 
 type Widened<T> = T extends string
@@ -65,7 +68,10 @@ export type SettingsOf<D extends Defaults> = {
 
 export type Decoded = { value: unknown; problem?: undefined } | { value?: undefined; problem: string }
 
-/** Converts the values of one setting to and from text. The default determines the format. */
+/**
+ * Converts the values of one setting to and from text. The type of the setting's default value determines the
+ * text format.
+ */
 export class SettingCodec {
   readonly byDefault: unknown
   readonly #schema: Schema<unknown> | null
@@ -97,7 +103,8 @@ export class SettingCodec {
     try {
       return this.#validate(this.#schema, parsed.value)
     } catch (error) {
-      // A schema's own refinements may throw. One stored value must not end the updates of all settings.
+      // A custom validator in the schema may throw. Treat that as an invalid value, so that the other
+      // settings continue to be updated.
       return { problem: `makes its schema throw: ${error instanceof Error ? error.message : String(error)}` }
     }
   }

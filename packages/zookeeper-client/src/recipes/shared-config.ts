@@ -14,7 +14,7 @@ import { type Snapshot, SnapshotReader } from './snapshot-reader.ts'
 import { Turns } from './turns.ts'
 import { catchUp, ensureParent } from './znodes.ts'
 
-/** The new text of settings, by the paths of their znodes. */
+/** The encoded values to write, keyed by the path of each setting's znode. */
 type Texts = ReadonlyMap<string, string>
 
 /**
@@ -33,7 +33,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   readonly #codecs: ReadonlyMap<string, SettingCodec>
   readonly #reader: BackgroundReader<Snapshot>
   readonly #listeners = new Set<(values: SettingsOf<D>) => void>()
-  /** The last text of each setting, decoded. It is decoded again only when its znode has changed. */
+  /** Cache of each setting's decoded value. A setting is decoded again only when its znode has changed. */
   readonly #decoded = new Map<string, Decoded & { mzxid: bigint }>()
   #snapshot: Snapshot = new Map()
   #values: Readonly<Record<string, unknown>>
@@ -70,9 +70,9 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   }
 
   /**
-   * An invalid value must not stop all programs at once, so the setting keeps its last valid value. Other
-   * settings written in the same transaction keep their previous values too, because they may make sense only
-   * together.
+   * Updates the current values from a snapshot of the znodes. A setting with an invalid value keeps its last
+   * valid value, so that one typo cannot stop every application. Settings written in the same transaction as
+   * the invalid value also keep their previous values, because they may only make sense together.
    */
   #take(snapshot: Snapshot): void {
     this.#snapshot = snapshot
@@ -168,12 +168,13 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
    */
   async update(change: (values: SettingsOf<D>) => Partial<SettingsOf<D>>): Promise<void> {
     checkListener(change, 'the argument of update')
-    // The call of `change` is queued together with the write. Otherwise each update by this program would
-    // force all its queued updates to start again.
+    // Queue the whole read-modify-write cycle, including the call to `change`. Otherwise each completed
+    // update would invalidate this client's other queued updates, and force them to retry.
     await this.#writes.take(async () => {
       for (;;) {
         const { values } = this
-        // With a copy, a function that modifies a list in place cannot change what is compared.
+        // Pass a copy to `change`. If the callback modified an array in place, it would corrupt the expected
+        // values of the compare-and-set.
         const changes = change(structuredClone(values))
         if (changes instanceof Promise)
           throw new TypeError(
@@ -204,7 +205,8 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
         this.#zk.runtime.log.warnOnce(`${path} is written, but not read: it is missing from the defaults`)
       const text = codec.encode(value)
       const { problem } = codec.decode(text)
-      // Programs may rely on writing any text into a simple setting. Readers then warn of it, and ignore it.
+      // For backward compatibility, any text may be written to a string, number or boolean setting that has
+      // no schema. Readers ignore an invalid value and log a warning.
       if (problem !== undefined && !codec.isSimple) throw new TypeError(`the new value of ${path} ${problem}`)
       texts.set(path, text)
     }
@@ -234,7 +236,8 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   async #writeIf(conditions: readonly (readonly [string, unknown])[], texts: Texts): Promise<boolean> {
     const zk = this.#zk
     for (;;) {
-      // Without this, a follower that lags could make the comparison fail.
+      // Sync with the leader first. Otherwise stale values from a lagging follower could make the comparison
+      // fail.
       await catchUp(zk)
       await this.#reader.current()
       if (!conditions.every(([name, value]) => isDeepStrictEqual(this.#values[name], value))) return false
@@ -256,7 +259,10 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
     }
   }
 
-  /** Returns false if the operations were not applied, and must be planned again from the current znodes. */
+  /**
+   * Commits the operations. Returns false if they were not applied, in which case the caller must read the
+   * znodes again and retry.
+   */
   async #commit(operations: readonly Operation[], isUntouched?: () => Promise<boolean>): Promise<boolean> {
     try {
       return await commitOnce(this.#zk, { path: this.#path, operations, ...(isUntouched && { isUntouched }) })
@@ -287,21 +293,23 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
 }
 
 /**
- * Returns operations that fail unless a znode has this version, or is still missing if the version is undefined. They also
- * write `data`, unless that is undefined.
+ * Returns the operations for a conditional write. The operations fail unless the znode has the given version;
+ * an undefined version means that the znode must not exist. If `data` is undefined, the operations only check
+ * the condition.
  */
 function conditionally(path: string, version: number | undefined, data: string | undefined): Operation[] {
   if (version !== undefined)
     return [data === undefined ? { op: 'check', path, version } : { op: 'setData', path, data, version }]
   if (data !== undefined) return [{ op: 'create', path, data }]
-  // ZooKeeper has no check for a missing znode. No reader can see a znode that one transaction creates and deletes.
+  // ZooKeeper has no operation that checks that a znode is absent, so create and delete the znode in one
+  // transaction. The create fails if the znode exists, and readers never see the temporary znode.
   return [
     { op: 'create', path },
     { op: 'delete', path },
   ]
 }
 
-/** Whether an operation is one of the two with which `conditionally` checks that a znode is missing. */
+/** Whether the operation belongs to the create-and-delete pair that checks that a znode does not exist. */
 function provesAbsence(operation: Operation): boolean {
   return operation.op === 'delete' || (operation.op === 'create' && operation.data === undefined)
 }

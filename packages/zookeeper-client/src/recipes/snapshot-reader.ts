@@ -31,7 +31,10 @@ export type Snapshot = ReadonlyMap<string, Znode | null>
 
 const roundsBeforeMultiRead = 2
 
-/** A quarter of the largest reply that the client accepts, because the znodes may have grown since they were read. */
+/**
+ * Maximum total size of the znodes to fetch with one multiRead. This is only a quarter of the client's reply
+ * size limit, because the znodes may have grown since they were last read.
+ */
 const maxMultiReadBytes = 16 * 1024 * 1024
 
 export class SnapshotReader implements Source<Snapshot> {
@@ -57,8 +60,8 @@ export class SnapshotReader implements Source<Snapshot> {
     for (let round = 1; this.#stale.size > 0; round++) {
       await this.#readStale()
       if (this.#stale.size === 0 || round % roundsBeforeMultiRead !== 0) continue
-      // The stale znodes stay marked. Their events have already triggered another read, which watches them
-      // again.
+      // An atomic read sets no watches, so the stale znodes stay marked as stale. Their watch events have
+      // already scheduled another read, which will set the watches again.
       const snapshot = await this.#readAtomically()
       if (snapshot !== null) return snapshot
     }

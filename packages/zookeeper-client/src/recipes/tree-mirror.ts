@@ -19,7 +19,7 @@ import type { WatchEvent } from '../watch-registry.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { isReceipt } from './receipts.ts'
 
-/** A change of a cached znode. For `deleted`, data and stat are the last ones that the cache had. */
+/** A change to a cached znode. For a `deleted` change, `data` and `stat` hold the last cached values. */
 export interface TreeChange extends Znode {
   type: 'created' | 'changed' | 'deleted'
   path: string
@@ -28,11 +28,14 @@ export interface TreeChange extends Znode {
 interface Entry {
   znode: Znode
   depth: number
-  /** Paths of the children that are in the copy. */
+  /** The paths of this znode's cached children. */
   children: Set<string>
 }
 
-/** Each read brings the copy up to date, and returns the changes since the last read. */
+/**
+ * A local copy of a subtree. Each call to `read` updates the copy, and returns the changes since the previous
+ * call.
+ */
 export class TreeMirror implements Source<TreeChange[]> {
   readonly #zk: ZooKeeper
   readonly #root: string
@@ -44,7 +47,7 @@ export class TreeMirror implements Source<TreeChange[]> {
   #changes: TreeChange[] = []
   #changed = () => {}
 
-  /** The root has depth 0. */
+  /** `maxDepth` is the number of levels below `root` to copy; 0 copies only the root znode. */
   constructor(zk: ZooKeeper, root: string, maxDepth: number) {
     this.#zk = zk
     this.#root = root
@@ -80,7 +83,8 @@ export class TreeMirror implements Source<TreeChange[]> {
 
   async read(changed: () => void): Promise<TreeChange[]> {
     this.#changed = changed
-    // Events from now on are left to the next read, so that this read ends even while others write.
+    // Handle only the paths that are stale now, and leave later watch events to the next read. Otherwise
+    // continuous writes could keep this read from ever finishing.
     const { data, children } = this.#stale
     this.#stale = { data: new Set(), children: new Set() }
     try {
@@ -109,7 +113,8 @@ export class TreeMirror implements Source<TreeChange[]> {
 
   async #fetchData(path: string): Promise<Znode | null> {
     const read = () => this.#zk.getData(path, { watch: this.#onEvent })
-    // The parent's watch reports the creation of any znode but the root.
+    // Only the root needs an exists watch while it is missing. The creation of any other znode triggers the
+    // child watch on its parent.
     if (path === this.#root) return await orMissing(this.#zk, path, this.#onEvent, read)
     try {
       return await read()
@@ -127,7 +132,10 @@ export class TreeMirror implements Source<TreeChange[]> {
     return (await listing.catch(ignore(...ignored)))?.children ?? []
   }
 
-  /** Stores the content of a znode. Adds a new znode to `toList` if its children belong to the copy. */
+  /**
+   * Stores the content of a znode in the local copy. A new znode above the depth limit is added to `toList`,
+   * so that its children are fetched next.
+   */
   #takeData(path: string, znode: Znode | null, toList: Set<string>): void {
     const known = this.#entries.get(path)
     if (known !== undefined && known.znode.stat.czxid === znode?.stat.czxid) {
@@ -138,7 +146,8 @@ export class TreeMirror implements Source<TreeChange[]> {
     this.#drop(path)
     if (znode === null) return
     const parent = path === this.#root ? null : this.#entries.get(parentOf(path)!)
-    // If the parent has been created again, listing its children will add this znode again.
+    // Skip a znode whose parent is no longer cached. If the parent has been recreated, this znode is found
+    // again when the parent's children are listed.
     if (parent === undefined) return
     const depth = parent === null ? 0 : parent.depth + 1
     parent?.children.add(path)
@@ -147,7 +156,10 @@ export class TreeMirror implements Source<TreeChange[]> {
     if (depth < this.#maxDepth) toList.add(path)
   }
 
-  /** Drops the children that are gone, and adds the new ones to `toRead`. */
+  /**
+   * Applies a znode's current child list: removes deleted children from the local copy, and adds new children
+   * to `toRead`.
+   */
   #takeChildren(path: string, names: readonly string[], toRead: Set<string>): void {
     const entry = this.#entries.get(path)
     if (entry === undefined) return
@@ -167,7 +179,10 @@ export class TreeMirror implements Source<TreeChange[]> {
   }
 }
 
-/** Fetches paths with a bounded number of pipelined requests. A path leaves the set once its result has been taken. */
+/**
+ * Fetches the paths in batches of pipelined requests. Each path is removed from `paths` once its result has
+ * been passed to `take`.
+ */
 export async function inBatches<T>(
   paths: Set<string>,
   fetch: (path: string) => Promise<T>,

@@ -14,7 +14,7 @@ export class Turns {
   take<T>(step: () => Promise<T>): Promise<T> {
     this.#unfinished++
     const result = this.#last.then(step).finally(() => this.#unfinished--)
-    // The caller of the step gets its error.
+    // A failed step must not block later steps. The caller still receives the error through `result`.
     this.#last = result.catch(() => {})
     return result
   }
@@ -23,9 +23,8 @@ export class Turns {
 const turnsOfClients = new WeakMap<ZooKeeper, Map<string, Turns>>()
 
 /**
- * Runs a step that reads the version of a znode and then writes the znode, after the client's earlier steps
- * for that znode. If n such steps ran concurrently, only one would succeed in each round, and together they
- * would need n² / 2 attempts.
+ * Serializes one client's read-modify-write steps on a znode. If n steps ran concurrently, only one step per
+ * round would pass its version check, and all steps together would need about n² / 2 attempts.
  */
 export async function inTurnFor<T>(zk: ZooKeeper, path: string, step: () => Promise<T>): Promise<T> {
   const byPath = turnsOfClients.get(zk) ?? new Map<string, Turns>()

@@ -2,7 +2,10 @@ import { follow } from '../follow.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { TreeMirror } from './tree-mirror.ts'
 
-/** Yields the text of all children by name, and again whenever a child has been created, changed or deleted. */
+/**
+ * Yields a map from each child's name to its data as text. Yields a new map whenever a child is created,
+ * changed or deleted.
+ */
 export async function* followChildTexts(
   zk: ZooKeeper,
   path: string,

@@ -1,11 +1,14 @@
-// Steps that many recipes take. Znodes are laid out as in Apache Curator's recipes, so that Java and TypeScript programs
-// can share them. As there, missing parents become containers, which ZooKeeper deletes once they are empty again.
+// Znode operations that the recipes share. The recipes use the same znode layout as Apache Curator, so that
+// Java and TypeScript applications can work together. As in Curator, missing parents are created as container
+// znodes, which ZooKeeper deletes once they are empty.
 import { errorCode, parentOf } from '@vivarium/zookeeper-protocol'
 import { hasQuorum, ignore, isCode, isOver, persist } from '../persist.ts'
 import { missingChroot } from '../subtrees.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 
-/** Creates an empty znode and its parents, unless it exists. Survives lost connections. */
+/**
+ * Creates an empty znode and its missing parents, unless the znode exists. Retries after a lost connection.
+ */
 export async function ensure(zk: ZooKeeper, path: string, mode: 'persistent' | 'container'): Promise<void> {
   await persist(zk, () => zk.create(path, null, { mode, parents: 'container' })).catch(
     ignore(errorCode.NODEEXISTS),
@@ -20,8 +23,8 @@ export async function ensureParent(zk: ZooKeeper, path: string): Promise<void> {
 }
 
 /**
- * Deletes an ephemeral znode whose name no other client can use. Survives lost connections. A client whose session has
- * ended has no ephemeral znodes any more.
+ * Deletes an ephemeral znode whose name is unique to this client, and retries after a lost connection. Also
+ * succeeds if the session has ended, because the server then deletes the znode itself.
  */
 export async function removeOwn(zk: ZooKeeper, path: string): Promise<void> {
   for (;;) {
@@ -51,8 +54,9 @@ export async function namesBelow(zk: ZooKeeper, parent: string): Promise<string[
 }
 
 /**
- * Waits until the client's server has all earlier writes. A follower may lag, even behind a write of this client whose
- * reply was lost. A read-only server has no leader to ask, and serves what it has.
+ * Waits until the client's server has caught up with the leader. A lagging follower may even lack this
+ * client's own write, if the reply to that write was lost. Does nothing on a read-only server, which has no
+ * leader.
  */
 export async function catchUp(zk: ZooKeeper): Promise<void> {
   await persist(zk, () => zk.sync()).catch(ignore(errorCode.NOTREADONLY))
@@ -68,8 +72,8 @@ export function uniqueId(zk: ZooKeeper): string {
 }
 
 /**
- * Waits until a znode has changed or been deleted. Also returns when the client's state changes, or the signal aborts.
- * With `czxid`, a znode that was created again under the same name counts as gone.
+ * Waits until a znode is changed or deleted, the client's state changes, or the signal aborts. If `czxid` is
+ * given, a znode with a different czxid has been recreated, and the original znode is reported as gone.
  */
 export async function untilChanged(
   zk: ZooKeeper,
@@ -81,7 +85,8 @@ export async function untilChanged(
   const stopListening = zk.onState(wake)
   signal?.addEventListener('abort', wake)
   try {
-    // Not `exists`, which would leave a watch on the server for a znode that is never created again.
+    // Use `getData` rather than `exists`. If the znode is already gone, `exists` would leave a watch on the
+    // server that never fires.
     const found = await persist(zk, () => zk.getData(path, { watch: wake })).catch(ignore(errorCode.NONODE))
     if (found === undefined || (czxid !== undefined && found.stat.czxid !== czxid)) return 'is gone'
     if (!signal?.aborted) await changed

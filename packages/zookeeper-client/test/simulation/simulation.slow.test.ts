@@ -6,7 +6,7 @@ import { live, workloads } from './scenario.ts'
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
 const onlySeed = process.env.SEED
 
-test('recipes keep their promises through kills, pauses, partitions, lost replies and expired sessions', async () => {
+test('recipes keep their guarantees through kills, pauses, partitions, lost replies and expired sessions', async () => {
   if (onlySeed !== undefined) return void (await live(Number(onlySeed)))
   const events = new Set<string>()
   for (let seed = 1; seed <= 3 * workloads.length; seed++)
@@ -22,6 +22,6 @@ test('the same seed always gives the same history', async () => {
   for (const seed of [1, 2]) assert.deepEqual(await live(seed), await live(seed))
 })
 
-test('every planted bug still has its place in the code', () => {
+test('every planted bug still matches the source code that it patches', () => {
   assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })
