@@ -109,3 +109,21 @@ test('pruning backups in any order leaves exactly the objects that the remaining
   assert.ok(pageCount > 0)
   assert.deepEqual(await (await restored(site, { brokers: 1 })).read('t'), await site.read('t'))
 })
+
+test('a clock that is a year ahead prunes nothing, and the advice lets backups continue after its correction', async () => {
+  const { site, id } = await withObsoleteBackup()
+  const { clock } = site.cluster
+  const { wallMs } = clock
+  const dayMs = 86_400_000
+  const backUp = () => site.backUp({ isExpired: ({ timeMs }) => timeMs < clock.wallMs() - 30 * dayMs })
+  Object.assign(clock, { wallMs: () => wallMs() + 365 * dayMs })
+  const { backup, pruned } = await backUp()
+  assert.deepEqual(pruned, [])
+  assert.match(site.warnings.join(), /No backup is pruned, because this machine's clock/)
+  Object.assign(clock, { wallMs })
+  await assert.rejects(backUp(), new RegExp(`delete ${manifestName(backup.id)}`))
+  site.store.objects.delete(manifestName(backup.id))
+  await backUp()
+  await site.verify(id)
+  await assertOnlyNeededObjects(site)
+})

@@ -33,7 +33,7 @@ export interface Pruning extends RepositoryAccess {
 
 const removalsPerLockCheck = 256
 
-/** Applies a rule to backups that one more backup follows. That newest backup never expires. */
+/** Returns the ids that a rule expires. `earlierIds` lists all backups except the newest, which never expires. */
 export function expiredAmong(earlierIds: readonly string[], isExpired: PruningRule): string[] {
   return earlierIds.filter((id, index) =>
     isExpired({ id, timeMs: timeOfBackup(id) }, earlierIds.length - index),
@@ -47,7 +47,7 @@ export async function expiringNext(repository: Repository, isExpired: PruningRul
   return expiredAmong(await repository.ids(), isExpired).reverse()
 }
 
-/** Removes those of the `expired` backups that nobody is reading. Returns their ids, newest first. */
+/** Removes the `expired` backups that nobody is reading. Returns their ids, newest first. */
 export async function prune(
   pruning: Pruning,
   allIds: readonly string[],

@@ -36,7 +36,7 @@ export async function readPositions(repository: Repository, backup: Backup) {
   const commits = Map.groupBy(all, ({ topic }) => topic)
   const shares = Map.groupBy(progress.all(), ({ id }) => id.topicId)
   return ({ name, topicId, partitions }: SavedTopic) => ({
-    // A client may commit any offset.
+    // A client may have committed an offset beyond the log, or for a partition that does not exist.
     commits: (commits.get(name) ?? [])
       .filter(({ partition }) => partition < partitions.length)
       .map(one => ({ ...one, offset: Math.min(one.offset, partitions[one.partition]!.endOffset) })),

@@ -24,6 +24,8 @@ const aclPropagationMs = 2_000
  */
 export class EntityWriter {
   readonly #connections: Connections
+  /** The ACL for new znodes, by the path of each parent that is known to exist. */
+  readonly #aclsByParent = new Map<string, readonly Acl[]>()
 
   constructor(connections: Connections) {
     this.#connections = connections
@@ -81,9 +83,13 @@ export class EntityWriter {
   /** Creates the parents of a znode, and returns the ACL that the brokers would give the znode. */
   async #prepare(path: string): Promise<readonly Acl[]> {
     const { zk, chroot } = this.#connections
+    const parent = parentOf(chroot + path)!
+    const known = this.#aclsByParent.get(parent)
+    if (known !== undefined) return known
     const isPublic = aclOf(path, true).some(({ id }) => id.scheme === 'world')
     const { acl } = await zk.getAcl(chroot + paths.configs(isPublic ? 'topics' : 'users'))
-    await zk.createRecursive(parentOf(chroot + path)!, null, acl)
+    await zk.createRecursive(parent, null, acl)
+    this.#aclsByParent.set(parent, acl)
     return acl
   }
 

@@ -6,7 +6,7 @@ import { atLeader, laneOf } from '../leaders.ts'
 import { download } from '../repository/downloads.ts'
 import { type SavedPartition, sizeOf } from '../repository/format.ts'
 
-/** No cluster ever hands out producer ids from here on. */
+/** No cluster ever assigns a producer id that is this large. */
 const retiredProducerIds = 2 ** 52
 const noBatches = Buffer.alloc(0)
 

@@ -4,13 +4,16 @@ import { brokersWith, offsetsOf } from '@vivarium/kafka-client/internal'
 import { restoreRecords } from '@vivarium/kafka-protocol/internal'
 import { BackupError } from '../backup-error.ts'
 import { type Connections, clusterIdOf, repositoryAccess } from '../connections.ts'
+import { monitoringTopics } from '../monitoring-topics.ts'
 import { type Backup, holdsPositions, type SavedTopic, type SavedZnode } from '../repository/format.ts'
 import { withLeasedBackup } from '../repository/leases.ts'
 import { type Positions, readPositions } from '../repository/saved-positions.ts'
 import { gateConfig, intentOf, type RestoreMarkers, readRestoreMarkers } from '../restore-markers.ts'
+import { unsavedTopics } from '../take/cut.ts'
 import { verifyRecords, verifyZnodes } from '../verify/verify-backup.ts'
 import { entitiesAmong, patternOf } from '../znodes/entities.ts'
 import { type ApplicationPlan, planApplications } from './applications.ts'
+import { withoutRetentionDefaults } from './broker-defaults.ts'
 
 export interface RestoreOptions {
   /** Default: the backup of an unfinished restore of the same topics, or else the newest backup. */
@@ -47,12 +50,11 @@ interface TargetState {
   readonly brokerCount: number
 }
 
-/** A claim ends with its topic. An intent may have no topic, so it counts as abandoned after this time. */
+/**
+ * An operator gives up a restore by deleting its topics. An intent (see restore-markers.ts) may name a topic that
+ * was never created and so cannot be deleted. Such a restore counts as abandoned after this time.
+ */
 const intentLifetimeMs = 7 * 24 * 3_600_000
-
-/** Monitor and dashboard write to these topics as soon as a new cluster runs. */
-const monitoringTopics =
-  /^((zookeeper|kafka)-(logs|metrics)|consumer-lag|alerts(-history)?|alert-silences|monitor-dlq|dashboard-audit|vivarium-canary)$/
 
 /** Checks the cluster and every byte to be restored. Rejects if the restore would overwrite anything. */
 export function planRestore(connections: Connections, options: RestoreOptions): Promise<RestorePlan> {
@@ -96,11 +98,23 @@ export async function withRestorePlan<T>(
       backup,
       isWhole,
       topics,
-      configs: entitiesAmong(znodes, backup.chroot, 'config'),
+      configs: await withoutRetentionDefaults(
+        connections,
+        entitiesAmong(znodes, backup.chroot, 'config'),
+        otherTopicsOf(state, topics),
+      ),
       acls: entitiesAmong(znodes, backup.chroot, 'acl'),
       applications: await planApplications(connections, backup, znodes),
     })
   })
+}
+
+/** Returns the applications' topics in the target cluster that the restore does not write to. */
+function otherTopicsOf({ topics }: TargetState, plans: readonly TopicPlan[]): string[] {
+  const restored = new Set(plans.map(({ target }) => target.name))
+  const isSystemTopic = (name: string) =>
+    holdsPositions(name) || unsavedTopics.has(name) || monitoringTopics.test(name)
+  return [...topics.keys()].filter(name => !restored.has(name) && !isSystemTopic(name))
 }
 
 /** A scheduled backup may have run since a restore was interrupted, so "the newest" can be another backup by now. */
@@ -178,7 +192,7 @@ async function planTopics(
       found !== undefined && (state.markers.has(found.topicId) || state.markers.has(intentOf(name)))
     if (found !== undefined && !isStarted && options.topics === undefined && monitoringTopics.test(name)) {
       reporter.warn(
-        `Topic ${name} is skipped, because this cluster's monitoring has its own. To get the old topic, use --topic and --to`,
+        `Topic ${name} is skipped, because this cluster's monitoring has its own topic with that name. To get the old topic, use --topic and --to`,
       )
       continue
     }

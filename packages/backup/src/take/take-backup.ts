@@ -16,6 +16,7 @@ import {
 } from '../connections.ts'
 import { type Backup, backupIdAt, formatVersion, partitionsOf } from '../repository/format.ts'
 import { Generation } from '../repository/generation.ts'
+import { manifestName } from '../repository/object-names.ts'
 import { expiredAmong, type PruningRule, prune, removeObjects, sweep } from '../repository/prune.ts'
 import { readRestoreMarkers } from '../restore-markers.ts'
 import { isSaved } from '../znodes/kafka-znodes.ts'
@@ -23,6 +24,8 @@ import { ClusterCopy } from './cluster-copy.ts'
 
 const maxRounds = 40
 const maxZnodesAgeMs = 60_000
+/** A backup prunes nothing if its clock is further ahead of ZooKeeper's clock than this. */
+const maxClockLeadMs = 24 * 3_600_000
 /** Slightly less than a day, so that every daily backup checks its objects. */
 const objectCheckIntervalMs = 23 * 3_600_000
 /** Up to this many segments, or a few for each partition, a listing adds little to the cost of a backup. */
@@ -83,9 +86,16 @@ export async function takeBackup(
   await repository.commit(backup)
   for (const { name, reason } of skipped) reporter.warn(`Topic ${name} is left out, because ${reason}`)
   await createAdminZnode(connections, chroot + lastBackupPath)
-  await zk.retry(() => zk.setData(chroot + lastBackupPath, String(timeMs)))
+  const { mtime } = await zk.retry(() => zk.setData(chroot + lastBackupPath, String(timeMs)))
 
   const expired = new Set(options.isExpired === undefined ? [] : expiredAmong(earlierIds, options.isExpired))
+  // To a clock that has jumped ahead, all earlier backups look expired.
+  if (expired.size > 0 && timeMs - Number(mtime) > maxClockLeadMs) {
+    expired.clear()
+    reporter.warn(
+      `No backup is pruned, because this machine's clock shows ${new Date(timeMs).toISOString()}, but ZooKeeper's clock shows ${new Date(Number(mtime)).toISOString()}. Fix: correct the clock that is wrong`,
+    )
+  }
   for (const id of cut.backupsInUse)
     if (expired.delete(id))
       reporter.warn(
@@ -141,7 +151,9 @@ function matches(topic: string, pattern: string): boolean {
 
 function checkClock(previous: Backup | null, nowMs: number): void {
   if (previous !== null && nowMs <= previous.timeMs)
-    throw new BackupError(`Backup ${previous.id} is from the future. Fix: correct this machine's clock`)
+    throw new BackupError(
+      `Backup ${previous.id} is from the future. Fix: correct this machine's clock. If the clock was wrong when that backup was taken, delete ${manifestName(previous.id)} instead`,
+    )
 }
 
 /** Listing all objects is the only step whose cost grows with the repository, so a large repository is listed once a day. */

@@ -12,6 +12,7 @@ import { Admin, type TopicInfo } from '@vivarium/kafka-client'
 import { type DecodedRecord, decodeRecords } from '@vivarium/kafka-protocol'
 import type { OffsetRange } from '../batches.ts'
 import { type Connections, repositoryAccess } from '../connections.ts'
+import { monitoringTopics } from '../monitoring-topics.ts'
 import { download, forEachPartition } from '../repository/downloads.ts'
 import {
   type Backup,
@@ -27,7 +28,7 @@ import { LogReader, OffsetGoneError } from '../take/log-reader.ts'
 
 export interface TopicComparison {
   topic: string
-  /** `recreated`: the cluster that was backed up has another topic of this name by now. */
+  /** `recreated`: the cluster has another topic with this name, whose records do not match the backup. */
   status: 'compared' | 'only in the backup' | 'only in the cluster' | 'recreated'
   equalRecords: number
   /** Saved records that retention or compaction has removed from the cluster. */
@@ -53,31 +54,41 @@ export function compareWithCluster(connections: Connections, backup: Backup): Pr
     for (const topic of [...new Set([...savedTopics.keys(), ...liveTopics.keys()])].sort()) {
       const saved = savedTopics.get(topic)
       const live = liveTopics.get(topic)
-      const result: TopicComparison = {
-        topic,
-        status: 'compared',
-        equalRecords: 0,
-        removedRecords: 0,
-        newerOffsets: 0,
-        changedConfigs: [],
-        mismatches: [],
+      if (saved === undefined || live === undefined) {
+        results.push(
+          emptyComparison(topic, saved === undefined ? 'only in the cluster' : 'only in the backup'),
+        )
+        continue
       }
-      if (saved === undefined) result.status = 'only in the cluster'
-      else if (live === undefined) result.status = 'only in the backup'
-      else if (cluster.clusterId === backup.clusterId && live.topicId !== saved.topicId)
-        result.status = 'recreated'
-      else await compareTopic(connections, { saved, live, onBytes }, result)
-      results.push(result)
+      const result = await compareTopic(connections, { saved, live, onBytes })
+      // In the original cluster, a topic with a new id was either restored or created anew. In another cluster, the
+      // same holds for the monitor's topics. Only the records can tell the two cases apart.
+      const mayBeUnrelated =
+        cluster.clusterId === backup.clusterId ? live.topicId !== saved.topicId : monitoringTopics.test(topic)
+      const matchesBackup = result.equalRecords > 0 && result.mismatches.length === 0
+      results.push(mayBeUnrelated && !matchesBackup ? emptyComparison(topic, 'recreated') : result)
     }
     return results
   })
 }
 
+function emptyComparison(topic: string, status: TopicComparison['status']): TopicComparison {
+  return {
+    topic,
+    status,
+    equalRecords: 0,
+    removedRecords: 0,
+    newerOffsets: 0,
+    changedConfigs: [],
+    mismatches: [],
+  }
+}
+
 async function compareTopic(
   connections: Connections,
   { saved, live, onBytes }: { saved: SavedTopic; live: TopicInfo; onBytes(count: number): void },
-  result: TopicComparison,
-): Promise<void> {
+): Promise<TopicComparison> {
+  const result = emptyComparison(saved.name, 'compared')
   const admin = new Admin(connections.cluster)
   const { name: topic, topicId } = live
   const entries = await admin.describeConfigs({ type: 'topic', name: topic })
@@ -111,6 +122,7 @@ async function compareTopic(
       )
     if (mismatch !== null) result.mismatches.push(`${topic}-${partition}: ${mismatch}`)
   })
+  return result
 }
 
 /** Merges two sequences of records by offset, and counts the equal and the removed records. */

@@ -26,7 +26,7 @@ export function parsePlace(text: string, warn: (message: string) => void): Place
 
 function mistakeIn(text: string): string | null {
   if (/^[a-z]:[\\/]/i.test(text)) return null
-  if (/^s3[an]?:/i.test(text))
+  if (/^s3[an]?(:|;?\/\/)/i.test(text))
     return 'is not the address of a bucket. Fix: write s3://bucket/prefix, and name another provider with --s3-endpoint'
   if (/^[^/\\]*:/.test(text) || (text.startsWith('\\\\') && process.platform !== 'win32'))
     return 'looks like a place on another machine. Fix: mount that file system and give its path, or use s3://bucket/prefix'

@@ -188,16 +188,24 @@ async function verify(options: Given<typeof spec>, io: CommandIo, out: Output): 
     return 0
   }
   const comparison = await compareWithCluster(connections, backup)
-  const agrees = comparison.every(({ mismatches }) => mismatches.length === 0)
-  const comparedCount = comparison.filter(({ status }) => status === 'compared').length
-  const verdict = agrees
-    ? `and agrees with the cluster (topics compared: ${comparedCount} of ${comparison.length})`
-    : 'but differs from the cluster'
+  const { agrees, verdict } = judge(comparison)
   out.result(
     { ...data, comparison },
     `Backup ${backup.id} is intact, ${verdict}; ${text}.\n${comparison.map(describeComparison).join('')}`,
   )
   return agrees ? 0 : 1
+}
+
+function judge(comparison: readonly TopicComparison[]): { agrees: boolean; verdict: string } {
+  if (comparison.some(({ mismatches }) => mismatches.length > 0))
+    return { agrees: false, verdict: 'but differs from the cluster' }
+  const comparedCount = comparison.filter(({ status }) => status === 'compared').length
+  if (comparedCount === 0 && comparison.some(({ status }) => status !== 'only in the cluster'))
+    return { agrees: false, verdict: 'but the cluster has none of its topics' }
+  return {
+    agrees: true,
+    verdict: `and agrees with the cluster (topics compared: ${comparedCount} of ${comparison.length})`,
+  }
 }
 
 function describeComparison({

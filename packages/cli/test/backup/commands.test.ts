@@ -364,6 +364,7 @@ test('a place that only looks remote is refused, unless a directory of that name
   const mistakes = [
     's3:host.invalid/bucket',
     's3:/bucket',
+    's3//bucket',
     'me@host.invalid:/srv',
     'sftp:me@host.invalid:/srv',
     'nas:kafka',
@@ -419,4 +420,11 @@ test('--keep-within reads m as months with a warning, and min as minutes', async
   for (const age of ['6m', '4w', '1y']) assert.equal(ok(await plan(age)), 'No backup would be pruned.\n')
   assert.match((await plan('6m')).stderr, /6m is read as 6mo/)
   assert.equal(ok(await plan('600min')), `Would prune backup ${yesterday}.\n`)
+})
+
+test('a comparison with a cluster that has none of the saved topics fails', async () => {
+  await using empty = await open()
+  const { exitCode, stdout } = await empty.run('backup', place, '--verify --compare')
+  assert.match(stdout, /is intact, but the cluster has none of its topics/)
+  assert.equal(exitCode, 1)
 })

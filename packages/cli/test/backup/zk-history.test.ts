@@ -128,6 +128,21 @@ test('a time inside a recursive deletion restores the whole subtree, but no unre
   assert.deepEqual(await servers.znodes('/shop'), expected)
 })
 
+test('a repeated restore advances the sequence counter of a znode that an interrupted run has created', async () => {
+  const enqueue = async () => (await zk.create('/queue/job-', '', { mode: 'persistent-sequential' })).path
+  await zk.create('/queue')
+  await zk.delete(await enqueue())
+  const waiting = await enqueue()
+  const at = await moment()
+  await zk.deleteRecursive('/queue')
+  // A restore that is interrupted before its last step leaves these znodes behind.
+  await zk.create('/queue')
+  await zk.create(waiting, '')
+  const { exitCode, stderr } = await run(`restore /queue --at ${at} --zookeeper ${servers.zookeeperConnect}`)
+  assert.equal(exitCode, 0, stderr)
+  assert.equal(await enqueue(), '/queue/job-0000000002')
+})
+
 test('after a missing or damaged log, the history begins at a later snapshot, and says so', async () => {
   await zk.create('/count', '0')
   let count = 0

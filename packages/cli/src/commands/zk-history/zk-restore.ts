@@ -103,13 +103,13 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
         await zk.setAcl(path, after.acl, aversion)
     }
     const created = changes.flatMap(({ before, after }) => (before === undefined ? [after!] : []))
-    const parents = new Set(created.map(znode => parentOf(znode.path)!).filter(parent => live.has(parent)))
-    await createZnodes(
-      zk,
-      created,
-      [...parents].flatMap(parent => tree.get(parent) ?? []),
-      reporter,
-    )
+    // An interrupted run, or an application, may have recreated a znode without its sequence counter.
+    const withLowCounter = [...tree.values()].filter(({ path, sequence }) => {
+      const znode = live.get(path)
+      if (znode === undefined || isEphemeral(znode.stat) || !isRestorable(path, chroots)) return false
+      return savedOf(path, znode).sequence < sequence
+    })
+    await createZnodes(zk, created, withLowCounter, reporter)
   }
   out.text(isPlanOnly ? dryRunNotice : 'The restore is complete.\n')
   return 0
@@ -130,17 +130,34 @@ function undoUnfinishedDeletions(
   }
 }
 
+/** The root, and the znodes of the Kafka clusters in `chroots`, are never restored. */
+function isRestorable(path: string, chroots: readonly string[]): boolean {
+  return path !== '/' && chroots.every(chroot => kindOf(path, chroot) === 'application')
+}
+
+/** Yields a path and then its ancestors, without the root. */
+function* pathAndAncestors(path: string): Generator<string> {
+  for (let current = path; current !== '/'; current = parentOf(current)!) yield current
+}
+
 function plan(
   live: ReadonlyMap<string, LiveZnode>,
   past: Tree,
   chroots: readonly string[],
   warn: (message: string) => void,
 ): Difference[] {
-  const ephemerals = [...live.keys()].filter(path => isEphemeral(live.get(path)!.stat))
+  const ephemerals = new Set(live.keys().filter(path => isEphemeral(live.get(path)!.stat)))
+  const ephemeralBySubtree = new Map<string, string>()
+  for (const ephemeral of ephemerals)
+    for (const path of pathAndAncestors(ephemeral)) ephemeralBySubtree.set(path, ephemeral)
   const now = new Map(Array.from(live, ([path, znode]) => [path, savedOf(path, znode)]))
   return differences(now, past).filter(({ path, after }) => {
-    if (path === '/' || chroots.some(chroot => kindOf(path, chroot) !== 'application')) return false
-    const blocker = ephemerals.find(one => (after === undefined ? isWithin(one, path) : isWithin(path, one)))
+    if (!isRestorable(path, chroots)) return false
+    // An ephemeral znode prevents the deletion of its ancestors, and the creation of znodes below it.
+    const blocker =
+      after === undefined
+        ? ephemeralBySubtree.get(path)
+        : pathAndAncestors(path).find(ancestor => ephemerals.has(ancestor))
     if (blocker !== undefined && (blocker !== path || after !== undefined))
       warn(`${path} is left as it is, because ${blocker} is ephemeral`)
     return blocker === undefined

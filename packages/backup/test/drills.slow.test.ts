@@ -1,0 +1,101 @@
+// Restores as operators rehearse them: into a smaller cluster, into a cluster that is in use, and several times in a row.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Producer, TransactionalProducer } from '@vivarium/kafka-client'
+import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
+import { at, create, restartAll, write } from '../../test-support/src/simulation/stage-topic.ts'
+import { type Backup, compareWithCluster } from '../src/internal.ts'
+import { restored } from './support.ts'
+
+const setDefaults = ({ run, admin }: Stage, configs: Record<string, string>) =>
+  run(admin.alterConfigs({ type: 'broker', name: '' }, configs))
+
+async function compare({ run, connections }: Stage, backup: Backup) {
+  const [result] = await run(compareWithCluster(connections, backup))
+  return [result!.status, result!.equalRecords, ...result!.mismatches]
+}
+
+test('a cluster whose default min.insync.replicas is 2 can be restored into a single broker', async () => {
+  const source = await stage({ brokers: 2 })
+  await setDefaults(source, { 'min.insync.replicas': '2' })
+  await create(source)
+  await write(source, 3)
+  await source.run(source.admin.alterConsumerGroupOffsets('g', [at(2)]))
+  await source.backUp()
+  const target = await restored(source, { brokers: 1 })
+  assert.deepEqual(await target.read('t'), await source.read('t'))
+  assert.equal((await target.run(target.admin.listConsumerGroupOffsets('g')))[0]?.offset, 2)
+  await write(target, 1)
+})
+
+test('the default retention of the old cluster does not delete records of other topics in the target', async () => {
+  const source = await stage({ brokers: 1 })
+  await setDefaults(source, { 'log.retention.ms': '1000', 'message.max.bytes': '2000000' })
+  await source.run(source.admin.createTopics([{ name: 'saved' }]))
+  await source.backUp()
+  const settings = { 'log.retention.check.interval.ms': 1_000 }
+  const target = await stage({ seed: 2, brokers: 1, from: source, settings })
+  await create(target)
+  await write(target, 3)
+  await target.restore()
+  await target.world.pass(10_000)
+  assert.equal((await target.read('t')).length, 3)
+  assert.match(target.warnings.join(), /default log.retention.ms=1000 is not restored/)
+  const dataAt = async ({ run, zk }: Stage, path: string) => String((await run(zk.getData(path))).data)
+  assert.match(await dataAt(target, '/config/topics/saved'), /"retention.ms":"1000"/)
+  assert.match(await dataAt(target, '/config/brokers/<default>'), /message.max.bytes/)
+  const empty = await restored(source, { brokers: 1 })
+  assert.match(await dataAt(empty, '/config/brokers/<default>'), /log.retention.ms/)
+})
+
+test('a restored cluster is backed up and restored again, although both clusters used the same producer ids', async () => {
+  const transact = async ({ run, cluster }: Stage, ends: readonly ('commit' | 'abort' | 'open')[]) => {
+    for (const end of ends) {
+      const producer = new TransactionalProducer(cluster, { transactionalId: 'shop' })
+      await run(producer.send([{ topic: 't', value: end }]))
+      if (end !== 'open') await run(producer[end]())
+    }
+  }
+  const first = await stage({ brokers: 1 })
+  await create(first)
+  await transact(first, ['commit', 'abort', 'commit', 'open'])
+  await first.backUp()
+  const second = await restored(first, { brokers: 1 })
+  second.store.objects.clear()
+  await transact(second, ['commit', 'abort', 'open'])
+  await second.backUp()
+  const third = await restored(second, { seed: 3 })
+  await restartAll(third)
+  await write(third, 1, () => ({ value: 'new' }))
+  const values = (await third.read('t')).map(record => record.split('=')[1])
+  assert.deepEqual(values, ['commit', 'commit', 'commit', 'new'])
+})
+
+test('a topic that is restored into its own cluster is compared, and an unrelated topic with its name is not', async () => {
+  const site = await stage({ brokers: 1 })
+  const remove = () => site.run(site.admin.deleteTopics(['t'])).then(() => site.world.pass(2_000))
+  await create(site)
+  await write(site, 3)
+  const { backup } = await site.backUp()
+  await remove()
+  await site.restore()
+  assert.deepEqual(await compare(site, backup), ['compared', 3])
+  await remove()
+  await create(site)
+  await write(site, 3)
+  assert.deepEqual(await compare(site, backup), ['recreated', 0])
+})
+
+test('a topic of the monitor, which a restore skips, is no mismatch in the restored cluster', async () => {
+  const alert = async ({ run, admin, cluster }: Stage, value: string) => {
+    await run(admin.createTopics([{ name: 'alerts', partitions: 1 }]))
+    await run(new Producer(cluster).send([{ topic: 'alerts', value }]))
+  }
+  const source = await stage({ brokers: 1 })
+  await alert(source, 'old')
+  const { backup } = await source.backUp()
+  const target = await stage({ seed: 2, brokers: 1, from: source })
+  await alert(target, 'new')
+  await target.restore()
+  assert.deepEqual(await compare(target, backup), ['recreated', 0])
+})
