@@ -30,9 +30,29 @@ export type RestoreMarkers = ReadonlyMap<string, Marker>
 
 /** Limit for one multi request, well below the 1 MB that servers accept. */
 const maxRequestBytes = 512 * 1024
+const intentLifetimeMs = 7 * 24 * 3_600_000
 const folderOf = (chroot: string) => `${chroot}/admin/restores`
 
 export const intentOf = (topic: string): string => `topic:${topic}`
+
+/**
+ * Returns the markers of the restores that have not been given up. An operator gives up a restore by deleting its
+ * topics. An intent may name a topic that was never created and so cannot be deleted, and therefore expires.
+ */
+export function activeMarkers(
+  markers: RestoreMarkers,
+  topics: Iterable<{ topicId: string }>,
+  nowMs: number,
+): RestoreMarkers {
+  const topicIds = new Set(Array.from(topics, ({ topicId }) => topicId))
+  const isActive = ([name, { writtenMs }]: [string, Marker]) =>
+    name.startsWith(intentOf('')) ? nowMs - writtenMs <= intentLifetimeMs : topicIds.has(name)
+  return new Map(markers.entries().filter(isActive))
+}
+
+export function backupIdsOf(markers: RestoreMarkers): Set<string> {
+  return new Set(markers.values().map(({ backupId }) => backupId))
+}
 
 export async function readRestoreMarkers({ zk, chroot }: Connections): Promise<RestoreMarkers> {
   const markers = new Map<string, Marker>()

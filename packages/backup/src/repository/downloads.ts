@@ -31,7 +31,8 @@ export async function* download(
     )
 }
 
-function* groupsOf(segments: readonly SavedSegment[]): Generator<SavedSegment[]> {
+/** Splits segments into the groups that can be downloaded concurrently within the limit on memory. */
+export function* groupsOf(segments: readonly SavedSegment[]): Generator<SavedSegment[]> {
   let group: SavedSegment[] = []
   let groupBytes = 0
   for (const segment of segments) {

@@ -2,7 +2,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { MissingObjectError, type ObjectStore, type RemotePartition } from '@vivarium/log-storage'
 import { contentOf } from '@vivarium/log-storage/internal'
 import type { z } from 'zod'
-import { BackupError } from '../backup-error.ts'
+import { BackupError, DamagedObjectError } from '../backup-error.ts'
 import {
   type Backup,
   backupSchema,
@@ -37,6 +37,10 @@ export function packJson(value: object): Buffer {
   return gzipSync(json)
 }
 
+function markerOf(clusterId: string): string {
+  return JSON.stringify({ format: 'vivarium-backup', version: markerVersion, clusterId })
+}
+
 /** The backups of one cluster in an object store. They share the objects that have not changed. */
 export class Repository {
   readonly address: string
@@ -51,14 +55,33 @@ export class Repository {
     return (await this.store.list(name)).includes(name)
   }
 
-  async #clusterId(): Promise<string | null> {
-    if (!(await this.has(markerName))) return null
-    return (await this.#readJson(markerName, markerSchema)).clusterId
+  /** Returns the id of the cluster for which the place is reserved; null if the place has no backups. */
+  async clusterId(): Promise<string | null> {
+    if (!(await this.has(markerName))) {
+      await this.#adviseOnMarker(`${this.address} has files in backups/, but no ${markerName}`)
+      return null
+    }
+    try {
+      return (await this.#readJson(markerName, markerSchema)).clusterId
+    } catch (error) {
+      if (error instanceof DamagedObjectError) await this.#adviseOnMarker(error.finding)
+      throw error
+    }
+  }
+
+  /** No backup opens without the marker. If the place has a backup, this rejects with the content of the lost marker. */
+  async #adviseOnMarker(problem: string): Promise<void> {
+    const newestId = (await this.#manifestIds()).findLast(id => /^\d{8}T\d{9}Z$/.test(id))
+    if (newestId === undefined) return
+    const { clusterId } = await this.#readJson(manifestName(newestId), backupSchema)
+    throw new BackupError(
+      `${problem}. Fix: create ${markerName} again with the content ${markerOf(clusterId)}`,
+    )
   }
 
   /** Reserves the place for one cluster. Otherwise the backups of a new, empty cluster could prune the backups of the lost cluster. */
   async claim(clusterId: string): Promise<void> {
-    const owner = await this.#clusterId()
+    const owner = await this.clusterId()
     if (owner === clusterId) return
     const fix = 'Fix: give --backup an empty directory or prefix'
     if (owner !== null)
@@ -68,14 +91,17 @@ export class Repository {
     for (const folder of ['backups/', ...objectFolders])
       if ((await this.store.list(folder)).length > 0)
         throw new BackupError(`${this.address} has files in ${folder}, but no ${markerName}. ${fix}`)
-    const marker = JSON.stringify({ format: 'vivarium-backup', version: markerVersion, clusterId })
-    await this.store.put(markerName, contentOf(Buffer.from(marker)))
+    await this.store.put(markerName, contentOf(Buffer.from(markerOf(clusterId))))
   }
 
   /** The complete backups, oldest first. */
   async ids(): Promise<string[]> {
-    if ((await this.#clusterId()) === null)
+    if ((await this.clusterId()) === null)
       throw new BackupError(`${this.address} is not a Vivarium backup: it has no ${markerName}`)
+    return this.#manifestIds()
+  }
+
+  async #manifestIds(): Promise<string[]> {
     const names = await this.store.list('backups/')
     return names.flatMap(name => /^backups\/(\w+)\.json\.gz$/.exec(name)?.[1] ?? []).sort()
   }
@@ -90,7 +116,7 @@ export class Repository {
 
   async read(id: string): Promise<Backup> {
     const backup = await this.#readJson(manifestName(id), backupSchema)
-    if (backup.id === id && backup.clusterId === (await this.#clusterId())) return backup
+    if (backup.id === id && backup.clusterId === (await this.clusterId())) return backup
     throw this.damaged(
       manifestName(id),
       `it is the foreign backup ${backup.id} of cluster ${backup.clusterId}`,
@@ -157,9 +183,10 @@ export class Repository {
     return data
   }
 
-  damaged(name: string, problem: string): BackupError {
-    return new BackupError(
-      `${name} in ${this.address} is damaged: ${problem}. Fix: choose another backup with --backup-id, or delete this object and back up again with --check-objects`,
+  damaged(name: string, problem: string): DamagedObjectError {
+    return new DamagedObjectError(
+      `${name} in ${this.address} is damaged: ${problem}`,
+      'choose another backup with --backup-id, or delete this object and back up again with --check-objects',
     )
   }
 }

@@ -14,7 +14,7 @@ import type { Repository } from './repository.ts'
 export type Positions = ReturnType<Awaited<ReturnType<typeof readPositions>>>
 
 /** Replays the coordinators' topics up to the cut. Returns a function that gives the positions of all groups in a topic. */
-export async function readPositions(repository: Repository, backup: Backup) {
+export async function readPositions(repository: Repository, backup: Pick<Backup, 'topics'>) {
   const replay = (name: string, create: () => CoordinatorState) =>
     forEachPartition(partitionsOf(backup.topics.filter(topic => topic.name === name)), async partition => {
       const state = create()

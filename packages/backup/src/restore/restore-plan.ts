@@ -5,11 +5,26 @@ import { restoreRecords } from '@vivarium/kafka-protocol/internal'
 import { BackupError } from '../backup-error.ts'
 import { type Connections, clusterIdOf, repositoryAccess } from '../connections.ts'
 import { monitoringTopics } from '../monitoring-topics.ts'
-import { type Backup, holdsPositions, type SavedTopic, type SavedZnode } from '../repository/format.ts'
+import {
+  type Backup,
+  holdsPositions,
+  offsetsTopic,
+  shareStateTopic,
+  type SavedTopic,
+  type SavedZnode,
+} from '../repository/format.ts'
 import { withLeasedBackup } from '../repository/leases.ts'
 import { type Positions, readPositions } from '../repository/saved-positions.ts'
-import { gateConfig, intentOf, type RestoreMarkers, readRestoreMarkers } from '../restore-markers.ts'
+import {
+  activeMarkers,
+  gateConfig,
+  intentOf,
+  type RestoreMarkers,
+  readRestoreMarkers,
+} from '../restore-markers.ts'
 import { unsavedTopics } from '../take/cut.ts'
+import { DamageReport } from '../verify/damage-report.ts'
+import { inParallel } from '../parallel.ts'
 import { verifyRecords, verifyZnodes } from '../verify/verify-backup.ts'
 import { entitiesAmong, patternOf } from '../znodes/entities.ts'
 import { type ApplicationPlan, planApplications } from './applications.ts'
@@ -20,7 +35,10 @@ export interface RestoreOptions {
   backupId?: string | null
   /** The name for each topic to restore. Default: the whole cluster. */
   topics?: ReadonlyMap<string, string>
+  /** Topics to leave out. Leaving out a topic of the coordinators leaves out the groups' positions that it holds. */
   excludedTopics?: readonly string[]
+  /** Whether to restore only topics and positions, without reading the saved znodes. */
+  skipsZnodes?: boolean
   replicationFactor?: number | null
   /** Overrides for the configuration of all restored topics. */
   configs?: Readonly<Record<string, string>>
@@ -50,12 +68,6 @@ interface TargetState {
   readonly brokerCount: number
 }
 
-/**
- * An operator gives up a restore by deleting its topics. An intent (see restore-markers.ts) may name a topic that
- * was never created and so cannot be deleted. Such a restore counts as abandoned after this time.
- */
-const intentLifetimeMs = 7 * 24 * 3_600_000
-
 /** Checks the cluster and every byte to be restored. Rejects if the restore would overwrite anything. */
 export function planRestore(connections: Connections, options: RestoreOptions): Promise<RestorePlan> {
   return withRestorePlan(connections, options, async plan => plan)
@@ -78,13 +90,16 @@ export async function withRestorePlan<T>(
   const backupId = options.backupId ?? backupToContinue(connections, backupIds, state, options)
   return withLeasedBackup(repositoryAccess(connections), backupId, async backup => {
     const topics = await planTopics(connections, backup, state, options)
-    const isWhole = options.topics === undefined
-    const saved = isWhole ? await verifyZnodes(connections, backup) : await repository.znodesOf(backup)
-    const needed = [
-      ...topics.map(({ source }) => source),
-      ...backup.topics.filter(({ name }) => holdsPositions(name)),
-    ]
-    const oldestMs = await verifyRecords(connections, needed)
+    const isWhole = options.topics === undefined && !options.skipsZnodes
+    const damage = new DamageReport()
+    const saved =
+      (await readZnodes(connections, backup, options).catch(error => damage.addForZnodes(error))) ?? []
+    const oldestMs = await verifyRecords(
+      connections,
+      topics.map(({ source }) => source),
+      damage,
+    )
+    damage.throwIfDamaged()
     for (const plan of topics)
       for (const warning of warningsFor(
         plan,
@@ -109,6 +124,45 @@ export async function withRestorePlan<T>(
   })
 }
 
+/** Reads the saved znodes, and warns about the znodes that the restore will lack. */
+async function readZnodes(
+  connections: Connections,
+  backup: Backup,
+  options: RestoreOptions,
+): Promise<SavedZnode[]> {
+  const { repository, reporter } = connections
+  if (options.skipsZnodes) {
+    reporter.warn(
+      'Users, quotas, ACLs and other znodes are not restored. Check who may access the restored topics',
+    )
+    return []
+  }
+  if (options.topics !== undefined) return repository.znodesOf(backup)
+  for (const path of backup.znodes.excluded)
+    reporter.warn(`Backup ${backup.id} leaves out the znodes in ${path}, because --exclude-znode names them`)
+  return verifyZnodes(connections, backup)
+}
+
+/** Verifies and replays the topics of the coordinators, unless they are excluded. */
+async function readWantedPositions(
+  connections: Connections,
+  backup: Backup,
+  { excludedTopics = [] }: RestoreOptions,
+) {
+  const { repository, reporter } = connections
+  if (excludedTopics.includes(offsetsTopic))
+    reporter.warn('Committed offsets are not restored, so consumers start where auto.offset.reset says')
+  if (excludedTopics.includes(shareStateTopic))
+    reporter.warn(
+      'The progress of share groups is not restored, so they start where share.auto.offset.reset says',
+    )
+  const topics = backup.topics.filter(({ name }) => holdsPositions(name) && !excludedTopics.includes(name))
+  const damage = new DamageReport()
+  await verifyRecords(connections, topics, damage)
+  damage.throwIfDamaged()
+  return readPositions(repository, { topics })
+}
+
 /** Returns the applications' topics in the target cluster that the restore does not write to. */
 function otherTopicsOf({ topics }: TargetState, plans: readonly TopicPlan[]): string[] {
   const restored = new Set(plans.map(({ target }) => target.name))
@@ -125,15 +179,10 @@ function backupToContinue(
   options: RestoreOptions,
 ): string | null {
   const markersOf = (name: string) => [intentOf(name), topics.get(name)?.topicId ?? '']
-  const intents = [...markers.keys()].filter(marker => marker.startsWith(intentOf('')))
-  const relevant = new Set(
-    options.topics === undefined
-      ? [...intents, ...topics.keys().flatMap(markersOf)]
-      : options.topics.values().flatMap(markersOf),
-  ).difference(new Set(options.excludedTopics?.flatMap(markersOf)))
-  for (const intent of intents)
-    if (cluster.clock.wallMs() - markers.get(intent)!.writtenMs > intentLifetimeMs) relevant.delete(intent)
-  const started = new Set(Array.from(relevant, marker => markers.get(marker)?.backupId))
+  const active = activeMarkers(markers, topics.values(), cluster.clock.wallMs())
+  const selected = new Set(options.topics?.values().flatMap(markersOf) ?? active.keys())
+  const relevant = selected.difference(new Set(options.excludedTopics?.flatMap(markersOf)))
+  const started = new Set(Array.from(relevant, marker => active.get(marker)?.backupId))
   const [id, ...others] = backupIds.filter(id => started.has(id))
   if (id === undefined) return null
   if (others.length > 0)
@@ -161,7 +210,7 @@ function selectTopics(
     if (names?.has(name)) throw new BackupError(`${problem}. Fix: choose an earlier backup with --backup-id`)
     if (names === undefined || holdsPositions(name)) reporter.warn(problem)
   }
-  for (const name of [...(names?.keys() ?? []), ...excludedTopics])
+  for (const name of [...(names?.keys() ?? []), ...excludedTopics.filter(name => !holdsPositions(name))])
     if (!saved.has(name) && !backup.skipped.some(topic => topic.name === name))
       throw new BackupError(`Backup ${backup.id} has no topic ${name} to restore`)
   return [...saved.values()].flatMap(source => {
@@ -176,10 +225,10 @@ async function planTopics(
   state: TargetState,
   options: RestoreOptions,
 ): Promise<TopicPlan[]> {
-  const { cluster, repository, reporter } = connections
+  const { cluster, reporter } = connections
   const admin = new Admin(cluster)
   const selected = selectTopics(connections, backup, options)
-  const positionsOf = await readPositions(repository, backup)
+  const positionsOf = await readWantedPositions(connections, backup, options)
   const groups = await admin.listGroups()
   const activeGroups = new Set(
     groups.filter(({ state }) => state !== 'Empty' && state !== 'Dead').map(({ groupId }) => groupId),
@@ -210,11 +259,22 @@ async function planTopics(
     for (const { groupId } of [...(name === source.name ? positions.commits : []), ...positions.shares])
       if (!isComplete && activeGroups.has(groupId))
         conflicts.add(`Group ${groupId} has members. Fix: stop them until the restore is complete`)
-    plans.push({ source, action, positions, target: targetOf(source, name, options, state.brokerCount) })
+    const target = targetOf(source, name, options, state.brokerCount)
+    const replicaCount = found?.partitions[0]?.replicas.length ?? target.replicationFactor
+    if (replicaCount < target.replicationFactor)
+      reporter.warn(
+        `Topic ${name} exists with replication factor ${replicaCount} instead of ${target.replicationFactor}, which a restore does not change. To get more replicas, delete the topic first, or reassign it afterwards`,
+      )
+    plans.push({ source, action, positions, target })
   }
   if (conflicts.size > 0) throw new BackupError(['Nothing was restored.', ...conflicts].join('\n'))
   const created = plans.filter(({ action }) => action === 'create').map(({ target }) => target)
   await admin.createTopics(created, { validateOnly: true })
+  await inParallel(
+    plans.filter(({ action }) => action !== 'create'),
+    ({ target }) =>
+      admin.alterConfigs({ type: 'topic', name: target.name }, target.configs, { validateOnly: true }),
+  )
   return plans
 }
 

@@ -24,7 +24,7 @@ import {
   type SavedTopic,
   type TombstoneRetention,
 } from '../repository/format.ts'
-import { gateConfig, intentOf, type RestoreMarkers } from '../restore-markers.ts'
+import { activeMarkers, backupIdsOf, gateConfig, intentOf, type RestoreMarkers } from '../restore-markers.ts'
 import { ifMissing } from '../znodes/paths.ts'
 import { readTombstoneRetention } from './tombstones.ts'
 
@@ -67,7 +67,8 @@ export function takeCut(connections: Connections, selection: Selection): Promise
     const timeMs = Math.floor(clock.wallMs())
     const all = await new Admin(cluster).describeTopics()
     const moves = await new Admin(cluster).listPartitionReassignments()
-    const { saved, skipped, backupsInUse } = await selectTopics(cluster, all, selection)
+    const { saved, skipped } = await selectTopics(cluster, all, selection)
+    const backupsInUse = backupIdsOf(activeMarkers(selection.restores, all, timeMs))
     const tombstones = await readTombstoneRetention(connections, saved)
 
     const askedMs = clock.monotonicMs()
@@ -134,11 +135,9 @@ async function selectTopics(
   )
   const saved: (TopicInfo & Pick<SavedTopic, 'configs' | 'retention'>)[] = []
   const skipped: Cut['skipped'] = []
-  const backupsInUse = new Set<string>()
   for (const topic of candidates) {
     const { name, topicId } = topic
     const origin = restores.get(topicId) ?? restores.get(intentOf(name))
-    if (restores.has(topicId)) backupsInUse.add(restores.get(topicId)!.backupId)
     if (isExcluded(name)) {
       skipped.push({ name, reason: '--exclude-topic names it' })
       continue
@@ -154,7 +153,7 @@ async function selectTopics(
       skipped.push({ name, reason: `its restore from backup ${origin.backupId} was not finished` })
     else saved.push({ ...topic, configs, retention })
   }
-  return { saved, skipped, backupsInUse }
+  return { saved, skipped }
 }
 
 /** Asks all leaders in one round trip. It does not retry, because commits may be paused. */

@@ -20,6 +20,7 @@ import { manifestName } from '../repository/object-names.ts'
 import { expiredAmong, type PruningRule, prune, removeObjects, sweep } from '../repository/prune.ts'
 import { readRestoreMarkers } from '../restore-markers.ts'
 import { isSaved } from '../znodes/kafka-znodes.ts'
+import { ifDenied } from '../znodes/paths.ts'
 import { ClusterCopy } from './cluster-copy.ts'
 
 const maxRounds = 40
@@ -53,6 +54,8 @@ export async function takeBackup(
   const earlierIds = await repository.ids()
   const previous = earlierIds.length === 0 ? null : await repository.read(earlierIds.at(-1)!)
   checkClock(previous, cluster.clock.wallMs())
+  if (previous === null) await warnOfEmptyPlace(connections)
+  await warnOfUnknownZnodes(connections, options)
 
   const generation = await Generation.open(repository, previous)
   const copy = new ClusterCopy(connections, generation, previous)
@@ -85,6 +88,10 @@ export async function takeBackup(
     )
   await repository.commit(backup)
   for (const { name, reason } of skipped) reporter.warn(`Topic ${name} is left out, because ${reason}`)
+  for (const id of cut.backupsInUse)
+    reporter.warn(
+      `A restore from backup ${id} is unfinished, so this backup lacks the data that is not restored yet`,
+    )
   await createAdminZnode(connections, chroot + lastBackupPath)
   const { mtime } = await zk.retry(() => zk.setData(chroot + lastBackupPath, String(timeMs)))
 
@@ -142,6 +149,26 @@ async function copyUntilConsistent(
       znodes = await saveZnodes()
       znodesSavedMs = cluster.clock.monotonicMs()
     }
+  }
+}
+
+/** If a file system is not mounted, its mount point looks like a new place, and the backup lands on the local disk. */
+async function warnOfEmptyPlace({ zk, chroot, repository, reporter }: Connections): Promise<void> {
+  const stat = await zk.retry(() => zk.exists(chroot + lastBackupPath))
+  if (stat === null) return
+  reporter.warn(
+    `${repository.address} has no backup, although this cluster was backed up at ${new Date(Number(stat.mtime)).toISOString()}. If you expected earlier backups there, check the path, and that its file system is mounted`,
+  )
+}
+
+/** A mistyped path would put the znodes into the backup that the operator wants to keep out of it. */
+async function warnOfUnknownZnodes(
+  { zk, reporter }: Connections,
+  { excludedZnodes = [] }: BackupOptions,
+): Promise<void> {
+  for (const path of excludedZnodes) {
+    const isMissing = await zk.retry(async () => (await zk.exists(path)) === null).catch(ifDenied)
+    if (isMissing) reporter.warn(`--exclude-znode ${path} matches no znode. The path must include any chroot`)
   }
 }
 

@@ -9,7 +9,7 @@ import { ZnodeError } from '@vivarium/broker/internal'
 import { pathProblem } from '@vivarium/zookeeper-protocol'
 import { BackupError } from '../backup-error.ts'
 import { scanBatches } from '../batches.ts'
-import { download, forEachPartition } from '../repository/downloads.ts'
+import { forEachPartition, groupsOf } from '../repository/downloads.ts'
 import {
   type Backup,
   partitionsOf,
@@ -23,14 +23,17 @@ import { type RepositoryAccess, withLeasedBackup } from '../repository/leases.ts
 import { segmentName, znodesName } from '../repository/object-names.ts'
 import { readPositions } from '../repository/saved-positions.ts'
 import { entitiesAmong, mergeEntity } from '../znodes/entities.ts'
+import { DamageReport } from './damage-report.ts'
 
 type Reading = Pick<RepositoryAccess, 'repository' | 'reporter'>
 
-/** Verifies a backup, or the newest backup. Rejects with the name of the first damaged object. */
+/** Verifies a backup, or the newest backup. Rejects with the names of the damaged objects. */
 export function verifyBackup(access: RepositoryAccess, backupId: string | null): Promise<Backup> {
   return withLeasedBackup(access, backupId, async backup => {
-    await verifyZnodes(access, backup)
-    await verifyRecords(access, backup.topics)
+    const damage = new DamageReport()
+    await verifyZnodes(access, backup).catch(error => damage.addForZnodes(error))
+    await verifyRecords(access, backup.topics, damage)
+    damage.throwIfDamaged()
     await readPositions(access.repository, backup)
     return backup
   })
@@ -49,35 +52,46 @@ export async function verifyZnodes({ repository, reporter }: Reading, backup: Ba
   } catch (error) {
     if (!(error instanceof ZnodeError)) throw error
     throw new BackupError(
-      `Backup ${backup.id} cannot be restored as a whole, because ${error.message}. Fix: correct that znode and back up again, or restore with --topic`,
+      `Backup ${backup.id} cannot be restored as a whole, because ${error.message}. Fix: correct that znode and back up again, or restore with --topic or --skip-znodes`,
     )
   }
   return znodes
 }
 
-/** Reads every batch of some topics. Returns the timestamp of each topic's oldest segment, by which retention judges. */
+/**
+ * Reads every batch of some topics, and adds the damaged objects to `damage`. Returns the timestamp of each topic's
+ * oldest segment, by which retention judges.
+ */
 export async function verifyRecords(
   { repository, reporter }: Reading,
   topics: readonly SavedTopic[],
+  damage: DamageReport,
 ): Promise<Map<string, number>> {
   const partitions = partitionsOf(topics)
   const onBytes = reporter.progress('Verified', sizeOf(partitions))
   const oldestMs = new Map<string, number>()
+  const verifySegment = async (partition: SavedPartition, segment: SavedSegment, offset: number) => {
+    const bytes = await repository.batchesOf(partition, segment)
+    const problem = problemOf(partition, segment, bytes, offset)
+    if (problem !== null) throw repository.damaged(segmentName(partition, segment), problem)
+    const { topic } = partition
+    const { maxTimestampMs } = segment
+    if (maxTimestampMs >= 0)
+      oldestMs.set(topic, Math.min(maxTimestampMs, oldestMs.get(topic) ?? maxTimestampMs))
+    onBytes(bytes.length)
+  }
   await forEachPartition(partitions, async partition => {
+    const noteDamage = (error: unknown) => damage.addForTopic(partition.topic, error)
+    const segments = (await repository.segmentsOf(partition).catch(noteDamage)) ?? []
     let offset = partition.startOffset
-    for await (const group of download(repository, partition, await repository.segmentsOf(partition)))
-      for (const { segment, bytes } of group) {
-        const problem = problemOf(partition, segment, bytes, offset)
-        if (problem !== null) throw repository.damaged(segmentName(partition, segment), problem)
+    for (const group of groupsOf(segments)) {
+      const checks: Promise<void>[] = []
+      for (const segment of group) {
+        checks.push(verifySegment(partition, segment, offset).catch(noteDamage))
         offset = segment.endOffset
-        const { maxTimestampMs } = segment
-        if (maxTimestampMs >= 0)
-          oldestMs.set(
-            partition.topic,
-            Math.min(maxTimestampMs, oldestMs.get(partition.topic) ?? maxTimestampMs),
-          )
-        onBytes(bytes.length)
       }
+      await Promise.all(checks)
+    }
   })
   return oldestMs
 }

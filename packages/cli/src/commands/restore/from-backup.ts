@@ -13,6 +13,10 @@ export const backupOptions = {
   ...ensembleOptions,
   'backup-id': { argument: '<id>', about: 'The backup to restore.', default: 'the newest' },
   'skip-topic': { argument: '<topic>', about: 'Leave out this topic of the backup.', isRepeatable: true },
+  'skip-znodes': {
+    about: 'Leave out the users, quotas, ACLs and other znodes of the backup.',
+    yieldsAbbreviations: true,
+  },
   'topic-config': {
     argument: '<key=value>',
     about: 'Override a configuration of the backup’s topics.',
@@ -35,6 +39,7 @@ export async function restoreFromBackup(options: Options, io: CommandIo, out: Ou
     ...(sources.length > 0 && { topics: new Map(sources.map((name, at) => [name, targets[at]!])) }),
     backupId: options.filled('backup-id'),
     excludedTopics: listOf('skip-topic'),
+    skipsZnodes: options.has('skip-znodes'),
     replicationFactor: options.integer('replication-factor', { min: 1, max: 32_767 }),
     configs: Object.fromEntries(options.values('topic-config').flatMap(keyValues)),
   }

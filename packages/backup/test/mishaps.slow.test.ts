@@ -1,0 +1,113 @@
+// Recovery when more than the cluster has gone wrong: the repository is damaged, full or not mounted, or the target differs.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Producer } from '@vivarium/kafka-client'
+import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
+import { at, create, write } from '../../test-support/src/simulation/stage-topic.ts'
+import { markerName, planRestore } from '../src/internal.ts'
+import { beforeRequests, restored } from './support.ts'
+
+/** Returns a cluster with three records in the topic `t`, and a committed offset. */
+async function filled(brokers = 1): Promise<Stage> {
+  const site = await stage({ brokers })
+  await create(site)
+  await write(site, 3)
+  await site.run(site.admin.alterConsumerGroupOffsets('g', [at(2)]))
+  return site
+}
+
+function loseObjects({ store }: Stage, pattern: RegExp): void {
+  for (const name of store.objects.keys()) if (pattern.test(name)) store.objects.delete(name)
+}
+
+test('one verification names all damaged objects, and its advice restores the intact topics', async () => {
+  const source = await filled()
+  await source.run(source.admin.createTopics([{ name: 'lost', partitions: 1 }]))
+  for (const value of ['first', 'second']) {
+    await source.run(new Producer(source.cluster).send([{ topic: 'lost', value }]))
+    await source.backUp()
+  }
+  loseObjects(source, /\/(lost|__consumer_offsets|znodes)\./)
+  const advice = /4 objects .* --skip-znodes --skip-topic __consumer_offsets,lost/s
+  await assert.rejects(source.verify(), advice)
+  const target = await stage({ seed: 2, brokers: 1, from: source })
+  await assert.rejects(target.restore(), /--skip-topic __consumer_offsets/)
+  await target.restore({ excludedTopics: ['__consumer_offsets', 'lost'], skipsZnodes: true })
+  assert.deepEqual(await target.read('t'), await source.read('t'))
+  assert.match(target.warnings.join(), /Committed offsets are not restored/)
+  assert.match(target.warnings.join(), /ACLs.* are not restored/)
+})
+
+test('the advice for a missing or damaged marker makes the repository usable again', async () => {
+  const site = await filled()
+  const { objects } = site.store
+  await site.backUp()
+  const marker = String(objects.get(markerName))
+  const hasMarker = (error: Error) => error.message.endsWith(marker)
+  for (const damage of [() => objects.delete(markerName), () => objects.set(markerName, Buffer.from('{'))]) {
+    damage()
+    await assert.rejects(site.verify(), hasMarker)
+    await assert.rejects(site.backUp(), hasMarker)
+  }
+})
+
+test('a backup warns if the earlier backups are not in its place, as when a file system is not mounted', async () => {
+  const site = await filled()
+  await site.backUp()
+  await site.backUp()
+  assert.equal(site.warnings.length, 0)
+  site.store.objects.clear()
+  await site.backUp()
+  assert.match(site.warnings.join(), /has no backup, although this cluster was backed up at .* mounted/)
+})
+
+test('a backup reports an excluded znode that does not exist, and a restore reports the excluded znodes', async () => {
+  const source = await filled()
+  await source.backUp({ excludedZnodes: ['/config/users', '/secrest'] })
+  assert.equal(source.warnings.length, 1)
+  assert.match(source.warnings[0]!, /--exclude-znode \/secrest matches no znode/)
+  const target = await restored(source, { brokers: 1 })
+  assert.match(target.warnings.join(), /leaves out the znodes in \/config\/users/)
+})
+
+test('a restore that failed before it created its topic keeps its backup over a weekend', async () => {
+  const site = await filled()
+  const expected = await site.read('t')
+  await site.backUp()
+  await site.run(site.admin.deleteTopics(['t']))
+  await site.world.pass(2_000)
+  let creations = 0
+  beforeRequests(site, api => {
+    // The first request only validates the topic.
+    if (api === 'CreateTopics' && ++creations === 2) throw new Error('interrupted')
+  })
+  await assert.rejects(site.restore(), /interrupted/)
+  // The lease of the restore expires after a day.
+  loseObjects(site, /^lease\./)
+  assert.deepEqual((await site.backUp({ isExpired: () => true })).pruned, [])
+  assert.match(site.warnings.join(), /restore from backup \w+ is unfinished/)
+  await site.restore()
+  assert.deepEqual(await site.read('t'), expected)
+})
+
+test('the plan checks the replicas and the configuration of an empty topic that a client has created', async () => {
+  const source = await filled(2)
+  await source.backUp()
+  const target = await stage({ seed: 2, brokers: 2, from: source })
+  await target.run(target.admin.createTopics([{ name: 't', partitions: 1, replicationFactor: 1 }]))
+  const plan = (configs = {}) => target.run(planRestore(target.connections, { configs }))
+  await plan()
+  assert.match(target.warnings.join(), /Topic t exists with replication factor 1 instead of 2/)
+  await assert.rejects(plan({ 'retention.ms': 'forever' }), /retention.ms/)
+})
+
+test('the progress of share groups can be skipped in a cluster without share groups', async () => {
+  const source = await filled()
+  await source.run(source.admin.alterShareGroupOffsets('packers', [at(1)]))
+  await source.backUp()
+  const settings = { 'group.coordinator.rebalance.protocols': 'classic' }
+  const target = await stage({ seed: 2, brokers: 1, from: source, settings })
+  await target.restore({ excludedTopics: ['__share_group_state'] })
+  assert.deepEqual(await target.read('t'), await source.read('t'))
+  assert.equal((await target.run(target.admin.listConsumerGroupOffsets('g')))[0]?.offset, 2)
+})
