@@ -44,9 +44,11 @@ export function createAdminZnode({ zk, chroot }: Connections, path: string, data
   return zk.retry(async () => zk.createRecursive(path, data, (await zk.getAcl(`${chroot}/admin`)).acl))
 }
 
-interface ClusterLock extends AsyncDisposable {
+export interface ClusterLock extends AsyncDisposable {
   /** Rejects if the lock has been lost with the ZooKeeper session. */
   check(): Promise<void>
+  /** Reads the clock of ZooKeeper's leader, which stamps every write. */
+  ensembleTimeMs(): Promise<number>
 }
 
 /** Allows one backup or restore of a cluster at a time. */
@@ -66,6 +68,10 @@ export async function lockCluster(connections: Connections): Promise<ClusterLock
         throw new BackupError(
           'The ZooKeeper session has expired, and with it the lock. Fix: run the command again',
         )
+    },
+    async ensembleTimeMs() {
+      const { mtime } = await zk.retry(() => zk.setData(path, ''))
+      return Number(mtime)
     },
     [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
   }

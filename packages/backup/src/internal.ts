@@ -13,7 +13,7 @@ export {
   timeOfBackup,
 } from './repository/format.ts'
 export { markerName } from './repository/object-names.ts'
-export { expiringNext, type PruningRule } from './repository/prune.ts'
+export { expiredAmong, expiringNext, type PruningRule } from './repository/prune.ts'
 export { Repository } from './repository/repository.ts'
 export { restoreBackup } from './restore/restore-backup.ts'
 export {
@@ -22,6 +22,7 @@ export {
   type RestorePlan,
   withRestorePlan,
 } from './restore/restore-plan.ts'
+export { pruneBackups } from './take/expire-backups.ts'
 export { type BackupOptions, takeBackup } from './take/take-backup.ts'
 export { compareWithCluster, type TopicComparison } from './verify/compare.ts'
 export { verifyBackup } from './verify/verify-backup.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
 import { at, create, write } from '../../test-support/src/simulation/stage-topic.ts'
-import { repositoryAccess, verifyBackup } from '../src/internal.ts'
+import { pruneBackups, repositoryAccess, verifyBackup } from '../src/internal.ts'
 import { partitionsOf } from '../src/repository/format.ts'
 import { listLeases, withLeasedBackup } from '../src/repository/leases.ts'
 import {
@@ -126,4 +126,17 @@ test('a clock that is a year ahead prunes nothing, and the advice lets backups c
   await backUp()
   await site.verify(id)
   await assertOnlyNeededObjects(site)
+})
+
+test('a place that is too full for a backup can be pruned, but only through its own cluster', async () => {
+  const { site, id } = await withObsoleteBackup()
+  await site.backUp()
+  site.store.faultOf = operation => (operation === 'put' ? 'refused' : null)
+  await assert.rejects(site.backUp(keepNone), /does not answer/)
+  const other = await stage({ seed: 2, brokers: 1, from: site })
+  const pruneAll = ({ run, connections }: Stage) => run(pruneBackups(connections, () => true))
+  await assert.rejects(pruneAll(other), /connect to the cluster that was backed up/)
+  assert.deepEqual(await pruneAll(site), [id])
+  await assertOnlyNeededObjects(site)
+  await site.verify()
 })

@@ -17,16 +17,15 @@ import {
 import { type Backup, backupIdAt, formatVersion, partitionsOf } from '../repository/format.ts'
 import { Generation } from '../repository/generation.ts'
 import { manifestName } from '../repository/object-names.ts'
-import { expiredAmong, type PruningRule, prune, removeObjects, sweep } from '../repository/prune.ts'
+import { type PruningRule, prune, removeObjects, sweep } from '../repository/prune.ts'
 import { readRestoreMarkers } from '../restore-markers.ts'
 import { isSaved } from '../znodes/kafka-znodes.ts'
 import { ifDenied } from '../znodes/paths.ts'
+import { selectExpired } from './expire-backups.ts'
 import { ClusterCopy } from './cluster-copy.ts'
 
 const maxRounds = 40
 const maxZnodesAgeMs = 60_000
-/** A backup prunes nothing if its clock is further ahead of ZooKeeper's clock than this. */
-const maxClockLeadMs = 24 * 3_600_000
 /** Slightly less than a day, so that every daily backup checks its objects. */
 const objectCheckIntervalMs = 23 * 3_600_000
 /** Up to this many segments, or a few for each partition, a listing adds little to the cost of a backup. */
@@ -93,22 +92,12 @@ export async function takeBackup(
       `A restore from backup ${id} is unfinished, so this backup lacks the data that is not restored yet`,
     )
   await createAdminZnode(connections, chroot + lastBackupPath)
-  const { mtime } = await zk.retry(() => zk.setData(chroot + lastBackupPath, String(timeMs)))
+  await zk.retry(() => zk.setData(chroot + lastBackupPath, String(timeMs)))
 
-  const expired = new Set(options.isExpired === undefined ? [] : expiredAmong(earlierIds, options.isExpired))
-  // To a clock that has jumped ahead, all earlier backups look expired.
-  if (expired.size > 0 && timeMs - Number(mtime) > maxClockLeadMs) {
-    expired.clear()
-    reporter.warn(
-      `No backup is pruned, because this machine's clock shows ${new Date(timeMs).toISOString()}, but ZooKeeper's clock shows ${new Date(Number(mtime)).toISOString()}. Fix: correct the clock that is wrong`,
-    )
-  }
-  for (const id of cut.backupsInUse)
-    if (expired.delete(id))
-      reporter.warn(
-        `Backup ${id} is not pruned, because an unfinished restore needs it. Fix: repeat that restore, or delete its topics`,
-      )
-  const pruned = await prune(pruning, [...earlierIds, backup.id], [...expired])
+  const ids = [...earlierIds, backup.id]
+  const { isExpired = () => false } = options
+  const expired = await selectExpired(connections, lock, { ids, isExpired, backupsInUse: cut.backupsInUse })
+  const pruned = await prune(pruning, ids, expired)
   if (objects !== null) await sweep(pruning, objects)
   return { backup, copiedBytes: copy.copiedBytes, pruned }
 }

@@ -124,6 +124,10 @@ export function explain(error: Error): never {
     error instanceof AssertionError
   )
     throw error
+  if (['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? ''))
+    throw new ToolError(
+      `${error.message}. Fix: enlarge the disk, or remove old backups with vivarium backup --prune-only`,
+    )
   const isDenied = error instanceof ZooKeeperError && error.code === errorCode.NOAUTH
   const fix = '. Fix: use credentials with all permissions on this znode, or back up with --exclude-znode'
   throw new ToolError(error.message + (isDenied ? fix : ''))

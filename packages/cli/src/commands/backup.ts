@@ -3,6 +3,8 @@ import {
   type Backup,
   BackupError,
   compareWithCluster,
+  expiredAmong,
+  pruneBackups,
   expiringNext,
   holdsPositions,
   type PruningRule,
@@ -62,6 +64,10 @@ const spec = {
       about:
         'Afterwards, prune backups older than this, such as 30d or 6mo, unless --keep-last keeps them. Here, 6m means 6mo.',
     },
+    'prune-only': {
+      about: 'Prune without taking a backup, for example when the disk is full.',
+      yieldsAbbreviations: true,
+    },
     'exclude-znode': { argument: '<path>', about: 'Leave out this subtree.', isRepeatable: true },
     'exclude-topic': {
       argument: '<topic>',
@@ -91,12 +97,13 @@ export const run = tool<keyof typeof spec.options>(spec, (options, io, out) => {
   const [forVerify] = options.among(['backup-id', 'compare'])
   if (forVerify !== undefined && action !== 'verify')
     throw new UsageError(`--${forVerify} is only for verify`)
-  const [forBackup] = options.among(['exclude-topic', 'check-objects'])
+  const [forBackup] = options.among(['exclude-topic', 'check-objects', 'prune-only'])
   if (forBackup !== undefined && action !== undefined)
     throw new UsageError(`${action} takes no --${forBackup}`)
   if (action !== undefined && options.has('dry-run'))
     throw new UsageError(`${action} changes nothing, so it takes no --dry-run`)
   refuseMistypedAction(options)
+  if (options.has('prune-only')) return pruneOnly(options, io, out).catch(explain)
   return { list, verify, backUp }[action ?? 'backUp'](options, io, out).catch(explain)
 })
 
@@ -221,12 +228,43 @@ function describeComparison({
   return `  ${topic}: ${summary}${configs}\n${mismatches.map(mismatch => `    ${mismatch}\n`).join('')}`
 }
 
-async function backUp(options: Given<typeof spec>, io: CommandIo, out: Output): Promise<number> {
+function pruningRuleOf(options: Given<typeof spec>, out: Output): PruningRule {
   const count = options.integer('keep-last', { min: 1 })
   const age = options.value('keep-within')
   const oldestMs = age === null ? Number.POSITIVE_INFINITY : oldestKeptMs(age, out)
-  const isExpired: PruningRule = ({ timeMs }, newerCount) =>
+  return ({ timeMs }, newerCount) =>
     (count ?? age) !== null && newerCount >= (count ?? 0) && timeMs < oldestMs
+}
+
+function printExpiring(ids: readonly string[], out: Output): void {
+  for (const id of ids) out.result({ id, isDryRun: true }, `Would prune backup ${id}.\n`)
+  if (ids.length === 0) out.text('No backup would be pruned.\n')
+  out.notice(dryRunNotice)
+}
+
+async function pruneOnly(options: Given<typeof spec>, io: CommandIo, out: Output): Promise<number> {
+  if (options.among(['keep-last', 'keep-within']).length === 0)
+    throw new UsageError('--prune-only needs --keep-last or --keep-within')
+  const [forBackup] = options.among(['exclude-topic', 'exclude-znode', 'check-objects'])
+  if (forBackup !== undefined) throw new UsageError(`--prune-only takes no --${forBackup}`)
+  const isExpired = pruningRuleOf(options, out)
+  if (isDryRun(options)) {
+    const repository = await openRepository(options, reporterOn(io).warn)
+    const earlierIds = (await repository.ids()).slice(0, -1)
+    printExpiring(expiredAmong(earlierIds, isExpired).reverse(), out)
+    return 0
+  }
+  await using connections = await connect(options, io)
+  // Pruning writes a manifest back if a reader has just leased it.
+  process.umask(0o077)
+  const pruned = await pruneBackups(connections, isExpired)
+  for (const id of pruned) out.result({ id, isDryRun: false }, `Pruned backup ${id}.\n`)
+  if (pruned.length === 0) out.text('No backup was pruned.\n')
+  return 0
+}
+
+async function backUp(options: Given<typeof spec>, io: CommandIo, out: Output): Promise<number> {
+  const isExpired = pruningRuleOf(options, out)
   const excludedZnodes = options.values('exclude-znode')
   for (const path of excludedZnodes)
     if (pathProblem(path) !== null) throw new UsageError(`--exclude-znode ${path}: ${pathProblem(path)}`)
@@ -237,10 +275,7 @@ async function backUp(options: Given<typeof spec>, io: CommandIo, out: Output): 
         `--exclude-topic takes the name of a topic, or a prefix followed by *, not ${pattern}`,
       )
   if (isDryRun(options)) {
-    const expiring = await expiringNext(await openRepository(options, reporterOn(io).warn), isExpired)
-    for (const id of expiring) out.result({ id, isDryRun: true }, `Would prune backup ${id}.\n`)
-    if (expiring.length === 0) out.text('No backup would be pruned.\n')
-    out.notice(dryRunNotice)
+    printExpiring(await expiringNext(await openRepository(options, reporterOn(io).warn), isExpired), out)
     return 0
   }
   await using connections = await connect(options, io)

@@ -428,3 +428,17 @@ test('a comparison with a cluster that has none of the saved topics fails', asyn
   assert.match(stdout, /is intact, but the cluster has none of its topics/)
   assert.equal(exitCode, 1)
 })
+
+test('--prune-only prunes the backups that its dry run lists, and takes no backup', async () => {
+  await using site = await open()
+  const directory = join(folder, 'prune-only')
+  const run = (line = '') => site.run('backup', directory, line)
+  for (let count = 0; count < 3; count++) ok(await run())
+  const manifests = async () => (await readdir(join(directory, 'backups'))).sort()
+  const [oldest, ...newer] = await manifests()
+  const id = basename(oldest!, '.json.gz')
+  assert.match((await run('--prune-only')).stderr, /needs --keep-last or --keep-within/)
+  assert.equal(ok(await run('--prune-only --keep-last 2 --dry-run')), `Would prune backup ${id}.\n`)
+  assert.equal(ok(await run('--prune-only --keep-last 2')), `Pruned backup ${id}.\n`)
+  assert.deepEqual(await manifests(), newer)
+})

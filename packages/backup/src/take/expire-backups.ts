@@ -1,0 +1,69 @@
+// Applies a pruning rule, after a backup or alone. This file decides which backups may go, and prune.ts removes them.
+import { Admin } from '@vivarium/kafka-client'
+import { BackupError } from '../backup-error.ts'
+import {
+  type ClusterLock,
+  type Connections,
+  clusterIdOf,
+  lockCluster,
+  repositoryAccess,
+} from '../connections.ts'
+import { expiredAmong, type PruningRule, prune, sweep } from '../repository/prune.ts'
+import { activeMarkers, backupIdsOf, readRestoreMarkers } from '../restore-markers.ts'
+
+/** Nothing is pruned if this machine's clock is further ahead of ZooKeeper's clock than this. */
+const maxClockLeadMs = 24 * 3_600_000
+
+/**
+ * Prunes without taking a backup, and returns the ids of the pruned backups, newest first. It writes no new object,
+ * so it also works when the place is too full for another backup.
+ */
+export async function pruneBackups(connections: Connections, isExpired: PruningRule): Promise<string[]> {
+  const { cluster, repository } = connections
+  const clusterId = await clusterIdOf(connections)
+  await using lock = await lockCluster(connections)
+  const newest = await repository.read(await repository.resolveId(null))
+  // The lock of another cluster would not exclude a running backup.
+  if (newest.clusterId !== clusterId)
+    throw new BackupError(
+      `${repository.address} has the backups of cluster ${newest.clusterId}, and this is ${clusterId}. Fix: connect to the cluster that was backed up`,
+    )
+  const ids = await repository.ids()
+  const markers = await readRestoreMarkers(connections)
+  const topics = await new Admin(cluster).describeTopics()
+  const backupsInUse = backupIdsOf(activeMarkers(markers, topics, cluster.clock.wallMs()))
+  const expired = await selectExpired(connections, lock, { ids, isExpired, backupsInUse })
+  const pruning = { ...repositoryAccess(connections), checkLock: lock.check }
+  const pruned = await prune(pruning, ids, expired)
+  await sweep(pruning, await repository.listObjects())
+  return pruned
+}
+
+/** Returns the backups that have expired and are safe to remove. `ids` lists all backups, oldest first. */
+export async function selectExpired(
+  { cluster, reporter }: Connections,
+  lock: ClusterLock,
+  {
+    ids,
+    isExpired,
+    backupsInUse,
+  }: { ids: readonly string[]; isExpired: PruningRule; backupsInUse: ReadonlySet<string> },
+): Promise<string[]> {
+  const expired = new Set(expiredAmong(ids.slice(0, -1), isExpired))
+  if (expired.size === 0) return []
+  // To a clock that has jumped ahead, all earlier backups look expired.
+  const nowMs = cluster.clock.wallMs()
+  const ensembleMs = await lock.ensembleTimeMs()
+  if (nowMs - ensembleMs > maxClockLeadMs) {
+    reporter.warn(
+      `No backup is pruned, because this machine's clock shows ${new Date(nowMs).toISOString()}, but ZooKeeper's clock shows ${new Date(ensembleMs).toISOString()}. Fix: correct the clock that is wrong`,
+    )
+    return []
+  }
+  for (const id of backupsInUse)
+    if (expired.delete(id))
+      reporter.warn(
+        `Backup ${id} is not pruned, because an unfinished restore needs it. Fix: repeat that restore, or delete its topics`,
+      )
+  return [...expired]
+}
