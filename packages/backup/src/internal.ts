@@ -25,6 +25,7 @@ export {
 export { pruneBackups } from './take/expire-backups.ts'
 export { type BackupOptions, takeBackup } from './take/take-backup.ts'
 export { compareWithCluster, type TopicComparison } from './verify/compare.ts'
+export { compareMetadata, type ItemComparison } from './verify/compare-metadata.ts'
 export { verifyBackup } from './verify/verify-backup.ts'
 export { isSaved, kindOf } from './znodes/kafka-znodes.ts'
 export { isWithin } from './znodes/paths.ts'

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { Producer } from '@vivarium/kafka-client'
 import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
 import { at, create, write } from '../../test-support/src/simulation/stage-topic.ts'
-import { markerName, planRestore } from '../src/internal.ts'
+import { compareMetadata, markerName, planRestore } from '../src/internal.ts'
 import { beforeRequests, restored } from './support.ts'
 
 /** Returns a cluster with three records in the topic `t`, and a committed offset. */
@@ -104,10 +104,14 @@ test('the plan checks the replicas and the configuration of an empty topic that 
 test('the progress of share groups can be skipped in a cluster without share groups', async () => {
   const source = await filled()
   await source.run(source.admin.alterShareGroupOffsets('packers', [at(1)]))
-  await source.backUp()
+  const { backup } = await source.backUp()
   const settings = { 'group.coordinator.rebalance.protocols': 'classic' }
   const target = await stage({ seed: 2, brokers: 1, from: source, settings })
   await target.restore({ excludedTopics: ['__share_group_state'] })
   assert.deepEqual(await target.read('t'), await source.read('t'))
-  assert.equal((await target.run(target.admin.listConsumerGroupOffsets('g')))[0]?.offset, 2)
+  const { offsets } = await target.run(compareMetadata(target.connections, backup))
+  assert.deepEqual(offsets, {
+    equalCount: 1,
+    differences: ['group "packers" in t-0: missing in the cluster'],
+  })
 })

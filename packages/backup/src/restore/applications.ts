@@ -28,17 +28,17 @@ export interface ApplicationPlan {
   skippedChroots: string[]
 }
 
-export async function planApplications(
+/** Selects the saved znodes that belong to applications, and not to this or another Kafka cluster. */
+export async function selectApplicationZnodes(
   connections: Connections,
   backup: Backup,
   znodes: readonly SavedZnode[],
-): Promise<ApplicationPlan> {
-  const { zk, chroot, reporter } = connections
+): Promise<{ selected: SavedZnode[]; neighbours: string[] }> {
+  const { chroot, reporter } = connections
   const candidates = znodes.filter(
     ({ path }) => path !== '/' && kindOf(path, backup.chroot) === 'application',
   )
   const neighbours = await findNeighbours(connections, znodes)
-  const plan: ApplicationPlan = { missing: [], existing: [], skippedChroots: neighbours }
   const belongsTo = (neighbour: string, path: string) => {
     // A cluster without a chroot shares the root with applications, and a chroot may contain the restored chroot.
     const isShared =
@@ -46,11 +46,27 @@ export async function planApplications(
     if (!isShared) return isWithin(path, neighbour)
     return kindOf(path, neighbour) !== 'application' || isWithin(path, `${neighbour}/consumers`)
   }
-  const compare = async (znode: SavedZnode) => {
+  const selected: SavedZnode[] = []
+  const select = (znode: SavedZnode) => {
     const { path } = znode
     if (neighbours.some(neighbour => belongsTo(neighbour, path))) return
-    if (kindOf(path, chroot) !== 'application')
-      return reporter.warn(`The znode ${path} is skipped, because the brokers of this cluster use that path`)
+    if (kindOf(path, chroot) === 'application') selected.push(znode)
+    else reporter.warn(`The znode ${path} is skipped, because the brokers of this cluster use that path`)
+  }
+  for (const znode of candidates) select(znode)
+  return { selected, neighbours }
+}
+
+export async function planApplications(
+  connections: Connections,
+  backup: Backup,
+  znodes: readonly SavedZnode[],
+): Promise<ApplicationPlan> {
+  const { zk, reporter } = connections
+  const { selected, neighbours } = await selectApplicationZnodes(connections, backup, znodes)
+  const plan: ApplicationPlan = { missing: [], existing: [], skippedChroots: neighbours }
+  const compare = async (znode: SavedZnode) => {
+    const { path } = znode
     const readData = async () => ({ found: await zk.getData(path).catch(ifMissing) })
     const readable = await zk.retry(readData).catch(ifDenied)
     if (readable === null) {
@@ -60,7 +76,7 @@ export async function planApplications(
     else if ((readable.found.data?.toString('base64') ?? '') === (znode.data ?? '')) plan.existing.push(znode)
     else reporter.warn(`The znode ${path} exists with other data, and is left as it is`)
   }
-  await inParallel(candidates, compare, concurrency)
+  await inParallel(selected, compare, concurrency)
   return plan
 }
 

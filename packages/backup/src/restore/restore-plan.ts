@@ -5,13 +5,14 @@ import { restoreRecords } from '@vivarium/kafka-protocol/internal'
 import { BackupError } from '../backup-error.ts'
 import { type Connections, clusterIdOf, repositoryAccess } from '../connections.ts'
 import { monitoringTopics } from '../monitoring-topics.ts'
+import { inParallel } from '../parallel.ts'
 import {
   type Backup,
   holdsPositions,
   offsetsTopic,
-  shareStateTopic,
   type SavedTopic,
   type SavedZnode,
+  shareStateTopic,
 } from '../repository/format.ts'
 import { withLeasedBackup } from '../repository/leases.ts'
 import { type Positions, readPositions } from '../repository/saved-positions.ts'
@@ -24,7 +25,6 @@ import {
 } from '../restore-markers.ts'
 import { unsavedTopics } from '../take/cut.ts'
 import { DamageReport } from '../verify/damage-report.ts'
-import { inParallel } from '../parallel.ts'
 import { verifyRecords, verifyZnodes } from '../verify/verify-backup.ts'
 import { entitiesAmong, patternOf } from '../znodes/entities.ts'
 import { type ApplicationPlan, planApplications } from './applications.ts'

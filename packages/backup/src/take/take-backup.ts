@@ -21,8 +21,8 @@ import { type PruningRule, prune, removeObjects, sweep } from '../repository/pru
 import { readRestoreMarkers } from '../restore-markers.ts'
 import { isSaved } from '../znodes/kafka-znodes.ts'
 import { ifDenied } from '../znodes/paths.ts'
-import { selectExpired } from './expire-backups.ts'
 import { ClusterCopy } from './cluster-copy.ts'
+import { selectExpired } from './expire-backups.ts'
 
 const maxRounds = 40
 const maxZnodesAgeMs = 60_000

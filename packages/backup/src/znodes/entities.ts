@@ -37,6 +37,13 @@ export function mergeEntity(znode: SavedZnode, present: Buffer | null, reporter:
   return kindOf(znode.path, '') === 'acl' ? mergeAcls(znode, present) : mergeConfig(znode, present, reporter)
 }
 
+/** Returns the settings or the ACL entries of an entity, in a form that does not depend on their order. */
+export function contentOfEntity(path: string, data: Buffer | null): Set<string> {
+  if (!data?.length) return new Set()
+  const entries = kindOf(path, '') === 'acl' ? readAcls(path, data) : Object.entries(readConfig(path, data))
+  return new Set(entries.map(entry => JSON.stringify(entry)))
+}
+
 export function configUpdate(path: string, config: Record<string, string>): EntityUpdate {
   const notice = writeConfigChange(path.slice('/config/'.length))
   return { data: writeConfig(config), noticePrefix: paths.configChangePrefix, notice }

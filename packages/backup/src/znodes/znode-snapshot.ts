@@ -30,6 +30,10 @@ export const isEphemeral = (stat: { ephemeralOwner: bigint }): boolean =>
 /** A client sees twice the number of children ever created, less the current ones, as `cversion`. */
 export const sequenceOf = ({ cversion, numChildren }: Stat): number => (cversion + numChildren) >>> 1
 
+/** Servers hide password hashes from clients without the ADMIN permission. */
+export const hasHiddenHashes = (acl: readonly Acl[]): boolean =>
+  acl.some(({ id }) => id.scheme === 'digest' && id.id?.endsWith(':x'))
+
 /** A ZooKeeper client that reads whole trees. */
 export class SnapshotClient extends ZooKeeper {
   /** Reads a subtree, one znode after another. */
@@ -133,9 +137,7 @@ export class SnapshotClient extends ZooKeeper {
       this.getAcl(path).catch(ifMissing),
     ])
     const acl = (access ?? tree.get(path))?.acl
-    // Servers hide password hashes from clients without the ADMIN permission.
-    if (acl?.some(({ id }) => id.scheme === 'digest' && id.id?.endsWith(':x')))
-      throw new ZooKeeperError(errorCode.NOAUTH, path)
+    if (hasHiddenHashes(acl ?? [])) throw new ZooKeeperError(errorCode.NOAUTH, path)
     if (content !== null && (acl !== undefined || isEphemeral(content.stat)))
       tree.set(path, { ...content, acl: acl ?? [] })
     else tree.delete(path)

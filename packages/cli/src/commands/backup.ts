@@ -2,13 +2,15 @@ import { existsSync } from 'node:fs'
 import {
   type Backup,
   BackupError,
+  compareMetadata,
   compareWithCluster,
   expiredAmong,
-  pruneBackups,
   expiringNext,
   holdsPositions,
+  type ItemComparison,
   type PruningRule,
   partitionsOf,
+  pruneBackups,
   repositoryAccess,
   sizeOf,
   type TopicComparison,
@@ -37,6 +39,7 @@ import type { Row } from '../tool/tables.ts'
 import { type Given, tool } from '../tool/tool.ts'
 
 const defaultThrottle = 50_000_000
+const maxListedDifferences = 20
 const secrecy = 'A backup holds credentials and all records, unencrypted. Keep it private.'
 
 const spec = {
@@ -53,7 +56,7 @@ const spec = {
     list: { about: 'List the complete backups. Needs no cluster.' },
     verify: { about: 'Read a whole backup, and check that it can be restored. Needs no cluster.' },
     compare: {
-      about: 'With verify, also compare every saved record with the running cluster.',
+      about: 'With verify, also compare the saved records, offsets and znodes with the running cluster.',
       yieldsAbbreviations: true,
     },
     'backup-id': { argument: '<id>', about: 'The backup to verify.', default: 'the newest' },
@@ -194,11 +197,19 @@ async function verify(options: Given<typeof spec>, io: CommandIo, out: Output): 
     out.result(data, `Backup ${backup.id} is intact; ${text}.\n`)
     return 0
   }
+  const metadata = await compareMetadata(connections, backup)
   const comparison = await compareWithCluster(connections, backup)
   const { agrees, verdict } = judge(comparison)
+  const changeCount = metadata.offsets.differences.length + metadata.znodes.differences.length
+  const exception = agrees && changeCount > 0 ? `, except for ${changeCount} of its offsets and znodes` : ''
+  const details = [
+    ...comparison.map(describeComparison),
+    describeItems('Offsets of groups', metadata.offsets),
+    describeItems('Users, quotas, ACLs and other znodes', metadata.znodes),
+  ]
   out.result(
-    { ...data, comparison },
-    `Backup ${backup.id} is intact, ${verdict}; ${text}.\n${comparison.map(describeComparison).join('')}`,
+    { ...data, comparison, metadataComparison: metadata },
+    `Backup ${backup.id} is intact, ${verdict}${exception}; ${text}.\n${details.join('')}`,
   )
   return agrees ? 0 : 1
 }
@@ -213,6 +224,14 @@ function judge(comparison: readonly TopicComparison[]): { agrees: boolean; verdi
     agrees: true,
     verdict: `and agrees with the cluster (topics compared: ${comparedCount} of ${comparison.length})`,
   }
+}
+
+function describeItems(title: string, { equalCount, differences }: ItemComparison): string {
+  const lines = differences.slice(0, maxListedDifferences)
+  if (lines.length < differences.length)
+    lines.push(`… and ${differences.length - lines.length} more, which --json lists`)
+  const summary = `${title}: ${equalCount} of ${equalCount + differences.length} are equal.`
+  return `${[summary, ...lines].join('\n  ')}\n`
 }
 
 function describeComparison({

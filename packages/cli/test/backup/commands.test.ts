@@ -442,3 +442,40 @@ test('--prune-only prunes the backups that its dry run lists, and takes no backu
   assert.equal(ok(await run('--prune-only --keep-last 2')), `Pruned backup ${id}.\n`)
   assert.deepEqual(await manifests(), newer)
 })
+
+test('a comparison finds the offsets and znodes of a restored cluster equal, and lists later changes', async () => {
+  await using ensemble = await startCluster({ brokers: 0 })
+  await using target = await open({ zookeeper: `${ensemble.zookeeperConnect}/new` })
+  const compare = async () => ok(await target.run('backup', place, '--verify --compare'))
+  ok(await target.run('restore', place))
+  const equal = await compare()
+  assert.match(equal, /groups: ([1-9]\d*) of \1 are equal.\n.*znodes: ([1-9]\d*) of \2 are equal/)
+  assert.doesNotMatch(equal, /except for/)
+
+  const start = [{ topic: 'orders', partition: 0, offset: 0 }]
+  await target.admin.alterConsumerGroupOffsets('billing', start)
+  await target.admin.alterShareGroupOffsets('packers', start)
+  await target.admin.alterUserScramCredentials('anna', 'another')
+  await target.zk.delete('/config/shop')
+  await target.zk.setAcl('/app/null', readOnly)
+  await target.zk.setAcl('/app/empty', [{ perms: 31, id: { scheme: 'digest', id: 'someone:else' } }])
+  const changed = await compare()
+  for (const line of [
+    'except for 6 of its offsets and znodes',
+    'group "billing" in orders-0: offset 1 in the backup, and 0 in the cluster',
+    'group "packers" in orders-0: offset 1 in the backup, and 0 in the cluster',
+    '/new/config/users/anna: the data differs',
+    '/config/shop: missing in the cluster',
+    '/app/null: the ACL differs',
+    '/app/empty: not compared, because this user may not read it',
+  ])
+    assert.ok(changed.includes(line), `${line} is not in ${changed}`)
+})
+
+test('--skip-znodes restores the topics without users and application znodes', async () => {
+  await using target = await open()
+  ok(await target.run('restore', place, '--skip-znodes'))
+  assert.ok((await recordsOf(target, 'orders')).length > 0)
+  assert.equal(await target.zk.exists('/app'), null)
+  assert.deepEqual(await target.admin.describeUserScramCredentials(), [])
+})
