@@ -91,7 +91,7 @@ const mayImport: Record<string, readonly string[]> = {
 const pure = [
   /^packages\/zab\/src\//,
   /^packages\/zookeeper-server\/src\/(tree|sessions|writes)\//,
-  /^packages\/log-storage\/src\/(log-catalogue|segment-info|open-transactions|leader-epochs|producer-state)/,
+  /^packages\/log-storage\/src\/(log-catalogue|leader-epochs|segments\/segment-info|producers\/(open-transactions|producer-state))/,
   /^packages\/broker\/src\/groups\/(group\.ts|consumer\/(?!live-group|classic-members)|share\/delivery\/deliveries)/,
   /^packages\/broker\/src\/(transactions\/transaction\.ts|tiering\/remote-retention)/,
   /^packages\/broker\/src\/controller\/(?!control-queues|controller\.ts|controller-election|event-queue|known-changes|znode-effects)/,

@@ -1,7 +1,7 @@
 import { BatchCursor, CorruptBatchError, errorCode } from '@vivarium/kafka-protocol'
-import { recordBytesOf, withRecords } from './batch-rewrite.ts'
 import { type Findings, inspectRecords, recordRules } from './inspection/inspection.ts'
 import { LogError } from './log-error.ts'
+import { recordBytesOf, withRecords } from './segments/batch-rewrite.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 
 export interface AppendResult {

@@ -3,20 +3,18 @@ export {
   /** @deprecated Use `Semaphore`. */
   Semaphore as Turns,
 } from '@vivarium/platform'
-export type { AbortedTransaction } from './aborted-transactions.ts'
 export type { AppendResult } from './append-checks.ts'
 export type { Compact } from './compaction/compaction.ts'
 export { compactInThreads, serveCompactions } from './compaction/compaction-thread.ts'
 export { Throttle } from './compaction/throttle.ts'
+export { LogDirectory, type LogDirectoryOptions } from './directories/log-directory.ts'
 export type { Findings, Inspect } from './inspection/inspection.ts'
 export { inspectInThread, inspectionRole, serveInspections } from './inspection/inspection-thread.ts'
 export { type EpochStart, LeaderEpochs } from './leader-epochs.ts'
 export type { LogWorld } from './log-context.ts'
-export { LogDirectory, type LogDirectoryOptions } from './log-directory.ts'
 export { LogDirectoryError, LogError, type RecordError } from './log-error.ts'
 export { LogManager, type LogManagerOptions, type LogManagerSettings, type LogMove } from './log-manager.ts'
 export { PartitionLog } from './partition-log.ts'
-export type { LogSlice } from './readable-log.ts'
 export { DirectoryStore } from './remote/directory-store.ts'
 export { type LocalSegment, openSegment } from './remote/local-segment.ts'
 export {
@@ -49,5 +47,7 @@ export {
   type SegmentContent,
   storeSegment,
 } from './remote/segment-objects.ts'
-export type { SegmentInfo, TimestampedOffset } from './segment-info.ts'
+export type { AbortedTransaction } from './segments/aborted-transactions.ts'
+export type { LogSlice } from './segments/log-slice.ts'
+export type { SegmentInfo, TimestampedOffset } from './segments/segment-info.ts'
 export type { LocalRetention, TopicLogConfig } from './topic-log-config.ts'

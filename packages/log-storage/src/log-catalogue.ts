@@ -1,9 +1,9 @@
 import { assert } from '@vivarium/platform'
 import { partitionPoint } from '@vivarium/platform/internal/base'
 import type { LeaderEpochs } from './leader-epochs.ts'
-import type { ProducerState } from './producer-state.ts'
+import type { ProducerState } from './producers/producer-state.ts'
 import { type Expiry, expiredSegments } from './retention.ts'
-import { type AppendedBatch, SegmentInfo } from './segment-info.ts'
+import { type AppendedBatch, SegmentInfo } from './segments/segment-info.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 
 const largestRelativeOffset = 2 ** 31 - 1

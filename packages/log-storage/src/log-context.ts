@@ -1,9 +1,9 @@
 import type { Clock, Disk, Log, Semaphore } from '@vivarium/platform'
 import type { DiskReserve } from '@vivarium/platform/internal'
-import type { DiskProgress } from './disk-progress.ts'
-import type { PageCache } from './index-file.ts'
+import type { DiskProgress } from './directories/disk-progress.ts'
 import type { Inspect } from './inspection/inspection.ts'
-import type { OpenFiles } from './open-files.ts'
+import type { PageCache } from './segments/index-file.ts'
+import type { OpenFiles } from './segments/open-files.ts'
 
 export interface LogWorld {
   disk: Disk

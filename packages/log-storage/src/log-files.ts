@@ -2,8 +2,8 @@ import { join } from 'node:path'
 import { assert, background, type Timer } from '@vivarium/platform'
 import type { LogCatalogue } from './log-catalogue.ts'
 import type { LogContext } from './log-context.ts'
-import { offsetName, SegmentFiles, type SegmentLocation } from './segment-files.ts'
-import type { SegmentInfo } from './segment-info.ts'
+import { offsetName, SegmentFiles, type SegmentLocation } from './segments/segment-files.ts'
+import type { SegmentInfo } from './segments/segment-info.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 
 /**

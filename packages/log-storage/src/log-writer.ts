@@ -1,5 +1,5 @@
 import { type Clock, Fifo, type Timer } from '@vivarium/platform'
-import type { SegmentFiles } from './segment-files.ts'
+import type { SegmentFiles } from './segments/segment-files.ts'
 
 /** Size limit of one write, unless a single batch is larger. A long write would delay the responses to later requests. */
 const groupBytes = 1024 * 1024

@@ -1,24 +1,13 @@
-import type { Clock, DiskFile } from '@vivarium/platform'
-import type { AbortedTransaction } from './aborted-transactions.ts'
+import type { Clock } from '@vivarium/platform'
 import type { LeaderEpochs } from './leader-epochs.ts'
 import type { LogCatalogue } from './log-catalogue.ts'
 import type { LogFiles } from './log-files.ts'
 import type { LogWriter } from './log-writer.ts'
-import type { ProducerState } from './producer-state.ts'
-import type { SegmentFiles } from './segment-files.ts'
-import type { SegmentInfo, TimestampedOffset } from './segment-info.ts'
-
-/** Whole batches in a segment's file. They stay readable and unchanged until `release`. */
-export interface LogSlice {
-  file: DiskFile
-  position: number
-  length: number
-  /** Offset of the next batch, or of the next record that will be written. */
-  endOffset: number
-  /** Reads the slice into memory from `allocate`. Returns null if a follower has truncated its log in the meantime. */
-  read(allocate: (sizeBytes: number) => Buffer): Promise<Buffer | null>
-  release(): void
-}
+import type { ProducerState } from './producers/producer-state.ts'
+import type { AbortedTransaction } from './segments/aborted-transactions.ts'
+import type { LogSlice } from './segments/log-slice.ts'
+import type { SegmentFiles } from './segments/segment-files.ts'
+import type { SegmentInfo, TimestampedOffset } from './segments/segment-info.ts'
 
 /** The parts that a log is made of. */
 export interface LogParts {

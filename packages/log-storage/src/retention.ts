@@ -1,4 +1,4 @@
-import type { SegmentInfo } from './segment-info.ts'
+import type { SegmentInfo } from './segments/segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
 /** Oldest segments that are deleted for the same reason. */

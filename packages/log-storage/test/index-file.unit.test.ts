@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { World } from '@vivarium/simulator'
-import { IndexFile, PageCache } from '../src/index-file.ts'
+import { IndexFile, PageCache } from '../src/segments/index-file.ts'
 
 test('a search finds each entry, whether it is on disk, in a cached page that has since grown, or in memory', async () => {
   const world = new World(1)

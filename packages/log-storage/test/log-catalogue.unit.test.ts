@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LeaderEpochs } from '../src/leader-epochs.ts'
 import { LogCatalogue } from '../src/log-catalogue.ts'
-import { ProducerState } from '../src/producer-state.ts'
-import { SegmentInfo } from '../src/segment-info.ts'
+import { ProducerState } from '../src/producers/producer-state.ts'
+import { SegmentInfo } from '../src/segments/segment-info.ts'
 import { smallLog } from './simulated-directory.ts'
 
 /** A log with one batch of 100 bytes for each time in `segments`. Each segment begins at the next multiple of 10. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BatchCursor, buildBatch, encodeStored, endTxnMarker, errorCode } from '@vivarium/kafka-protocol'
 import { LogError } from '../src/log-error.ts'
-import { ProducerState } from '../src/producer-state.ts'
+import { ProducerState } from '../src/producers/producer-state.ts'
 
 const producerId = 7
 

@@ -4,8 +4,8 @@ import { MalformedBytesError } from '@vivarium/bytes'
 import { BatchCursor, buildBatch, encodeStored, endTxnMarker, errorCode } from '@vivarium/kafka-protocol'
 import { LeaderEpochs } from '../src/leader-epochs.ts'
 import type { LogError } from '../src/log-error.ts'
-import { OpenTransactions } from '../src/open-transactions.ts'
-import { ProducerState } from '../src/producer-state.ts'
+import { OpenTransactions } from '../src/producers/open-transactions.ts'
+import { ProducerState } from '../src/producers/producer-state.ts'
 import { SimulatedDirectory } from './simulated-directory.ts'
 
 // A partition's producer state, transactions and leader epochs.

@@ -2,7 +2,7 @@ import { buildBatch, decodeRecords } from '@vivarium/kafka-protocol'
 import { createLog } from '@vivarium/platform'
 import { type Machine, type MachineAccess, World } from '@vivarium/simulator'
 import { LogDirectory, type PartitionLog, type TopicLogConfig } from '../src/index.ts'
-import { OpenFiles } from '../src/open-files.ts'
+import { OpenFiles } from '../src/segments/open-files.ts'
 
 export const smallLog: TopicLogConfig = {
   segmentBytes: 1000,

@@ -95,7 +95,7 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
     wrong: 'ephemeralOwner === former?.id',
   },
   'takes a batch that was sent again for a new one': {
-    file: 'log-storage/src/producer-state.ts',
+    file: 'log-storage/src/producers/producer-state.ts',
     right: "if (producerId < 0) return 'new'",
     wrong: "if (producerId < 0 || !cursor.isControl) return 'new'",
   },
@@ -123,7 +123,7 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
     wrong: 'void isCurrent\n  return errorCode.NONE',
   },
   'takes the first batch of a transaction for one of the last': {
-    file: 'log-storage/src/producer-state.ts',
+    file: 'log-storage/src/producers/producer-state.ts',
     right: 'known.transactionStart >= 0 && known.epoch === producerEpoch',
     wrong: 'known.transactionStart >= 0',
   },
@@ -153,12 +153,12 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
     wrong: '',
     also: [
       {
-        file: 'log-storage/src/log-copy.ts',
+        file: 'log-storage/src/directories/log-copy.ts',
         right: 'return this.#copied.size === segments.length',
         wrong: 'return true',
       },
       {
-        file: 'log-storage/src/log-directory.ts',
+        file: 'log-storage/src/directories/log-directory.ts',
         right: 'log === undefined || isDeviceError(error)',
         wrong: 'true',
       },

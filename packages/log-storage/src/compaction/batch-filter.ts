@@ -1,6 +1,6 @@
 import { ByteWriter, MalformedBytesError } from '@vivarium/bytes'
 import { type BatchCursor, buildBatch, decodeRecords } from '@vivarium/kafka-protocol'
-import { recordBytesOf, withoutRecords, withRecords } from '../batch-rewrite.ts'
+import { recordBytesOf, withoutRecords, withRecords } from '../segments/batch-rewrite.ts'
 import type { KeyMap } from './key-map.ts'
 import { RecordCursor } from './record-cursor.ts'
 

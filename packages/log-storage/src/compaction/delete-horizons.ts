@@ -1,5 +1,5 @@
 import type { BatchCursor } from '@vivarium/kafka-protocol'
-import type { SegmentFiles } from '../segment-files.ts'
+import type { SegmentFiles } from '../segments/segment-files.ts'
 import { ifReadable, recordsOf } from './batch-filter.ts'
 
 /** Reads a segment. Resolves to the earliest time at which one of its tombstones or markers expires; infinity if none does. */

@@ -1,6 +1,6 @@
 import { type BatchCursor, decodeRecords } from '@vivarium/kafka-protocol'
 import { Fifo } from '@vivarium/platform'
-import type { AbortedTransaction } from '../aborted-transactions.ts'
+import type { AbortedTransaction } from '../segments/aborted-transactions.ts'
 
 /**
  * Tracks transactions during one pass over a log. Data of aborted transactions can be removed immediately. Readers of a transaction's

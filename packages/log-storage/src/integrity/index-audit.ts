@@ -1,6 +1,6 @@
 import type { BatchCursor } from '@vivarium/kafka-protocol'
-import { readAborted } from '../aborted-transactions.ts'
-import { ProducerState } from '../producer-state.ts'
+import { ProducerState } from '../producers/producer-state.ts'
+import { readAborted } from '../segments/aborted-transactions.ts'
 
 /** Checks the indexes of a segment against its batches. Brokers differ in which batches they index, so any correct entry passes. */
 export class IndexAudit {

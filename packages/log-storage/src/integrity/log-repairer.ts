@@ -13,14 +13,19 @@
  *   compaction has left.
  */
 import { BatchCursor, batchHeaderBytes } from '@vivarium/kafka-protocol'
-import type { AbortedTransaction } from '../aborted-transactions.ts'
 import type { AppendableLog, LogInternals } from '../appendable-log.ts'
-import { emptyBatch } from '../batch-rewrite.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
-import { loadProducers, readSnapshot, removeSnapshotsAfter, storeSnapshot } from '../producer-snapshots.ts'
-import { ProducerState } from '../producer-state.ts'
-import { SegmentFiles } from '../segment-files.ts'
-import { SegmentInfo } from '../segment-info.ts'
+import {
+  loadProducers,
+  readSnapshot,
+  removeSnapshotsAfter,
+  storeSnapshot,
+} from '../producers/producer-snapshots.ts'
+import { ProducerState } from '../producers/producer-state.ts'
+import type { AbortedTransaction } from '../segments/aborted-transactions.ts'
+import { emptyBatch } from '../segments/batch-rewrite.ts'
+import { SegmentFiles } from '../segments/segment-files.ts'
+import { SegmentInfo } from '../segments/segment-info.ts'
 import { batchesWithin, type Damage, isReadable, type LogVerifier } from './log-verifier.ts'
 import { readAt } from './raw-segment.ts'
 import { fitsEpoch, isFlawed, type OffsetRange, type SegmentPart } from './survey.ts'

@@ -1,8 +1,8 @@
 import { type BatchCursor, batchHeaderBytes } from '@vivarium/kafka-protocol'
 import type { Disk, DiskFile } from '@vivarium/platform'
-import { scanBatches } from '../batch-scan.ts'
 import { readIfPresent } from '../checkpoint-file.ts'
-import type { SegmentFiles } from '../segment-files.ts'
+import { scanBatches } from '../segments/batch-scan.ts'
+import type { SegmentFiles } from '../segments/segment-files.ts'
 
 // Reads of a segment that trust neither its indexes nor its bytes.
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { LeaderEpochs } from '../leader-epochs.ts'
-import { offsetName, SegmentFiles, type SegmentLocation } from '../segment-files.ts'
-import { SegmentInfo } from '../segment-info.ts'
+import { offsetName, SegmentFiles, type SegmentLocation } from '../segments/segment-files.ts'
+import { SegmentInfo } from '../segments/segment-info.ts'
 import { indexedEnd, scanValid } from './raw-segment.ts'
 import { isFlawed, type SegmentPart, Survey } from './survey.ts'
 

@@ -1,6 +1,6 @@
 import { BatchCursor } from '@vivarium/kafka-protocol'
-import type { TimestampedOffset } from '../segment-info.ts'
-import { firstSince } from '../timestamp-search.ts'
+import type { TimestampedOffset } from '../segments/segment-info.ts'
+import { firstSince } from '../segments/timestamp-search.ts'
 import type { RemoteReader } from './remote-reader.ts'
 import type { RemoteSegment } from './remote-segment.ts'
 

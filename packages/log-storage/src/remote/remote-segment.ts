@@ -1,6 +1,6 @@
 import type { EpochStart } from '../leader-epochs.ts'
 import type { ReadableLog } from '../readable-log.ts'
-import { offsetName } from '../segment-files.ts'
+import { offsetName } from '../segments/segment-files.ts'
 import { isRemote, type TopicLogConfig } from '../topic-log-config.ts'
 
 /** A segment in remote storage, as `__remote_log_metadata` describes it. */

@@ -1,8 +1,8 @@
 import { MalformedBytesError } from '@vivarium/bytes'
 import { partitionPoint } from '@vivarium/platform/internal/base'
-import { type AbortedTransaction, readAborted } from '../aborted-transactions.ts'
 import type { EpochStart } from '../leader-epochs.ts'
-import { type ActiveProducer, ProducerState } from '../producer-state.ts'
+import { type ActiveProducer, ProducerState } from '../producers/producer-state.ts'
+import { type AbortedTransaction, readAborted } from '../segments/aborted-transactions.ts'
 import type { IndexName } from './manifest.ts'
 
 const offsetEntryBytes = 8

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { BatchCursor, decodeRecords } from '@vivarium/kafka-protocol'
-import type { AbortedTransaction } from '../../src/aborted-transactions.ts'
 import type { PartitionLog } from '../../src/index.ts'
-import { ProducerState } from '../../src/producer-state.ts'
+import { ProducerState } from '../../src/producers/producer-state.ts'
+import type { AbortedTransaction } from '../../src/segments/aborted-transactions.ts'
 
 export interface ExpectedBatch {
   baseOffset: number

@@ -1,9 +1,9 @@
 import { KeyMap } from '../../src/compaction/key-map.ts'
-import { IndexFile } from '../../src/index-file.ts'
 import { LeaderEpochs } from '../../src/leader-epochs.ts'
 import { LogWriter } from '../../src/log-writer.ts'
-import { ProducerState } from '../../src/producer-state.ts'
-import { SegmentFiles } from '../../src/segment-files.ts'
+import { ProducerState } from '../../src/producers/producer-state.ts'
+import { IndexFile } from '../../src/segments/index-file.ts'
+import { SegmentFiles } from '../../src/segments/segment-files.ts'
 
 /** Replaces a method or getter. Returns a function that restores it. */
 function replace(target: object, name: string, descriptor: PropertyDescriptor): () => void {

@@ -1,14 +1,14 @@
-import { LeaderEpochs } from './leader-epochs.ts'
-import { LogCatalogue } from './log-catalogue.ts'
-import { type FoundState, startOffsetOf } from './log-recovery.ts'
-import { ProducerState } from './producer-state.ts'
+import { LeaderEpochs } from '../leader-epochs.ts'
+import { LogCatalogue } from '../log-catalogue.ts'
+import { ProducerState } from '../producers/producer-state.ts'
 import {
   type FolderContents,
   SegmentFiles,
   type SegmentLocation,
   type SegmentSummary,
-} from './segment-files.ts'
-import type { TopicLogConfig } from './topic-log-config.ts'
+} from '../segments/segment-files.ts'
+import type { TopicLogConfig } from '../topic-log-config.ts'
+import { type FoundState, startOffsetOf } from './log-recovery.ts'
 
 /** Everything that a closed log needs to open again without reading a file. Plain data. */
 export interface LogSummary {

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import type { Disk, DiskFile } from '@vivarium/platform'
 import { nullIfMissing } from '@vivarium/platform/internal/base'
-import { offsetName, type SegmentFiles, segmentEndings } from './segment-files.ts'
-import type { SegmentInfo } from './segment-info.ts'
+import { offsetName, type SegmentFiles, segmentEndings } from '../segments/segment-files.ts'
+import type { SegmentInfo } from '../segments/segment-info.ts'
 
 const chunkBytes = 1024 * 1024
 const endings = [...segmentEndings, 'snapshot']

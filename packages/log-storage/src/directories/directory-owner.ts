@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { type Disk, parseProperties } from '@vivarium/platform'
-import { LogDirectoryError } from './log-error.ts'
+import { LogDirectoryError } from '../log-error.ts'
 
 /** Returns the broker and cluster to which a directory belongs; null for a new one. */
 export async function readOwner(

@@ -1,6 +1,6 @@
 import type { Clock } from '@vivarium/platform'
 import type { DiskReserve } from '@vivarium/platform/internal'
-import type { ReadableLog } from './readable-log.ts'
+import type { ReadableLog } from '../readable-log.ts'
 
 /** No client waits for a checkpoint, and its sync may queue behind that of a whole segment. */
 const checkpointTimeoutMs = 30_000

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Disk, Log } from '@vivarium/platform'
-import { readCheckpoint, writeCheckpoint } from './checkpoint-file.ts'
-import type { KnownState } from './log-recovery.ts'
-import type { PartitionLog } from './partition-log.ts'
-import type { WorkQueue } from './work-queue.ts'
+import { readCheckpoint, writeCheckpoint } from '../checkpoint-file.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { KnownState } from '../recovery/log-recovery.ts'
+import type { WorkQueue } from '../work-queue.ts'
 
 /**
  * Each file holds one offset per log. For a log that did not open, `kept` returns the offset to write again, for the next startup.

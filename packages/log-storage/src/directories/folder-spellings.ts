@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Disk } from '@vivarium/platform'
-import { LogDirectoryError } from './log-error.ts'
+import { LogDirectoryError } from '../log-error.ts'
 
 /** Keeps the topics `Orders` and `orders` from sharing a directory where file names ignore case, as they do on Windows and macOS. */
 export class FolderSpellings {

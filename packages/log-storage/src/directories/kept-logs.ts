@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { Semaphore } from '@vivarium/platform'
 import { pushTo } from '@vivarium/platform/internal/base'
-import type { LogWorld } from './log-context.ts'
-import type { KnownState } from './log-recovery.ts'
-import type { PartitionLog } from './partition-log.ts'
+import type { LogWorld } from '../log-context.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { KnownState } from '../recovery/log-recovery.ts'
 
 /** Why a log was set aside: its topic was deleted, or the controller no longer assigns the replica to this broker. */
 export type KeepReason = 'deleted' | 'unassigned'

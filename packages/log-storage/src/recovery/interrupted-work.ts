@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Disk } from '@vivarium/platform'
-import { scanBatches } from './batch-scan.ts'
-import { offsetName, segmentEndings } from './segment-files.ts'
+import { scanBatches } from '../segments/batch-scan.ts'
+import { offsetName, segmentEndings } from '../segments/segment-files.ts'
 
 /**
  * Files that removal and compaction leave in a log's directory when they are interrupted. Compaction writes `.cleaned` files, syncs

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { crc32c } from '@vivarium/bytes/crc32c'
 import type { Disk } from '@vivarium/platform'
+import type { FolderContents } from '../segments/segment-files.ts'
 import type { LogSummary } from './log-summary.ts'
-import type { FolderContents } from './segment-files.ts'
 
 /** Apache's brokers and earlier releases ignore it. A release with another format must use another name. */
 const fileName = '.log-summaries'

@@ -6,7 +6,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { scanBatches } from './batch-scan.ts'
 import type { IndexFile } from './index-file.ts'
-import type { LogSlice } from './readable-log.ts'
+import type { LogSlice } from './log-slice.ts'
 import type { SegmentFile } from './segment-file.ts'
 import type { SegmentInfo } from './segment-info.ts'
 

@@ -7,8 +7,8 @@ import {
   endTxnMarker,
   errorCode,
 } from '@vivarium/kafka-protocol'
-import type { AbortedTransaction } from './aborted-transactions.ts'
-import { LogError } from './log-error.ts'
+import { LogError } from '../log-error.ts'
+import type { AbortedTransaction } from '../segments/aborted-transactions.ts'
 import { OpenTransactions } from './open-transactions.ts'
 
 interface AppendedBatch {

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { MalformedBytesError } from '@vivarium/bytes'
 import type { Log } from '@vivarium/platform'
-import { readIfPresent } from './checkpoint-file.ts'
+import { readIfPresent } from '../checkpoint-file.ts'
+import { offsetName, type SegmentFiles, type SegmentLocation } from '../segments/segment-files.ts'
+import type { SegmentInfo } from '../segments/segment-info.ts'
 import { ProducerState, restored } from './producer-state.ts'
-import { offsetName, type SegmentFiles, type SegmentLocation } from './segment-files.ts'
-import type { SegmentInfo } from './segment-info.ts'
 
 async function snapshotOffsets({ disk, folder }: SegmentLocation): Promise<number[]> {
   return ((await disk.list(folder)) ?? [])

@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '@vivarium/platform'
 import { partitionPoint } from '@vivarium/platform/internal/base'
-import { readIfPresent } from './checkpoint-file.ts'
+import { readIfPresent } from '../checkpoint-file.ts'
 
 const pageBytes = 4096
 const noEntries = Buffer.alloc(0)

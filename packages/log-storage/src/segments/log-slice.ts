@@ -1,0 +1,13 @@
+import type { DiskFile } from '@vivarium/platform'
+
+/** Whole batches in a segment's file. They stay readable and unchanged until `release`. */
+export interface LogSlice {
+  file: DiskFile
+  position: number
+  length: number
+  /** Offset of the next batch, or of the next record that will be written. */
+  endOffset: number
+  /** Reads the slice into memory from `allocate`. Returns null if a follower has truncated its log in the meantime. */
+  read(allocate: (sizeBytes: number) => Buffer): Promise<Buffer | null>
+  release(): void
+}
