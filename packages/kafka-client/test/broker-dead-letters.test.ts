@@ -28,7 +28,7 @@ const finished = (scene: Scene) =>
   scene.waitFor(async () => (await scene.admin.listShareGroupOffsets('q'))[0]?.lag === 0)
 
 test(
-  'a compacted topic is refused as a dead-letter topic, and one that becomes compacted gets keys',
+  'a compacted topic is rejected as a dead-letter topic, and dead letters get keys if compaction is enabled later',
   simulated(async scene => {
     await createLetters(scene, compact)
     await assert.rejects(
@@ -67,7 +67,7 @@ test(
 )
 
 test(
-  'dead letters wait for a topic that is unavailable, which is reported until it is back',
+  'while the dead-letter topic is unavailable, dead letters wait and the problem is reported',
   simulated(
     async scene => {
       await createLetters(scene, { 'min.insync.replicas': '2' })

@@ -4,7 +4,7 @@ import { GroupConsumer, Producer } from '../src/index.ts'
 import { simulated } from './simulated.ts'
 
 test(
-  'a consumer leaves the follower in its rack when that has fallen out of the ISR',
+  'a consumer stops reading from the follower in its rack when that follower falls out of the ISR',
   simulated(
     async scene => {
       await scene.topicWith('orders', 1)

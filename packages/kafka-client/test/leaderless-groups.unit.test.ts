@@ -7,7 +7,7 @@ const ids = ['a', 'b', 'c', 'd']
 const settings = { 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 4 }
 
 test(
-  'while a coordinator is down or loading, the list of groups is complete or fails, unless it may be partial',
+  'while a coordinator is down or loading, listing groups never returns a partial list unless the caller allows it',
   simulated(
     async scene => {
       await scene.topicWith('orders', 1)

@@ -4,7 +4,7 @@ import { GroupConsumer, JobQueue, readTopics, TransactionalProducer } from '../s
 import { simulated } from './simulated.ts'
 
 test(
-  'last counts records, not transaction markers and aborted records',
+  'the option "last" counts only visible records, not transaction markers or aborted records',
   simulated(async scene => {
     await scene.admin.createTopics([{ name: 'orders', partitions: 2 }])
     const producer = new TransactionalProducer(scene.cluster, { transactionalId: 't' })
@@ -41,7 +41,7 @@ test(
 )
 
 test(
-  'consumers and queues warn of a topic that does not exist, and read it once it does',
+  'consumers and queues warn about a missing topic, and start reading once the topic is created',
   simulated(async scene => {
     const read: string[] = []
     const options = { startAt: 'earliest' } as const

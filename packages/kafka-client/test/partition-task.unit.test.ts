@@ -40,12 +40,12 @@ function stepsOf({ isSingle = true, hasDeadLetterQueue = false, error, revokedAf
 
 const error = new NonRetriableError('invalid')
 
-test('each attempt also covers the markers behind its records', () => {
+test('the offset range of a processing attempt includes the transaction markers after its records', () => {
   assert.deepEqual(stepsOf({}), ['run 10 → 11', 'run 11 → 13', 'run 13 → 15'])
   assert.deepEqual(stepsOf({ isSingle: false }), ['run 10,11,13 → 15'])
 })
 
-test('a record is retried with backoff, and then ends the loop', () => {
+test('a failing record is retried with backoff, and stops the consumer loop when its retries are exhausted', () => {
   assert.deepEqual(stepsOf({ error: new Error('down') }), [
     ...['run 10 → 11', 'run 11 → 13', 'wait 100', 'run 11 → 13', 'wait 200', 'run 11 → 13'],
     'processing the record of t-0 at offset 11 has failed 3 times: down',
@@ -68,7 +68,7 @@ test('a revoked partition is released at its first unprocessed offset, also duri
   assert.equal(stepsOf({ revokedAfter: 2, error, hasDeadLetterQueue: true }).at(-1), 'release 11')
 })
 
-test('a rebalance does not hide the last failure', () => {
+test('the failure of the final retry is reported even if a rebalance has revoked the partition', () => {
   assert.match(stepsOf({ revokedAfter: 2, error }).at(-1)!, /offset 11 has failed: invalid/)
 })
 

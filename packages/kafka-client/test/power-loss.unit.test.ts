@@ -49,7 +49,7 @@ for (const replicationFactor of [3, 1])
   )
 
 test(
-  'the topics of the coordinators are synced only while another topic is',
+  'the internal coordinator topics are fsynced only while some other topic is configured to fsync',
   simulated(
     async scene => {
       const expectSynced = async (isSynced: boolean) => {

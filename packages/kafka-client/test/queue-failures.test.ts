@@ -125,7 +125,7 @@ for (const { brokers, partitions, crashAfterMs } of [
   { brokers: 3, partitions: 6, crashAfterMs: 0 },
 ])
   test(
-    `a job that kills its workers takes no other job with it (${partitions} partitions, ${brokers} brokers)`,
+    `a job that crashes its workers does not use up the deliveries of other jobs (${partitions} partitions, ${brokers} brokers)`,
     simulated(
       async scene => {
         await scene.admin.createTopics([{ name: 'jobs', partitions }])

@@ -11,7 +11,7 @@ async function recreate(scene: Scene) {
 }
 
 test(
-  'a reader that was busy while its cluster was recreated gets every new record, and is told why',
+  'a reader that was busy while the cluster was recreated gets a warning and every record of the new cluster',
   simulated(async scene => {
     await scene.topicWith('orders', 5)
     const limits = { maxPartitionFetchBytes: 1 }
@@ -26,7 +26,7 @@ test(
 )
 
 test(
-  'an idle reader skips nothing in a topic that replaces its own between two fetches',
+  'an idle reader skips no records if its topic is recreated between two fetches',
   simulated(async scene => {
     await scene.topicWith('orders', 5)
     const from = [{ topic: 'orders', last: Number.POSITIVE_INFINITY }]

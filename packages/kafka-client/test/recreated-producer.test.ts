@@ -5,7 +5,7 @@ import { simulated } from './simulated.ts'
 import { emptyServers } from './simulation/recreating.ts'
 
 test(
-  'a producer does not share its id with one that a recreated cluster has numbered alike',
+  'a producer gets a new producer id after the cluster is recreated, so that it cannot collide with a new producer',
   simulated(async scene => {
     const create = () => scene.admin.createTopics([{ name: 'orders', partitions: 1 }])
     const send = (producer: Producer, value: string) => producer.send([{ topic: 'orders', value }])

@@ -9,7 +9,7 @@ const join = (scene: Scene, options: Partial<GroupConsumerOptions> = {}) =>
 
 for (const protocol of ['classic', 'consumer'] as const)
   test(
-    `a backoff holds up neither a rebalance nor close, and its record is retried: ${protocol} (kafkaflow#581, micronaut-kafka#611)`,
+    `a retry backoff delays neither a rebalance nor close(), and the failed record is still retried: ${protocol} (kafkaflow#581, micronaut-kafka#611)`,
     simulated(async scene => {
       await scene.admin.createTopics([{ name: 't', partitions: 2 }])
       await new Producer(scene.cluster).send([0, 1].map(partition => ({ topic: 't', partition, value: '' })))

@@ -46,7 +46,7 @@ test('an Avro schema can use types of other subjects', () => {
   assert.deepEqual(JSON.parse(JSON.stringify(read)), value)
 })
 
-test('an Avro schema can use a type that is nested in a referenced schema, before or after the outer one', () => {
+test('an Avro schema can use a type that is nested in a referenced schema, before or after it uses the enclosing type', () => {
   const kind = { type: 'enum', name: 'Kind', symbols: ['HOME'] }
   const address = { type: 'record', name: 'geo.Address', fields: [{ name: 'kind', type: ['null', kind] }] }
   const types = { kind: 'geo.Kind', home: 'geo.Address' }

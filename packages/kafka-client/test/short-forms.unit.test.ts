@@ -69,7 +69,7 @@ test(
 )
 
 test(
-  'a manual commit in a for await loop ends at the current record',
+  'a manual commit in a for await loop does not commit beyond the current record',
   simulated(async scene => {
     await scene.topicWith('orders', 10)
     await using consumer = new GroupConsumer(scene.cluster, { ...group, commits: false })
@@ -82,7 +82,7 @@ test(
 )
 
 test(
-  'for await loops get each record once through a rebalance',
+  'for await loops receive each record exactly once across a rebalance',
   simulated(async scene => {
     await scene.admin.createTopics([{ name: 'orders', partitions: 2 }])
     const values = Array.from({ length: 40 }, (_, index) => `${index}`)

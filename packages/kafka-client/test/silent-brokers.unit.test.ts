@@ -38,7 +38,7 @@ const silences: Record<string, (scene: Scene, broker: SimulatedBroker) => void> 
 
 for (const [what, silence] of Object.entries(silences)) {
   test(
-    `a producer leaves a leader that ${what}, and writes each record once and in order`,
+    `a producer fails over from a leader that ${what}, and writes each record once and in order`,
     simulated(async scene => {
       const leader = await leaderOfOrders(scene)
       const producer = new Producer(scene.cluster)
@@ -81,7 +81,7 @@ test(
 )
 
 test(
-  'a batch that the silent leader has replicated is not written again',
+  'a batch that was replicated before its leader became unresponsive is not duplicated by the retry',
   simulated(async scene => {
     const leader = await leaderOfOrders(scene)
     const producer = new Producer(scene.cluster)
@@ -113,7 +113,7 @@ test(
 )
 
 test(
-  'an admin client turns to the new controller',
+  'an admin client switches to the new controller when the old controller stops responding',
   simulated(async scene => {
     await leaderOfOrders(scene)
     brokerOf(scene, scene.cluster.controllerId).losePower()
@@ -157,7 +157,7 @@ test(
 )
 
 test(
-  'a slow broker that the cluster has not replaced gets no request twice',
+  'requests to a slow broker are not resent as long as the cluster has not replaced that broker',
   simulated(async scene => {
     const leader = await leaderOfOrders(scene)
     const sent: SentRequest[] = []
@@ -180,7 +180,7 @@ test(
 )
 
 test(
-  'one broker with outdated metadata cannot make a client leave another',
+  'stale metadata from a single broker cannot make a client disconnect from another broker',
   simulated(async scene => {
     await leaderOfOrders(scene)
     const [slow, outdated] = scene.brokers as [SimulatedBroker, SimulatedBroker]

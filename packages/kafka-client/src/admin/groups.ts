@@ -74,7 +74,8 @@ export async function findGroups(
   }
   const ask = async (id: number) => {
     const answer = await cluster.broker(id, listGroupsApi, filters)
-    // While some groups have no coordinator, Vivarium's brokers list the others together with this error.
+    // While some groups have no coordinator, a Vivarium broker returns COORDINATOR_NOT_AVAILABLE along with
+    // the groups that it can list. Ignore that error if the caller accepts a partial list.
     if (!mayBePartial || answer.errorCode !== errorCode.COORDINATOR_NOT_AVAILABLE)
       check(answer.errorCode, `listing the groups of broker ${id}`)
     return answer.groups
@@ -148,7 +149,8 @@ function partitionsIn(assignment: Buffer): readonly TopicPartition[] {
   try {
     return decodeAssignment(assignment).partitions
   } catch (error) {
-    // Members may agree on a format of their own.
+    // A group's members may use a custom assignment format. Report no partitions if the assignment cannot be
+    // decoded.
     if (error instanceof MalformedBytesError) return []
     throw error
   }

@@ -6,14 +6,17 @@ import { brokersWith, checked } from './own-requests.ts'
 
 export type KeptTopic = Awaited<ReturnType<typeof listKept>>[number]
 
-/** Asks every live broker, and starts again after a retriable error. */
+/** Sends a request to every live broker. After a retriable error, retries on all brokers. */
 export function askAll<T>(cluster: Cluster, ask: (broker: number) => Promise<T>): Promise<T[]> {
   return cluster.retry(async () =>
     Promise.all((await brokersWith(cluster, describeKeptTopics, 'keep deleted topics')).map(ask)),
   )
 }
 
-/** Lists kept topics, oldest first. Each partition's `isr` has the live brokers with the longest log among those that were in sync. */
+/**
+ * Lists the deleted topics that brokers still keep, oldest first. Each partition's `isr` lists the formerly
+ * in-sync replicas that are on a live broker and have the highest log end offset.
+ */
 export async function listKept(cluster: Cluster, name: string | null) {
   const answers = await askAll(cluster, async broker => {
     const { topics } = checked(
@@ -36,7 +39,9 @@ export async function listKept(cluster: Cluster, name: string | null) {
         isr: complete.filter(one => one.logEndOffset === endOffset).map(({ broker }) => broker),
       }
     })
-    // Coordinators may still be saving offsets. Each broker waits for its own groups before it responds.
+    // Coordinators may still be saving offsets, so brokers can report different numbers of offsets for a
+    // group. Use the most complete report: a coordinator responds only after saving the offsets of its own
+    // groups.
     const groupViews = views.flatMap(view => view.groups).sort((a, b) => a.offsets.length - b.offsets.length)
     const groups = [...new Map(groupViews.map(group => [group.groupId, group])).values()]
     return {
@@ -49,7 +54,10 @@ export async function listKept(cluster: Cluster, name: string | null) {
   return topics.sort((a, b) => a.deletedMs - b.deletedMs)
 }
 
-/** Erases a kept topic on all live brokers. Returns the brokers that may have a replica, but are down. */
+/**
+ * Permanently removes a deleted topic's data from all live brokers. Returns the ids of the brokers that are
+ * down and may still hold a replica.
+ */
 export async function purge(
   cluster: Cluster,
   { name, topicId, partitions, absentBrokers }: KeptTopic,

@@ -13,7 +13,7 @@ export function checked<T extends { errorCode: number; errorMessage?: string | n
   return answer
 }
 
-/** Returns the ids of the live brokers. Rejects if any live broker does not support the given request. */
+/** Returns the ids of the live brokers. Rejects if any live broker does not support the given API. */
 export function brokersWith(cluster: Cluster, { key }: { key: number }, purpose: string): Promise<number[]> {
   return cluster.retry(async () => {
     await cluster.refresh([])
@@ -27,7 +27,10 @@ export function brokersWith(cluster: Cluster, { key }: { key: number }, purpose:
   })
 }
 
-/** A coordinator writes the offsets of a request as one batch, which may have 1 MB by default. */
+/**
+ * Size limit for the offsets in one request. The coordinator writes these offsets as a single batch, and the
+ * default batch size limit is 1 MB.
+ */
 const maxCommitBytes = 800_000
 /** Allowance for the fixed fields of the record that stores an offset. */
 const recordOverheadBytes = 64

@@ -41,19 +41,27 @@ export interface KeptTopics {
 export interface Shortfall {
   topic: string
   replicas: number
-  /** `brokers`: there is no broker for another replica. `foreign`: the topic is not ours to change. */
+  /**
+   * Why the topic has too few replicas:
+   * - `brokers`: there are not enough live brokers.
+   * - `foreign`: an operator may have chosen the replication factor, so the service does not change it.
+   * - `reassigning`: replicas are being added.
+   */
   reason: 'brokers' | 'foreign' | 'reassigning'
 }
 
 /**
- * Returns the topic configuration that records how many replicas the service gave a topic. With 0, the
- * service never adds replicas to the topic.
+ * Returns the topic configuration entry that records how many replicas the service gave a topic. If
+ * `replicas` is 0, the service will never add replicas to the topic.
  */
 export function replicationRecord(replicas: number): Record<string, string> {
   return { [recordKey]: String(recordBase + Math.min(replicas, maxRecorded)) }
 }
 
-/** Adds brokers to a partition's replicas: first those in racks without a replica, then those with the fewest replicas. */
+/**
+ * Extends a partition's replica list to `factor` brokers. Prefers brokers in racks that have no replica of
+ * the partition, and then brokers that host the fewest replicas.
+ */
 export function withMoreReplicas(
   replicas: readonly number[],
   factor: number,
@@ -102,8 +110,8 @@ export class ReplicationKeeper {
       partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Number.POSITIVE_INFINITY)
     const canGrow = (topic: (typeof topics)[number]) =>
       factorOf(topic) < Math.min(replicationFactor, brokers.size)
-    // Topics from an earlier release get a record even if they have enough replicas, so that a later change
-    // is recognised.
+    // Also examine fully replicated topics on the first check. If an earlier release created them, their
+    // replica count must be recorded now, so that a later change by an operator can be detected.
     const examined = topics.filter(
       topic => canGrow(topic) || (this.#isFirstCheck && isFromEarlierRelease !== undefined),
     )
@@ -128,7 +136,8 @@ export class ReplicationKeeper {
       if (replicas >= replicationFactor) continue
       const reason = !canGrow(topic) ? 'brokers' : isMoving || isOurs ? 'reassigning' : 'foreign'
       shortfalls.push({ topic: name, replicas, reason })
-      // A replica is copied from the leader, so a reassignment would hang while there is none.
+      // New replicas copy their data from the leader, so do not start a reassignment while a partition has no
+      // leader.
       const hasLeaders = partitions.every((_, index) => this.#cluster.leaderOf(name, index) !== null)
       if (reason !== 'reassigning' || isMoving || !hasLeaders) continue
       const changes = partitions.map((before, partition) => {
@@ -149,7 +158,9 @@ export class ReplicationKeeper {
     return { shortfalls, raised }
   }
 
-  /** One sentence for each kind of shortfall, with its fix. */
+  /**
+   * Returns a message for operators that says which topics have too few replicas, why, and how to fix that.
+   */
   describe(shortfalls: readonly Shortfall[]): string {
     const { replicationFactor, setting } = this.#kept
     const explanations = {

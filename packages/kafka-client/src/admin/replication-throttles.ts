@@ -1,9 +1,11 @@
 import type { Admin } from './admin.ts'
 import type { ConfigResource } from './configs.ts'
 
-/** A broker's throttles in bytes/s, as leader and as follower. */
+/**
+ * The broker configuration keys that limit the leader-side and follower-side replication rate, in bytes/s.
+ */
 const rateKeys = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate']
-/** A topic's replicas to which they apply, as `partition:broker` pairs. */
+/** The topic configuration keys that list the throttled replicas, as `partition:broker` pairs. */
 const topicKeys = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
 
 interface Move {
@@ -23,7 +25,10 @@ export class ReplicationThrottles {
     this.#admin = admin
   }
 
-  /** Throttles the new replicas, and those from which they fetch. */
+  /**
+   * Throttles a reassignment: the new replicas on the follower side, and the existing replicas on the leader
+   * side.
+   */
   async set(moves: readonly Move[], brokers: Iterable<number>, bytesPerSecond: number): Promise<void> {
     const sides = [({ from }: Move) => from, ({ from, to }: Move) => to.filter(id => !from.includes(id))]
     for (const [name, list] of Map.groupBy(moves, ({ topic }) => topic))
@@ -38,14 +43,14 @@ export class ReplicationThrottles {
     for (const id of brokers) await this.#alter(broker(id), keys, String(bytesPerSecond))
   }
 
-  /** The lowest rate that is set on any of these brokers; null if there is none. */
+  /** Returns the lowest throttle rate of these brokers, or null if no broker has a throttle. */
   async rate(brokers: Iterable<number>, keys = rateKeys): Promise<number | null> {
     const configs = await Promise.all([...brokers].map(id => this.#admin.describeConfigs(broker(id), keys)))
     const rates = configs.flat().flatMap(({ isOwn, value }) => (isOwn ? [Number(value)] : []))
     return rates.length === 0 ? null : Math.min(...rates)
   }
 
-  /** Those of the topics that have throttled replicas. */
+  /** Returns the subset of `topics` that have throttled replicas. */
   async among(topics: readonly string[]): Promise<string[]> {
     const configs = await this.#admin.describeTopicConfigs(topics, topicKeys)
     return topics.filter(name => configs.get(name)?.some(({ isOwn }) => isOwn))

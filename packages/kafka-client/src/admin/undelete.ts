@@ -20,12 +20,13 @@ import { KafkaError } from '../common/errors.ts'
 import { askAll, type KeptTopic, listKept, purge } from './kept-topics.ts'
 import { brokersWith, checked, commitRestored } from './own-requests.ts'
 
-/** How long to wait for a deletion that has only just been confirmed. */
+/** How long an undelete waits for the brokers to finish deleting a topic that was deleted just before. */
 const deletionTimeoutMs = 3_000
 const reservationMs = 30_000
 /**
- * Consumers of the namesake have a position in it. They drop that position in the rebalance that follows its
- * deletion, of which they learn with their next heartbeat: by default within three to five seconds.
+ * How long to wait after deleting the empty topic that has taken the name. Its consumers must rebalance, and
+ * so discard their positions, before the original topic returns. They learn of the deletion with their next
+ * heartbeat, by default within three to five seconds.
  */
 const rebalanceMs = 6_000
 const concurrentCommits = 32
@@ -34,11 +35,11 @@ const nameIsTaken =
   'another topic has its name, and has had records. Fix: stop its producers, delete it, and undelete with --topic-id'
 
 export interface UndeletedTopic extends KeptTopic {
-  /** Sentences that tell the operator what else the undelete has done, or has left to do. */
+  /** Messages for the operator about side effects of the undelete, and about steps that remain to be done. */
   readonly notices: string[]
 }
 
-/** The reason why a kept topic cannot be brought back now; null if it can. */
+/** Returns the reason why the topic cannot be undeleted now, or null if nothing prevents the undelete. */
 export async function obstacleToUndelete(cluster: Cluster, kept: KeptTopic): Promise<string | null> {
   const [namesake] = await cluster.refresh([kept.name])
   return obstacleWith(cluster, kept, namesake)
@@ -67,7 +68,10 @@ function unfinishedDeletion(absentBrokers: readonly number[]): string {
   return `a deletion still waits for a broker${down}. Fix: start all brokers that have replicas of a topic of this name, or drain those that are lost`
 }
 
-/** Brings a topic back, and waits until all brokers know it. Rejects with a KafkaError that names the obstacle. */
+/**
+ * Undeletes a topic, and waits until it appears in the metadata of all brokers. If the topic cannot be
+ * undeleted, rejects with a KafkaError that says why.
+ */
 export function undelete(cluster: Cluster, kept: KeptTopic): Promise<UndeletedTopic> {
   return new Undelete(cluster, kept).run()
 }
@@ -80,7 +84,10 @@ class Undelete {
   /** When the name was last reserved; null before the first reservation. */
   #reservedMs: number | null = null
   #namesakeId = ZERO_UUID
-  /** Whether a broker has been asked to recreate the topic. Its response may have been lost. */
+  /**
+   * Whether the request to recreate the topic has been sent. If so, the topic may already exist, even if the
+   * response was lost.
+   */
   #wasRequested = false
 
   constructor(cluster: Cluster, kept: KeptTopic) {
@@ -103,7 +110,10 @@ class Undelete {
     return { ...this.#kept, notices: this.#notices }
   }
 
-  /** Rejects if the topic cannot be undeleted now. Resolves to the empty topic that has its name, if there is one. */
+  /**
+   * Rejects if the topic cannot be undeleted now. If an empty topic with the same name exists, resolves to
+   * that topic.
+   */
   async #checkObstacles(): Promise<TopicInfo | undefined> {
     const { name, topicId } = this.#kept
     const kept = (await listKept(this.#cluster, name)).find(topic => topic.topicId === topicId)
@@ -141,7 +151,7 @@ class Undelete {
     checked(answer, `Undeleting ${name}`)
   }
 
-  /** Reserves the name, or renews the reservation, on the brokers that support it. */
+  /** Reserves the topic name, or renews the reservation, on all brokers that support reservations. */
   async #reserve(): Promise<void> {
     const cluster = this.#cluster
     const request = { name: this.#kept.name, replacedTopicId: this.#namesakeId, durationMs: reservationMs }
@@ -167,7 +177,8 @@ class Undelete {
     await brokersWith(cluster, reserveTopicName, `replace the empty topic ${name}`)
     this.#namesakeId = topicId
     await this.#reserve()
-    // The request names the id, so that a delayed copy of it cannot delete the undeleted topic.
+    // Delete by topic id rather than by name, so that a delayed duplicate of this request cannot delete the
+    // undeleted topic.
     const request = { topics: [{ name: null, topicId }], timeoutMs: cluster.requestTimeoutMs }
     const { responses } = await cluster.broker(cluster.controllerId, deleteTopics, request, {
       lane: 'admin',
@@ -204,7 +215,10 @@ class Undelete {
     return replicas
   }
 
-  /** Runs a step whose failure must not hide that the topic is back. */
+  /**
+   * Runs a cleanup step after a successful undelete. If the step fails, the error becomes a notice for the
+   * operator and does not fail the undelete.
+   */
   async #followUp(failure: string, step: () => Promise<void>): Promise<void> {
     try {
       await step()

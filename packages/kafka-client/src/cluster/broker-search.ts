@@ -23,13 +23,13 @@ interface SearchParts {
   readonly pool: ConnectionPool
   readonly silentBrokers: SilentBrokers
   readonly requestTimeoutMs: number
-  /** The brokers from the last metadata. */
+  /** The broker addresses from the most recent metadata response, by broker id. */
   brokers(): ReadonlyMap<number, Address>
 }
 
 /** Sends the requests that any broker can answer. */
 export class BrokerSearch {
-  /** Whether the last search has found no broker that answers. */
+  /** Whether the most recent request failed on every known broker. */
   hasFailed = false
   readonly #parts: SearchParts
 

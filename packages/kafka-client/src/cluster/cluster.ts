@@ -179,7 +179,10 @@ export class Cluster implements AsyncDisposable {
     return this.#topics.learn(answer, isWhole, this.clock.monotonicMs())
   }
 
-  /** Offsets, epochs and producer ids of one cluster mean something else in its successor, so no request with them may reach that. */
+  /**
+   * Returns a check that a new connection still leads to the same cluster. Offsets, leader epochs and
+   * producer ids are invalid in a recreated cluster, so requests that contain them must not be sent there.
+   */
   #verifier() {
     const expected = this.#clusterId
     if (expected === null) return null
@@ -305,7 +308,8 @@ export class Cluster implements AsyncDisposable {
     options: RequestOptions = {},
   ): Promise<Infer<R>> {
     const { lane = 'control', timeoutMs = this.requestTimeoutMs, versions } = options
-    // These options are internal: only the classes of this package pass the reason for choosing the broker.
+    // `partitions` and `coordinated` are internal options, which say why the request must go to this broker.
+    // They are not part of the public type, hence the cast.
     const { partitions, coordinated } = options as Duty
     const connection = await this.connectionFor({ partitions, coordinated }, id, lane)
     const { maxWaitMs = 0 } = body as { maxWaitMs?: number }
@@ -331,9 +335,9 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Returns a connection to a broker. Gives up a hanging connection attempt when another broker has taken
-   * over the partitions or the coordinator role in `duty`. A restarted broker may be in the metadata long
-   * before its new address is in DNS.
+   * Returns a connection to a broker. A hanging connection attempt is aborted once another broker has taken
+   * over the partitions or the coordinator role in `duty`. Attempts can hang because a restarted broker may
+   * appear in the metadata long before DNS has its new address.
    * @internal
    */
   async connectionFor(duty: Duty, id: number, lane: Lane): Promise<BrokerConnection> {

@@ -13,7 +13,10 @@ import {
  */
 export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'join' | 'jobs'} ${string}`
 
-/** Returns a check that a new connection leads to the cluster that the client knows now; null if it knows none. */
+/**
+ * Returns a function that verifies the cluster id on a new connection, or null if the client does not know
+ * the cluster id yet.
+ */
 type Verifier = () => ((connection: BrokerConnection) => Promise<void>) | null
 
 /** The open connections of a client, at most one for each broker and lane. */
@@ -22,7 +25,7 @@ export class ConnectionPool {
   readonly #verifier: Verifier
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #opened = new WeakMap<Promise<BrokerConnection>, BrokerConnection>()
-  /** Aborts the latest connection of each key, whether it is open or still being opened. */
+  /** For each address and lane, the controller that aborts the current connection or connection attempt. */
   readonly #aborters = new Map<string, AbortController>()
   /** Lanes that belong to one reader or member and were not closed yet. */
   readonly #ownedLanes = new Set<Lane>()
@@ -60,8 +63,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Closes the connection of one lane to an address, or of all lanes (null). Unanswered requests and attempts
-   * to connect are rejected with `reason`.
+   * Closes the connection to `address` for the given lane, or all connections to `address` if `lane` is null.
+   * In-flight requests and connection attempts are rejected with `reason`.
    */
   abandon(address: Address, lane: Lane | null, reason: Error): void {
     const prefix = `${address.host}:${address.port} `
@@ -128,7 +131,8 @@ export class ConnectionPool {
   }
 
   async #open(address: Address, signal: AbortSignal): Promise<BrokerConnection> {
-    // While a connection lasts, the cluster cannot have been replaced.
+    // Skip the cluster id check if another connection is still open, because recreating the cluster would
+    // have closed that connection.
     const isInTouch = this.#connections.values().some(one => this.#opened.get(one)?.isClosed === false)
     const verify = isInTouch ? null : this.#verifier()
     const connection = await BrokerConnection.open(address, this.#settings, signal)

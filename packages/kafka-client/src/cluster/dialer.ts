@@ -31,7 +31,10 @@ export class Dialer {
     this.#provenAddresses = new Set(bootstrap.map(formatAddress))
   }
 
-  /** All known addresses: first those with an open connection, and last those that have failed or were slow. */
+  /**
+   * Returns all known broker addresses in the order in which to try them. Addresses with an open connection
+   * come first, and addresses that have failed or were slow come last.
+   */
   addresses(advertised: ReadonlyMap<number, Address>): KnownAddress[] {
     const brokers = [...advertised].map(([id, broker]) => ({ id, ...broker }))
     const byName = new Map<string, KnownAddress>(brokers.map(broker => [formatAddress(broker), broker]))

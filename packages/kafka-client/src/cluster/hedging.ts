@@ -13,9 +13,12 @@ interface Hedging<Candidate> {
 }
 
 /**
- * Tries candidates in order, and resolves to the first result. The next attempt starts when the previous attempt
- * has failed with a retriable error or is slow, so that a silent candidate costs `delayMs` instead of a timeout.
- * Resolves to the errors if all attempts fail. Rejects at the first error that is not retriable.
+ * Tries the candidates in order, and resolves to the first successful result. The next attempt starts as soon
+ * as the previous attempt fails or has run for `delayMs`, so an unresponsive candidate does not cost a full
+ * timeout.
+ *
+ * If all attempts fail with retriable errors, resolves to the list of errors. Rejects immediately on a
+ * non-retriable error.
  */
 export function firstResult<Candidate, Result>(
   candidates: readonly Candidate[],

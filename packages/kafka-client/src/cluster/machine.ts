@@ -5,7 +5,11 @@ import { simulatedProcess } from '@vivarium/platform/internal'
 import { connectionOver, nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { asError, ConnectionError, KafkaError } from '../common/errors.ts'
 
-/** Default network, clock and random numbers. A simulation replaces the sources of `nodeRandom` itself. */
+/**
+ * The client's default network, clock and random source. Inside a simulation, the network and the clock are
+ * simulated. `nodeRandom` needs no switch here, because the simulation intercepts the functions that it
+ * calls.
+ */
 export const machine = {
   get network() {
     return simulatedProcess()?.kafka ?? nodeNetwork

@@ -29,11 +29,17 @@ import type { TopicPartition } from '../common/records.ts'
 import type { Address, BrokerConnection } from './connection.ts'
 import type { ConnectionPool, Lane } from './connection-pool.ts'
 
-/** A request is late after this time, plus its `allowedMs`. */
+/** A request counts as late once it has exceeded its expected delay (`allowedMs`) by this much. */
 export const lateMs = 1_000
-/** Interval between questions while a fast failover may be under way. */
+/**
+ * How often the client asks other brokers about an unresponsive broker during the first seconds, when a fast
+ * failover is likely.
+ */
 const urgentIntervalMs = 150
-/** After this time, the broker is probably just slow, or will not be replaced until its session expires. */
+/**
+ * How long the client polls at the short interval. A broker that has not been replaced by then is probably
+ * just slow, or will be replaced only when its ZooKeeper session expires.
+ */
 const urgentForMs = 4_000
 const calmIntervalMs = 1_000
 const witnessesPerRound = 2
@@ -48,7 +54,7 @@ export function searchFor({ kind, key }: Coordinated) {
   return { key, keyType: kind === 'group' ? 0 : 1 }
 }
 
-/** The reason why a request goes to this broker and no other. */
+/** The role that a request expects its broker to have: partition leader or coordinator. */
 export interface Duty {
   /** The partitions that the broker is expected to lead. */
   readonly partitions?: readonly TopicPartition[] | undefined
@@ -56,7 +62,7 @@ export interface Duty {
   readonly coordinated?: Coordinated | undefined
 }
 
-/** A request, or an attempt to connect, for which a caller waits. */
+/** An in-flight request or a pending connection attempt. */
 interface Wait extends Duty {
   readonly brokerId: number
   readonly address: Address
@@ -72,7 +78,7 @@ interface ClusterParts {
   readonly clock: Clock
   readonly pool: ConnectionPool
   readonly requestTimeoutMs: number
-  /** The brokers that can be asked. */
+  /** The addresses of the known brokers, by broker id. */
   brokers(): ReadonlyMap<number, Address>
   /** Updates the client's metadata. */
   learn(answer: MetadataResponse): void
@@ -81,14 +87,20 @@ interface ClusterParts {
 
 interface Watched extends Wait {
   readonly lateFromMs: number
-  /** The witnesses whose last answer said that the broker is gone, or no longer the coordinator. */
+  /**
+   * The ids of the other brokers that currently report the target broker as down, or as no longer the
+   * coordinator.
+   */
   accusers?: Set<number>
 }
 
 export class SilentBrokers {
   readonly #cluster: ClusterParts
   readonly #waits = new Set<Watched>()
-  /** The witnesses that have not answered their last question. */
+  /**
+   * The ids of the brokers that have a query about late requests in flight. They are not queried again until
+   * they respond.
+   */
   readonly #busy = new Set<number>()
   #rounds = 0
   #timer: Timer | null = null
@@ -99,7 +111,10 @@ export class SilentBrokers {
     this.#cluster = cluster
   }
 
-  /** Watches a wait until the returned function is called. */
+  /**
+   * Starts monitoring a request or connection attempt for lateness. Call the returned function when it
+   * completes.
+   */
   watch(wait: Wait): () => void {
     const lateFromMs = this.#cluster.clock.monotonicMs() + lateMs + (wait.allowedMs ?? 0)
     const watched = { ...wait, lateFromMs }
@@ -113,7 +128,10 @@ export class SilentBrokers {
     this.#timer?.cancel()
   }
 
-  /** One timer serves all waits, so a busy client sets about one timer a second. */
+  /**
+   * Schedules the next check for late requests. All requests share one timer, so even a busy client sets only
+   * about one timer per second.
+   */
   #checkAt(dueMs: number): void {
     if (dueMs >= this.#dueMs || this.#isStopped) return
     const { clock } = this.#cluster
@@ -132,14 +150,16 @@ export class SilentBrokers {
     const witnesses = [...this.#cluster.brokers()].filter(
       ([id]) => !this.#busy.has(id) && late.some(({ brokerId }) => brokerId !== id),
     )
-    // Witnesses take turns, so that a broker with outdated answers is not the only one that is asked.
+    // Rotate through the other brokers, so that the client does not keep asking the same broker, whose
+    // metadata may be stale.
     const first = this.#rounds++
     for (let n = 0; n < Math.min(witnessesPerRound, witnesses.length); n++) {
       const [id, address] = witnesses[(first + n) % witnesses.length]!
       const others = late.filter(({ brokerId }) => brokerId !== id)
       this.#busy.add(id)
       this.#question(id, address, others)
-        // A failed request to a witness proves nothing. The late requests still fail with their own timeouts.
+        // Ignore a failed query, because it says nothing about the unresponsive broker. The late requests
+        // still have their own timeouts.
         .catch(() => {})
         .finally(() => this.#busy.delete(id))
     }
@@ -152,7 +172,7 @@ export class SilentBrokers {
     const body = { topics: Array.from(topics, name => ({ name })), allowAutoTopicCreation: false }
     const answer = await connection.request(metadata, body, requestTimeoutMs)
     const live = answer.brokers.map(({ nodeId }) => nodeId)
-    // A broker that has just started has no metadata yet, and lists no brokers.
+    // Ignore an empty broker list. It comes from a broker that has just started and has no metadata yet.
     if (live.length === 0) return
     learn(answer)
     for (const wait of late) {
@@ -175,7 +195,10 @@ export class SilentBrokers {
     }
   }
 
-  /** Resolves to null if the witness knows no coordinator at the moment. */
+  /**
+   * Asks another broker for the id of the current coordinator. Resolves to null if that broker does not know
+   * the coordinator.
+   */
   async #coordinatorAccordingTo(witness: BrokerConnection, coordinated: Coordinated): Promise<number | null> {
     const answer = await witness.request(
       findCoordinator,
@@ -192,7 +215,7 @@ export class SilentBrokers {
   }
 
   #abandon(wait: Watched, lane: Lane | null, reason: string): void {
-    // The response may have arrived while a witness was answering.
+    // Keep the connection if the late request has completed while the client was querying the other brokers.
     if (!this.#waits.delete(wait)) return
     const { brokerId, address } = wait
     const problem = `broker ${brokerId} at ${address.host}:${address.port} does not answer, and ${reason}`
@@ -202,7 +225,8 @@ export class SilentBrokers {
 
 function nextCheckMs({ lateFromMs, lane }: Watched, nowMs: number): number {
   if (nowMs < lateFromMs) return lateFromMs
-  // A coordinator holds JoinGroup and SyncGroup until the other members are ready, so these are often late.
+  // Use the long interval for JoinGroup and SyncGroup. These requests are often slow on a healthy broker,
+  // because the coordinator holds them until all members are ready.
   const isUrgent = nowMs - lateFromMs < urgentForMs && !lane.startsWith('join')
   return nowMs + (isUrgent ? urgentIntervalMs : calmIntervalMs)
 }

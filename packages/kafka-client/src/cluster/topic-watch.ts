@@ -9,7 +9,10 @@ import type { TopicInfo } from './known-topics.ts'
 const missingTopicMs = 2_000
 /** Interval at which the member that assigns the partitions of a group looks for new ones. */
 const assigningMs = 3_000
-/** Time for which topics are expected to return after a topic or the cluster was recreated. */
+/**
+ * After a topic or the whole cluster was recreated, the client expects missing topics to reappear within this
+ * time.
+ */
 const recreationMs = 60_000
 
 /** Tracks the topics that a consumer reads, and their numbers of partitions. Topics are given by name or by a pattern. */
@@ -99,7 +102,10 @@ export class TopicWatch {
     return counts
   }
 
-  /** A topic that is created together with its consumers may be missing for a moment, so only a lasting absence is a warning. */
+  /**
+   * Reports subscribed topics that do not exist. A warning is logged only if a topic stays missing, because a
+   * topic is often created at the same time as its consumers start.
+   */
   #reportMissing(counts: ReadonlyMap<string, number>): void {
     if (this.#isClosed) return
     for (const topic of this.#named)
@@ -142,10 +148,16 @@ export class TopicWatch {
   }
 }
 
-/** The partitions of a member with the consumer protocol or in a share group, as its coordinator names them. */
+/**
+ * A member's assignment as the coordinator sends it in consumer protocol groups (KIP-848) and share groups:
+ * topics are identified by id.
+ */
 export type AssignedTopics = readonly { topicId: string; partitions: readonly number[] }[]
 
-/** Finds the names of assigned topics. Throws a retriable error if a broker does not know one: it is new, or was deleted. */
+/**
+ * Resolves the topic ids of an assignment to topic names. Throws a retriable error if an id is not in the
+ * metadata, which happens when the topic has just been created or deleted.
+ */
 export async function resolveAssignment(
   cluster: Cluster,
   watch: TopicWatch,

@@ -14,7 +14,7 @@ export class Condition {
     this.#changed = null
   }
 
-  /** Resolves to true when `isMet` does, or to false after `timeoutMs`. */
+  /** Resolves to true as soon as `isMet` returns true, or to false after `timeoutMs`. */
   async until(isMet: () => boolean, timeoutMs?: number): Promise<boolean> {
     if (isMet()) return true
     let hasTimedOut = false

@@ -1,7 +1,10 @@
 import { channel, tracingChannel } from 'node:diagnostics_channel'
 import type { OutgoingRecord, PartitionOffset, ReceivedRecord, TopicPartition } from './records.ts'
 
-/** The key under which a dead letter holds its original record, for tracing. Unlike an identity, it survives the producer's copying. */
+/**
+ * The property under which a dead letter refers to its original record, for tracing. A lookup by object
+ * identity would not work, because the producer copies records.
+ */
 export const originalRecord = Symbol('original record')
 
 export type OutgoingLetter = OutgoingRecord & { readonly [originalRecord]?: ReceivedRecord }

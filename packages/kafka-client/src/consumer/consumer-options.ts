@@ -60,7 +60,9 @@ export interface ConsumerSettings extends GroupConsumerOptions {
   /** Null if the topics are not typed. */
   decoder: Decoder | null
   fetch: ReaderOptions
-  /** The start in a topic's partitions that have no valid committed offset. */
+  /**
+   * Returns where to start reading a partition of this topic if the partition has no valid committed offset.
+   */
   startOf(topic: string): 'earliest' | 'latest'
 }
 

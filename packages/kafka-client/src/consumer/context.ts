@@ -17,15 +17,24 @@ export interface ConsumerContext {
   readonly topics: TopicWatch
   readonly watchdog: PollWatchdog
   readonly timeSlicer: TimeSlicer
-  /** Notified when a partition's state or the membership changes, when work ends or hangs, and when the consumer closes. */
+  /**
+   * Notified when a partition's state or the group membership changes, when a handler finishes or hangs, and
+   * when the consumer closes.
+   */
   readonly changes: Condition
-  /** Set by the option, or by the first exactly-once loop. */
+  /**
+   * Whether the consumer reads only committed records. Enabled by the consumer's options, or automatically
+   * when exactly-once processing starts.
+   */
   isReadCommitted: boolean
   /** Whether partitions that are assigned later start paused. */
   isAllPaused: boolean
   isClosing: boolean
-  /** Null while the group rebalances. */
+  /** Returns the consumer's current group membership, or null while the group is rebalancing. */
   membership(): Membership | null
-  /** Reports an error of background work to the program, which gets it instead of its next records. */
+  /**
+   * Reports an error from a background task. The error is thrown to the application when it next asks for
+   * records.
+   */
   fail(error: Error): void
 }

@@ -7,10 +7,13 @@ import { type Reading, topicIdIn } from './reading.ts'
 
 export type FetchedPart = Infer<typeof fetch.response>['responses'][number]['partitions'][number]
 
-/** Version 13 names topics by id, so that a recreated topic never answers for an offset of its predecessor (KIP-516). */
+/**
+ * Fetch version 13 identifies topics by id (KIP-516). That keeps an offset from a deleted topic from being
+ * used in a new topic with the same name.
+ */
 const versionsWithIds = [0, 13] as const
 
-/** Sends one Fetch request. Returns the parts of the response with their topics. */
+/** Sends one Fetch request. Returns the response for each partition, paired with the name of its topic. */
 export async function fetchFrom(
   cluster: Cluster,
   { brokerId, lane }: { brokerId: number; lane: Lane },

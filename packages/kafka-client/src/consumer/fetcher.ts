@@ -9,7 +9,10 @@ import { PartitionReader } from './partition-reader.ts'
 import type { OffsetCommits } from './progress/offset-commits.ts'
 import { abortWork, type Position } from './progress/positions.ts'
 
-/** Fetches the records of the assigned partitions, hands them to the program, and moves the positions as it processes them. */
+/**
+ * Fetches records from the assigned partitions and delivers them to the application. Advances the consumer's
+ * positions as the records are processed.
+ */
 export class Fetcher {
   readonly #context: ConsumerContext
   readonly #reader: PartitionReader
@@ -93,14 +96,17 @@ export class Fetcher {
     this.#reader.pause(position, position.isPaused || position.state !== 'owned')
   }
 
-  /** Makes a waiting `take` return at once, and wakes other waiters, too. */
+  /**
+   * Makes a blocked call to `take` return immediately, and wakes all tasks that wait for a change of the
+   * consumer's state.
+   */
   interrupt(): void {
     this.#isInterrupted = true
     this.#context.changes.notify()
     this.#reader.wake()
   }
 
-  /** While this is on, `take` hands out no records. */
+  /** Suspends or resumes the delivery of records. While delivery is suspended, `take` returns no records. */
   withhold(isOn: boolean): void {
     this.#isWithholding = isOn
     this.#reader.wake()
@@ -186,7 +192,10 @@ export class Fetcher {
     this.updatePause(position)
   }
 
-  /** Stops fetching a partition that may have another owner. */
+  /**
+   * Stops fetching a partition and discards its buffered records, because the partition may now belong to
+   * another group member.
+   */
   drop(position: Position): void {
     position.state = 'gone'
     this.#reader.remove(position)

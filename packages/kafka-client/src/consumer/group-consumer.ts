@@ -53,7 +53,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   #loop: RecordLoop | null = null
   /** Whether a `for await` loop reads from this consumer. */
   #isIterating = false
-  /** Marks the record on which that loop works as processed. */
+  /** Marks the record that was most recently yielded to the `for await` loop as processed. */
   #finishYielded: (() => void) | null = null
   /** Settles when the running loop ends. */
   #running: Promise<void> | null = null
@@ -154,7 +154,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     }
   }
 
-  /** Leaves the group until the next `poll` or loop. The program then receives again all records that it has not processed. */
+  /**
+   * Leaves the group until the application resumes consuming. Records that were delivered but not processed
+   * will be delivered again.
+   */
   async #suspend(): Promise<void> {
     const { positions, options } = this.#context
     for (const position of positions.held)
@@ -203,7 +206,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     }
   }
 
-  /** Yields the records of one poll, except for partitions that are paused, moved or revoked in the meantime. */
+  /**
+   * Yields the records of one poll one at a time. Skips the remaining records of a partition after a pause, a
+   * seek or a revocation.
+   */
   async *#oneByOne(records: ReceivedRecord<K, V>[]): AsyncGenerator<ReceivedRecord<K, V>, void, void> {
     const { positions, timeSlicer } = this.#context
     const polled = records.map(record => ({
@@ -249,7 +255,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     if (this.#isIterating) throw new KafkaError('this consumer already gives its records to a for await loop')
   }
 
-  /** Tells the watchdog that the previous work has ended, and in which partitions the program works now. */
+  /**
+   * Restarts the `maxPollIntervalMs` watchdog for the partitions that the application is now processing. Null
+   * stops the watchdog.
+   */
   #watch(positions: Position[] | null): void {
     const { watchdog } = this.#context
     if (this.#polled !== null) watchdog.end(this.#polled)

@@ -102,7 +102,7 @@ export class Inbox {
     for (let part = parts[0]; part !== undefined; part = parts[0]) {
       // The offsets in a batch must ascend.
       if (part.isRewind === true && records.length > 0) break
-      // The offset that was committed for a topic says nothing about its successor.
+      // If the topic was recreated, forget the committed offset, because it refers to the deleted topic.
       if (part.isRewind === true && part.epochs?.logId !== position.epochs.logId) position.committed = null
       position.epochs = part.epochs ?? position.epochs
       try {

@@ -10,7 +10,10 @@ const maxEntries = 32
 
 /** The leader epochs of the records that were read from a partition. They show where its log was truncated (KIP-320). */
 export class LeaderEpochs {
-  /** Identifies the log that they belong to, as `logIdOf` does; null if that is unknown. @internal */
+  /**
+   * Identifies the log that these leader epochs belong to (see `logIdOf`); null if the log is unknown.
+   * @internal
+   */
   logId: string | null = null
   #entries: readonly Entry[] = []
 

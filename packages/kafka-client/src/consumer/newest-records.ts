@@ -6,30 +6,40 @@ import type { TopicPartition } from '../common/records.ts'
 import type { ReaderOptions } from './fetch-options.ts'
 import { PartitionReader } from './partition-reader.ts'
 
-/** The newest `count` records of a partition whose log reaches from `start` to `end`. */
+/**
+ * A request for the last `count` records of a partition. `start` and `end` are the partition's log start and
+ * end offsets.
+ */
 export interface Newest extends TopicPartition {
   readonly count: number
   readonly start: number
   readonly end: number
 }
 
-/** A search reads ranges of offsets, each before the last one and twice as long. */
+/**
+ * The state of a backward search through one partition. Each step reads the preceding range of offsets, and
+ * doubles the size of the range.
+ */
 interface Search {
   readonly wanted: Newest
-  /** Records that the later ranges lacked. */
+  /** The number of records that still have to be found. */
   missing: number
   from: number
   to: number
-  /** The newest offsets of this range that have a record. */
+  /** The offsets of the most recent records found in the current range. */
   offsets: number[]
 }
 
-/** The records exist already, so a fetch that waits only delays the next range. */
+/**
+ * The fetch wait time is short, because the search reads only existing records and gains nothing by waiting
+ * for new records.
+ */
 const maxWaitMs = 10
 
 /**
- * Finds the offset of the first of the newest records, by `<topic> <partition>`. Subtracting from the end is not enough: transaction
- * markers, aborted records and compaction leave offsets without a record.
+ * Finds the offset at which the last `count` records of each partition begin. The result is keyed by `<topic>
+ * <partition>`. Subtracting `count` from the end offset would be wrong, because transaction markers, aborted
+ * records and compaction leave offsets without a visible record.
  */
 export async function findNewest(
   cluster: Cluster,
@@ -78,7 +88,8 @@ function collect(search: Search, records: RecordCursor): void {
       search.offsets.push(records.offset)
     } catch (error) {
       if (!(error instanceof DamagedRecordsError)) throw error
-      // It counts as a record, so that the read itself reports it, if it is among the newest.
+      // Count an unreadable batch as one record. If the batch is among the requested records, the actual read
+      // will report the error.
       if (error.firstOffset < search.to) search.offsets.push(Math.max(search.from, error.firstOffset))
     }
   if (search.offsets.length > 2 * search.missing) search.offsets = search.offsets.slice(-search.missing)

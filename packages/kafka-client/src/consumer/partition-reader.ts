@@ -33,7 +33,10 @@ export interface Fetched extends TopicPartition {
   endOffset: number
   /** The leader epochs of the records read so far, up to `records.nextOffset`. */
   epochs?: LeaderEpochs
-  /** Set on an empty part if the position has moved back, because the log was truncated or recreated. */
+  /**
+   * True if this result has no records and only signals that the position has moved back, because the log was
+   * truncated or recreated.
+   */
   isRewind?: boolean
 }
 
@@ -77,7 +80,8 @@ export class PartitionReader {
   /** Starts to read a partition at an offset. If it is being read already, moves to that offset. `epochs` are those of the records before it. */
   add({ topic, partition }: TopicPartition, offset: number, epochs = new LeaderEpochs()): void {
     this.remove({ topic, partition })
-    // The caller may return with the same epochs after the topic was recreated.
+    // Remember which log the leader epochs belong to, because the caller may pass the same epochs again after
+    // the topic has been recreated.
     epochs.logId ??= logIdOf(this.#cluster, topic)
     const start = { topic, partition, position: offset, epochs: epochs.before(offset) }
     this.#reading.set(`${topic} ${partition}`, newReading(start, this.#cluster.clock.monotonicMs()))

@@ -16,8 +16,8 @@ import { type Fetched, PartitionReader } from './partition-reader.ts'
 export interface ReadFrom {
   topic: string
   /**
-   * Number of newest records of each partition to start with. Infinity reads all records, and 0 reads only new
-   * records. Default: 0, but Infinity with `untilEnd` if no `offsets` are given.
+   * Starts this many records before the end of each partition. Infinity reads all records, and 0 reads only
+   * new records. The default is 0, or Infinity if `untilEnd` is set and `offsets` is not.
    */
   last?: number
   /** Start offsets of some partitions. For all others, `last` applies. */
@@ -55,7 +55,7 @@ export async function* readTopics<K = Buffer, V = Buffer>(
   for (const one of from) checkOptionNames(cluster, 'a topic of readTopics', one, readFromNames)
   const decoder = Decoder.of(from.map(({ topic }) => topic))
   const named = from.map(source => {
-    // Reading from the end until the end would never yield a record.
+    // With `untilEnd`, start at the beginning by default, because starting at the end would yield no records.
     const readsAll = options.untilEnd === true && source.offsets === undefined
     return {
       ...source,
@@ -114,7 +114,8 @@ async function* readBytes(
     watch.close()
     reader.close()
   }
-  // A program that stops calling `next` never reaches the end of this function, and their timers would keep it alive.
+  // Also clean up when the cluster client closes. If the application abandons this iterator, the `finally`
+  // block never runs, and the remaining timers would keep the process alive.
   cluster.closing.addEventListener('abort', close)
   try {
     // Cached metadata may lack added partitions, and the watch reports only those that are added after its first look.
@@ -130,7 +131,8 @@ async function* readBytes(
     while (signal?.aborted !== true && !cluster.isClosed && (!untilEnd || open.size > 0)) {
       if (hasMore) {
         hasMore = false
-        // Asking for their first offsets would hold up all others if these partitions have vanished again with their topic.
+        // Start new partitions at offset 0 without looking up their start offsets. If their topic has been
+        // deleted again, that lookup would block the reading of all other partitions.
         for (const added of addedPartitions(known, await watch.counts())) reader.add(added, 0)
       }
       const fetched = await reader.poll(1_000)

@@ -28,13 +28,19 @@ export interface Reading extends TopicPartition {
   lastAnswer: number
   /** The broker to read from instead of the leader; null if the leader has chosen none. */
   replica: number | null
-  /** When the leader chose that broker, and when it last had new records. */
+  /**
+   * The time at which the leader chose the preferred read replica, and the time at which that replica last
+   * returned records.
+   */
   replicaChosenMs: number
   replicaActiveMs: number
   /** Time since which no broker knows the partition; null if one did. */
   missingSinceMs: number | null
   knownEnd: KnownEnd | null
-  /** Time since which brokers have had records for it, but sent none; null if they have not. */
+  /**
+   * The time since which fetches have returned no records although the partition has unread records; null
+   * while fetches work normally.
+   */
   starvedSinceMs: number | null
 }
 
@@ -61,26 +67,35 @@ export function newReading(
 
 const withoutTopicId = 'cluster '
 
-/** Changes when a topic is recreated. Before Kafka 2.8, topics have no id, and only a recreated cluster shows. */
+/**
+ * Returns an id that changes when the topic is recreated. Brokers before Kafka 2.8 have no topic ids, so the
+ * cluster id is used instead, which detects only a recreated cluster.
+ */
 export function logIdOf(cluster: Cluster, topic: string): string | null {
   const topicId = cluster.known(topic)?.topicId ?? null
   return topicId === ZERO_UUID ? withoutTopicId + cluster.clusterId : topicId
 }
 
-/** Returns the topic id, or null if the log id is unknown or is only a cluster id. */
+/** Extracts the topic id from a log id. Returns null if the log id is null, or contains only a cluster id. */
 export function topicIdIn(logId: string | null): string | null {
   return logId?.startsWith(withoutTopicId) ? null : logId
 }
 
-/** Whether two ids show different logs. A topic that gets an id in an upgrade of its brokers stays the same. */
+/**
+ * Whether a change of the log id means that the topic was recreated. A topic that merely gains a topic id
+ * during a broker upgrade is still the same log.
+ */
 export function isOtherLog(before: string | null, now: string): boolean {
   return before !== null && before !== now && (topicIdIn(before) === null) === (topicIdIn(now) === null)
 }
 
-/** A follower without new records for this long may have fallen out of the ISR, which its answers do not show. */
+/**
+ * If a follower returns no records for this long, the consumer goes back to the leader. The follower may have
+ * fallen out of the ISR, and its fetch responses would not show that.
+ */
 const idleReplicaMs = 5_000
 
-/** Notes what a fetch response says about the replica to read from. */
+/** Updates the partition's preferred read replica from a fetch response. */
 export function noteReplica(
   reading: Reading,
   part: { preferredReadReplica: number; records: Buffer | null },
@@ -95,7 +110,10 @@ export function noteReplica(
 
 const starvationMs = 10_000
 
-/** Notes whether a response lacks records that the broker has. Returns whether that has lasted too long. */
+/**
+ * Tracks how long fetches have returned no records although the partition has unread records. Returns true
+ * once that has lasted longer than `starvationMs`.
+ */
 export function noteStarvation(reading: Reading, isStarved: boolean, nowMs: number): boolean {
   reading.starvedSinceMs = isStarved ? (reading.starvedSinceMs ?? nowMs) : null
   return nowMs - (reading.starvedSinceMs ?? nowMs) > starvationMs
@@ -103,7 +121,8 @@ export function noteStarvation(reading: Reading, isStarved: boolean, nowMs: numb
 
 /** Whether the leader must choose the replica to read from again (KIP-392). */
 export function isReplicaExpired(reading: Reading, nowMs: number, maxAgeMs: number): boolean {
-  // Each choice needs time for a fetch, however small the maximum age is.
+  // Keep a read replica for at least `idleReplicaMs`. With a very small `maxAgeMs`, the replica would
+  // otherwise expire before the first fetch from it.
   const leaseMs = Math.max(maxAgeMs, idleReplicaMs)
   return nowMs - reading.replicaActiveMs > idleReplicaMs || nowMs - reading.replicaChosenMs > leaseMs
 }

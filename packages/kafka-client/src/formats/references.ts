@@ -45,7 +45,10 @@ function fullName({ name, namespace }: { name: string; namespace?: string }, aro
   return name.includes('.') || space === '' ? name : `${space}.${name}`
 }
 
-/** Returns the full name of the type that a node defines; null if it defines none. */
+/**
+ * Returns the full name of the Avro type that a schema node defines, or null if the node defines no named
+ * type.
+ */
 function definedName(node: AvroNode, namespace: string): string | null {
   const { type, name } = Object(node) as { type?: unknown; name?: unknown }
   const isNamed = typeof name === 'string' && ['record', 'error', 'enum', 'fixed'].includes(type as string)
@@ -56,7 +59,10 @@ function namespaceOf(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf('.')))
 }
 
-/** Collects the named types of a schema, at any depth. Each gets its namespace, so that it can stand anywhere. */
+/**
+ * Recursively collects the named types of an Avro schema. Each type gets an explicit namespace, so that it
+ * can be inlined into any other schema.
+ */
 function define(node: AvroNode, namespace: string, types: Map<string, AvroNode>): AvroNode {
   const name = definedName(node, namespace)
   const inner = name === null ? namespace : namespaceOf(name)
@@ -64,7 +70,10 @@ function define(node: AvroNode, namespace: string, types: Map<string, AvroNode>)
   return mapParts(node, part => define(part, inner, types))
 }
 
-/** Defines each type where it is used first, and names it elsewhere, because Avro allows no second definition. */
+/**
+ * Inlines the definition of each referenced type at its first use. Later uses refer to the type by name,
+ * because Avro does not allow a type to be defined twice.
+ */
 function include(
   node: AvroNode,
   namespace: string,
@@ -81,7 +90,10 @@ function include(
   return mapParts(node, part => include(part, name === null ? namespace : namespaceOf(name), types, defined))
 }
 
-/** Replaces the types directly within a type. */
+/**
+ * Applies `change` to the types that are directly nested in an Avro type, such as field types and union
+ * branches.
+ */
 function mapParts(node: AvroNode, change: (part: AvroNode) => AvroNode): AvroNode {
   if (typeof node === 'string') return node
   if (Array.isArray(node)) return node.map(change)

@@ -26,7 +26,10 @@ export class RefusedError extends Error {
 /** Requests to a registry with Confluent's HTTP interface, which Vivarium, Karapace, Apicurio and Redpanda offer. */
 export class RegistryRequests {
   readonly #instances: { readonly base: string; readonly headers: Readonly<Record<string, string>> }[]
-  /** Its `ca` is read for each request, so that it can be renewed. */
+  /**
+   * `options.ca` is read again for each request, so that renewed CA certificates take effect without a
+   * restart.
+   */
   readonly #options: RegistryOptions
   /** The instance that answered last. */
   #current = 0

@@ -35,8 +35,11 @@ export function requestIdentity(
 }
 
 /**
- * Explains the error of a producer whose transactional id has expired; null for other errors. The producer must not request a new
- * identity by itself: the brokers have also forgotten whether it was fenced, so it could repeat its successor's work (KAFKA-18019).
+ * Returns advice for the user if the error code means that the transactional id has expired, and null
+ * otherwise.
+ *
+ * The producer must not recover by requesting a new producer id. The brokers no longer know whether it was
+ * fenced, so it could duplicate the work of the producer that replaced it (KAFKA-18019).
  */
 export function expiryAdvice(code: number, transactionalId: string | null): string | null {
   if (code !== errorCode.INVALID_PRODUCER_ID_MAPPING || transactionalId === null) return null

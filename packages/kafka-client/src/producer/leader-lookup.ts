@@ -6,7 +6,10 @@ import type { Outbox } from './outbox.ts'
 /** A broker may learn late of a new topic or partition. After this time, it counts as missing. */
 const missingForMs = 5_000
 
-/** Refreshes the metadata of partitions. Calls `giveUp` for those that do not exist, or that this client may not see. */
+/**
+ * Refreshes the metadata of the given partitions. Calls `giveUp` for each partition that does not exist, or
+ * that this client is not authorized to access.
+ */
 export async function lookUpLeaders(
   cluster: Cluster,
   outboxes: readonly Outbox[],

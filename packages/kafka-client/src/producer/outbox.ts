@@ -7,8 +7,8 @@ import type { Identity } from './identity.ts'
 const fullBatchBytes = 512 * 1024
 const retryBackoff = { initialMs: 50, maxMs: 1_000 }
 /**
- * The backoff for the first retries, which last as long as a fast failover. It is short, because the normal
- * backoff could prolong the outage by a second.
+ * The backoff for the first `failoverRetries` retries, which together cover the duration of a fast failover.
+ * The normal backoff could prolong the outage by up to a second.
  */
 const failoverBackoff = { initialMs: 50, maxMs: 200 }
 const failoverRetries = 15

@@ -37,8 +37,9 @@ export function isTyped(record: AnyRecord): record is TypedRecord<unknown, unkno
 }
 
 /**
- * Converts the argument of `send` to an array of records whose headers are pairs. An array that has this form
- * already is not copied. An invalid argument is returned unchanged, so that the later checks can name it.
+ * Converts the argument of `send` to an array of records with `[name, value]` headers. An array that is
+ * already in this form is not copied. An invalid argument is returned unchanged, so that the later validation
+ * can report it.
  */
 export function normalizeRecords(input: RecordsInput<unknown, unknown>): readonly AnyRecord[] {
   const records = ('topic' in Object(input) ? [input] : input) as readonly AnyRecord[]

@@ -55,7 +55,10 @@ export class Sender {
   /** The first error since the last `flush` of a record that belongs to no call of `send`. */
   #unreported: Error | null = null
   #identity: Identity | null = null
-  /** The cluster that issued the identity of a producer without transactions. Its successor gives the same ids to others. */
+  /**
+   * The id of the cluster that issued the producer id; null for a transactional producer. If the cluster is
+   * recreated, the producer needs a new id, because the new cluster may give the old id to another producer.
+   */
   #issuer: string | null = null
   /** Number of the current transaction. A record that is added while one ends becomes part of the next. */
   #turn = 0

@@ -187,7 +187,11 @@ export class TransactionState implements Terms {
   }
 }
 
-/** Brokers add all partitions or none. OPERATION_NOT_ATTEMPTED only says that another one was refused, so it is never final. */
+/**
+ * Picks the error that explains why AddPartitionsToTxn failed. Brokers add all partitions or none, and
+ * OPERATION_NOT_ATTEMPTED only means that a different partition was rejected, so that code alone is never
+ * fatal.
+ */
 function decisiveError(errors: readonly ServerError[]): KafkaError {
   const causes = errors.filter(({ code }) => code !== errorCode.OPERATION_NOT_ATTEMPTED)
   const cause = causes.find(({ isRetriable }) => !isRetriable) ?? causes[0]

@@ -10,16 +10,19 @@ import { defaultDeliveryLimit } from './quarantine.ts'
 const limitKey = 'share.delivery.count.limit'
 
 /**
- * Writes jobs that have failed permanently to the dead letter queue, before they are acknowledged.
+ * Writes permanently failed jobs to the dead letter topic before they are acknowledged.
  *
- * A worker that dies in a job's last delivery can report nothing, and the broker drops the job. So a job whose handler fails in the
- * delivery before gets its last attempt here, without being released. Any job that still arrives for its last delivery has lost a
- * worker before, and is written to the topic before any further job starts.
+ * If a worker crashes during a job's final delivery, the broker drops the job, and no dead letter would be
+ * written. Two rules guard against that:
+ * - If the handler fails on the second-to-last delivery, this worker makes the final attempt itself instead
+ *   of releasing the job.
+ * - A job that still arrives for its final delivery has therefore probably crashed a worker. Its dead letter
+ *   is written in advance, before any further job starts.
  */
 export class DeadLetterQueue {
   readonly #cluster: Cluster
   readonly #letters: DeadLetters
-  /** Letters of last deliveries that are being written. */
+  /** Pending writes to the dead letter queue, for jobs on their final delivery attempt. */
   readonly #earlyLetters = new Set<Promise<boolean>>()
   /** The broker gives up a job after this many attempts. */
   readonly maxAttempts: number
@@ -36,7 +39,10 @@ export class DeadLetterQueue {
     return new DeadLetterQueue(cluster, letters, await deliveryLimit(cluster, groupId))
   }
 
-  /** Writes the dead letter of a job in its last delivery, once. */
+  /**
+   * If the job is on its final delivery, starts writing its dead letter in advance. Repeated calls have no
+   * effect.
+   */
   acquired(job: HeldJob): void {
     if (!this.isLastAttempt(job) || job.wasRetriedHere || job.earlyLetter !== null) return
     const reason = new Error(
@@ -47,7 +53,10 @@ export class DeadLetterQueue {
     job.earlyLetter = writing
   }
 
-  /** Makes the rejection of a job write a dead letter. Returns a promise if letters must be written before the attempt. */
+  /**
+   * Prepares a job for processing, so that rejecting the job writes a dead letter. If dead letters are still
+   * being written, returns a promise that the caller must await before it starts the job.
+   */
   watch(job: HeldJob): Promise<unknown> | null {
     this.acquired(job)
     job.retriesHere = job.deliveries === this.maxAttempts - 1

@@ -33,7 +33,10 @@ export interface JobQueueOptions {
 }
 
 const maxRecentFailures = 10_000
-/** This many more failures than successes suggest a common cause. */
+/**
+ * When handler failures outnumber successes by this many, the cause is assumed to be an outage rather than
+ * individual bad jobs.
+ */
 const outageFailures = 3
 
 interface Worker {
@@ -52,7 +55,10 @@ const leaveTimeoutMs = 10_000
 /** A program's part of a queue: acquires jobs for its workers, keeps them locked, and tells the brokers what became of them. */
 export class JobSource {
   readonly quarantine = new Quarantine()
-  /** Learns of each job as it arrives, because a worker may crash before that job starts. */
+  /**
+   * The dead letter queue is told about each job as soon as it is fetched, because the worker may crash
+   * before the job starts.
+   */
   deadLetters: DeadLetterQueue | null = null
   readonly #cluster: Cluster
   readonly #groupId: string
@@ -342,7 +348,8 @@ export class JobSource {
     report: Report,
     portion: Portion = { count: 0, waitMs: 0 },
   ): Promise<KafkaError | null> {
-    // Jobs that follow an empty response may be those of a worker that has crashed.
+    // After an empty response, fetch only one job. The next jobs may be redeliveries from a crashed worker,
+    // and could crash this worker too.
     const count = leader.emptyAnswers > 0 ? Math.min(1, portion.count) : portion.count
     leader.asked = count
     leader.lastTurn = ++this.#turn

@@ -45,7 +45,10 @@ export class HeldJob implements Job {
   verdict: Verdict | null = null
   /** Writes a dead letter when the program rejects the job. Resolves to whether that succeeded. */
   writeDeadLetter: ((reason: unknown) => Promise<boolean>) | null = null
-  /** The dead letter that was begun before the last attempt. Resolves to whether it was written. */
+  /**
+   * The dead letter write that was started before the job's final attempt. Resolves to true if the write
+   * succeeded.
+   */
   earlyLetter: Promise<boolean> | null = null
   /** Resolves when the dead letter is written. */
   deadLetterWritten: Promise<void> | null = null

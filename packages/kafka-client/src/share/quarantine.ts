@@ -3,44 +3,58 @@ import type { HeldJob } from './job.ts'
 /** The default of `group.share.delivery.count.limit`. */
 export const defaultDeliveryLimit = 5
 const maxRemembered = 10_000
-/** A suspect with two more deliveries left stops holding up the others after this time. */
+/**
+ * How long a suspected poison job runs alone before other jobs may start. This limit applies only if the job
+ * has at least two deliveries left.
+ */
 const headStartMs = 30_000
-/** Longest wait for the brokers to confirm earlier verdicts. One offline partition must not stop the others. */
+/**
+ * How long to wait for the brokers to confirm earlier acknowledgements before a suspected job starts. The
+ * wait is limited so that one offline partition cannot block all other partitions.
+ */
 const confirmationMs = 2_000
 
-/**
- * Keeps a job that kills its workers from using up the deliveries of others. A crash costs every acquired job a delivery, started or
- * not, and so does releasing it.
- *
- * Brokers deliver the jobs of a crashed worker first. So a member probes, with one job in each fetch, until it gets only new ones. A busy
- * member still gets them in batches. It runs suspects, the jobs in their last three deliveries, one at a time, and acquires nothing
- * meanwhile. Their order is reversed with each delivery, so each innocent job runs before the fatal one in one of two deliveries.
- */
+/** Decides how many jobs a worker may fetch, and when each suspected poison job may start. */
 export class Quarantine {
   deliveryLimit = defaultDeliveryLimit
   readonly #explained = new Set<string>()
-  /** Suspects that have not started, the next one first. */
+  /** Suspected poison jobs that have not started yet, in the order in which they will run. */
   readonly #waiting: HeldJob[] = []
   #running: HeldJob | null = null
-  /** When the present wait ends: for the running suspect, or else for the brokers' confirmation. */
+  /**
+   * The deadline of the current wait, which is either for the running suspected job to finish, or for the
+   * brokers to confirm acknowledgements.
+   */
   #untilMs = Number.POSITIVE_INFINITY
-  /** Number of partitions that have yet to answer without a redelivery, as they take turns. */
+  /**
+   * The number of partitions that must still be probed with a single-job fetch before normal batch fetching
+   * resumes.
+   */
   #probesLeft = 0
 
-  /** Notes a handler's failure. It explains the job's next delivery, which is then no sign of a crash. */
+  /**
+   * Records that the handler failed for this job, so that the job's next delivery is not mistaken for a sign
+   * of a crashed worker.
+   */
   failed(job: HeldJob): void {
     this.#explained.add(keyOf(job, job.deliveries + 1))
     if (this.#explained.size > maxRemembered) this.#explained.delete(this.#explained.values().next().value!)
   }
 
-  /** Starts probing, as for a new assignment. */
+  /**
+   * Switches to single-job fetches until this many partitions have been probed without finding a redelivered
+   * job.
+   */
   probe(partitions: number): void {
     this.#probesLeft = partitions
   }
 
   /**
-   * Takes the answer to a fetch of `count` jobs from a leader of `asked` of the member's `all` partitions. Keeps the suspects, and returns
-   * the other jobs. `isOutage`: this member's handlers keep failing, so those of others probably do, and have not crashed.
+   * Quarantines the suspected poison jobs in a fetch response, and returns the remaining jobs.
+   * - `count` is the number of jobs that the fetch requested.
+   * - `asked` is the number of partitions in the fetch, and `all` is the number of assigned partitions.
+   * - `isOutage` is true if this worker's handlers keep failing. Redeliveries then probably result from the
+   *   same failures on other workers, not from crashes.
    */
   admit(
     jobs: readonly HeldJob[],
@@ -60,8 +74,9 @@ export class Quarantine {
   }
 
   /**
-   * Returns the suspect to start now, if any. `isConfirmed`: no fetch is in flight, and the brokers have all verdicts, so that a crash
-   * takes no finished job along.
+   * Returns the next suspected job if it may start now, and null otherwise. `isConfirmed` is true if no fetch
+   * is in flight and the brokers have confirmed all acknowledgements, so that a crash would not cause
+   * finished jobs to be redelivered.
    */
   next(
     nowMs: number,
@@ -87,19 +102,25 @@ export class Quarantine {
     return this.#untilMs
   }
 
-  /** Most jobs to ask for now, while running requests ask for `asked`. */
+  /**
+   * Returns the maximum number of jobs to fetch now. `asked` is the number of jobs that in-flight fetches
+   * have already requested.
+   */
   allowance(asked: number): number {
     if (this.#running !== null || this.#waiting.length > 0) return 0
     return this.#probesLeft > 0 ? Math.max(0, 1 - asked) : Number.POSITIVE_INFINITY
   }
 
-  /** Releases the suspects that have not started. */
+  /** Releases all quarantined jobs that have not started, so that the brokers can redeliver them. */
   releaseAll(): void {
     for (const job of this.#waiting.splice(0)) job.release()
   }
 }
 
-/** The fatal job has been in every crash, so jobs with fewer deliveries go first. */
+/**
+ * Sorts suspected jobs by ascending delivery count. The poison job was involved in every crash, so jobs with
+ * fewer deliveries are more likely to be harmless.
+ */
 function inTrialOrder(a: HeldJob, b: HeldJob): number {
   const byTopic = Number(a.topic > b.topic) - Number(a.topic < b.topic)
   const ascending = byTopic || a.partition - b.partition || a.offset - b.offset

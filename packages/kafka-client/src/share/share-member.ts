@@ -142,7 +142,8 @@ export class ShareMember {
     )
     const { errorCode: code, errorMessage, memberEpoch, heartbeatIntervalMs, assignment } = answer
     if (code === errorCode.UNKNOWN_MEMBER_ID || code === errorCode.FENCED_MEMBER_EPOCH) return this.#lose()
-    // The group was deleted, perhaps with its cluster. Joining creates it again.
+    // The group was deleted, or the whole cluster was recreated. Drop the assignment and rejoin, which
+    // creates the group again.
     if (code === errorCode.GROUP_ID_NOT_FOUND && !isJoining) return this.#lose()
     if (code === errorCode.UNSUPPORTED_VERSION) throw switchedOff(this.#cluster)
     if (code === errorCode.GROUP_ID_NOT_FOUND || code === errorCode.INCONSISTENT_GROUP_PROTOCOL)

@@ -54,7 +54,7 @@ export class SharedPartition implements TopicPartition {
     return this.jobs.size === 0 && this.isConfirmed
   }
 
-  /** Whether the leader has all verdicts. */
+  /** Whether the partition leader has confirmed all acknowledgements. */
   get isConfirmed(): boolean {
     return this.#news.length === 0 && this.#sent.length === 0
   }

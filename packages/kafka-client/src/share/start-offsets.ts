@@ -46,7 +46,8 @@ export class StartOffsets {
     try {
       const fresh = await this.#withoutStart(partitions)
       if (fresh.length === 0) return
-      // A recreated cluster has lost the group's configuration.
+      // Set the group's start offset configuration again, because it is lost if the cluster has been
+      // recreated.
       if (this.#startAt === 'earliest') return await this.configure('earliest')
       if (this.#pending !== null) {
         this.#pending.push(...fresh)

@@ -38,6 +38,6 @@ test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
 })
 
-test('every planted bug still has its place in the code', () => {
+test('every planted bug still matches the source code that it patches', () => {
   assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })

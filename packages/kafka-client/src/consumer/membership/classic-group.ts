@@ -18,7 +18,7 @@ const fallbacks = ['range', 'roundrobin', 'RoundRobinAssigner'] as const
 const javaAssignors: ReadonlySet<string> = new Set(['range', 'roundrobin', 'cooperative-sticky'])
 const nothingHeld = { owned: [], generationId: -1 }
 
-/** Makes a consumer a member of a classic group, whose leading member assigns the partitions. */
+/** Joins a group with the classic protocol, in which the group leader computes the partition assignment. */
 export function joinClassicGroup(context: ConsumerContext, rebalancer: Rebalancer): Member {
   const { cluster, options, positions, events, changes } = context
   const offered = new Map<string, Assignor | CustomAssignor>(
@@ -68,7 +68,7 @@ export function joinClassicGroup(context: ConsumerContext, rebalancer: Rebalance
         const topics = [...new Set(candidates.flatMap(([, candidate]) => candidate.topics))]
         const found = await cluster.refresh(topics)
         const counts = new Map(found.map(({ name, partitions }) => [name, partitions.length]))
-        // A topic that is missing now needs another assignment when it appears.
+        // Record a missing topic as having 0 partitions, so that its creation triggers a rebalance.
         context.topics.assigned(new Map(topics.map(name => [name, counts.get(name) ?? 0])))
         if ('subscribe' in assignor)
           return [

@@ -108,7 +108,7 @@ export class ClassicMember {
     this.#changes.notify()
   }
 
-  /** Leaves the group until `resume`. */
+  /** Leaves the group until `resume` is called. */
   suspend(): void {
     this.#isSuspended = true
     this.#changes.notify()
@@ -258,7 +258,10 @@ class Heartbeats {
   readonly #onEvent: ClassicWork['onEvent']
   #timer: Timer | null = null
   #isOver = false
-  /** Whether the group rebalances or has removed this member. */
+  /**
+   * `isRebalancing` is true while the group rebalances. `isLost` is true if the coordinator has removed this
+   * member.
+   */
   isRebalancing = false
   isLost = false
   /** An error that cannot be solved by trying again. */

@@ -157,7 +157,8 @@ export class ConsumerMember implements Member {
     )
     const { errorCode: code, errorMessage, memberId, memberEpoch, heartbeatIntervalMs, assignment } = answer
     if (code === errorCode.UNKNOWN_MEMBER_ID || code === errorCode.FENCED_MEMBER_EPOCH) return this.#lose()
-    // The group was deleted, perhaps with its cluster. Joining creates it again.
+    // The group was deleted, or the whole cluster was recreated. Drop the assignment and rejoin, which
+    // creates the group again.
     if (code === errorCode.GROUP_ID_NOT_FOUND && !isJoining) return this.#lose()
     if (code === errorCode.UNSUPPORTED_VERSION) throw unsupported()
     check(code, `membership in group ${groupId}`, errorMessage)

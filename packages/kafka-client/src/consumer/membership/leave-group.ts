@@ -25,7 +25,10 @@ export async function untilLeft(
   timer.cancel()
 }
 
-/** Tells the coordinator that a member leaves. Never rejects, because the group removes it after the session timeout anyway. */
+/**
+ * Tells the coordinator that this member is leaving the group. Never rejects, because the coordinator removes
+ * the member after the session timeout anyway.
+ */
 export async function sendLeave<Q extends Fields, R extends Fields>(
   cluster: Cluster,
   api: Api<Q, R>,

@@ -8,19 +8,22 @@ import type { OffsetCommits } from '../progress/offset-commits.ts'
 import { nameOf, type Position } from '../progress/positions.ts'
 import { startsOf } from '../progress/starts.ts'
 
-/** Speaks one of the two group protocols, and passes its assignments to a `Rebalancer`. */
+/**
+ * A group member that implements either the classic protocol or the consumer protocol (KIP-848), and passes
+ * its assignments to a `Rebalancer`.
+ */
 export interface Member {
   readonly membership: Membership | null
   run(): Promise<void>
   /** Makes the group assign the partitions again, because the topics have changed. */
   rejoin(): void
-  /** Leaves the group until `resume`. */
+  /** Leaves the group until `resume` is called. */
   suspend(): void
   resume(): void
   close(): Promise<void>
 }
 
-/** Takes over and gives up partitions, and calls the program's rebalance callbacks. */
+/** Applies partition assignments and revocations, and calls the application's rebalance callbacks. */
 export class Rebalancer {
   readonly #context: ConsumerContext
   readonly #fetcher: Fetcher
@@ -107,7 +110,9 @@ export class Rebalancer {
   /** Drops all partitions, which may already have other owners. */
   lose(): void {
     const { options, positions } = this.#context
-    // The program's own commits fail from now on. Without the records, it would never commit their offsets again.
+    // With manual commits, the application can no longer commit the records that it has received from these
+    // partitions. Redeliver the records if the partitions are assigned again; otherwise their offsets would
+    // never be committed.
     if (options.commits === false) positions.repeat(positions.held)
     this.#drop(positions.held)
   }

@@ -21,7 +21,10 @@ const none = Symbol('no error')
 /** A transaction ends after this time, so that readers of committed records do not wait long. */
 const intervalMs = 100
 
-/** Errors that mean that the transaction has ended. The records are processed again, in a new one. */
+/**
+ * Error codes that mean that the current transaction cannot be committed. Its records are processed again in
+ * a new transaction.
+ */
 const transactionEnded: ReadonlySet<number> = new Set([
   errorCode.INVALID_PRODUCER_EPOCH,
   errorCode.INVALID_TXN_STATE,
@@ -42,10 +45,7 @@ export interface TransactionListener {
   fail(error: Error): void
 }
 
-/**
- * Divides the work of a loop into transactions. Each contains the records that the program has sent, and the offsets of those
- * that it has processed. After an error the transaction is aborted, and the consumer returns to the committed offsets.
- */
+/** Groups the handler calls of an exactly-once consumer into transactions. */
 export class ExactlyOnce {
   readonly #cluster: Cluster
   readonly #context: ConsumerContext

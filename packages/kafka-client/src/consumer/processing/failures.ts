@@ -2,7 +2,7 @@ import { type BackoffPolicy, backoff } from '@vivarium/platform'
 import { NonRetriableError } from '../../common/errors.ts'
 import type { ReceivedRecord, TopicPartition } from '../../common/records.ts'
 
-/** The effect of earlier attempts with a record on the next one. */
+/** A record's retry state, which determines how the next attempt to process the record is made. */
 interface RetryState {
   /** Failures with this record so far. */
   failures: number

@@ -2,7 +2,10 @@ import { KafkaError } from '../../common/errors.ts'
 import type { ReceivedRecord } from '../../common/records.ts'
 import type { Failures } from './failures.ts'
 
-/** An attempt to get past some records. `nextOffset` follows them, and `failures` counts their earlier attempts. */
+/**
+ * One attempt to process records, or to write a record to the dead letter queue. `nextOffset` is the offset
+ * after the records, and `failures` is the number of earlier failed attempts.
+ */
 export type AttemptStep = { records: ReceivedRecord[]; nextOffset: number; failures: number } & (
   | { type: 'run' }
   | { type: 'dead-letter'; error: Error }
@@ -10,9 +13,9 @@ export type AttemptStep = { records: ReceivedRecord[]; nextOffset: number; failu
 
 export type Step =
   | AttemptStep
-  /** Back off before the next attempt with a record that has failed. */
+  /** Wait for `backoffMs` before retrying a failed record. */
   | { type: 'retry'; backoffMs: number }
-  /** Give the records from this offset on back to the fetcher. */
+  /** Stop processing, and return the unprocessed records, starting at `offset`, to the fetcher. */
   | { type: 'release'; offset: number }
   /** End the loop: a record has exhausted its retries, and there is no dead letter queue. */
   | { type: 'fail'; error: Error }
@@ -24,17 +27,23 @@ export interface TaskPolicy {
   readonly hasDeadLetterQueue: boolean
 }
 
-/** Decides what happens to the fetched records of one partition, step by step. The caller reports the outcome of each attempt. */
+/**
+ * A state machine that decides the next step for one partition's fetched records: process, retry,
+ * dead-letter, release or fail. The caller performs each step and reports its outcome.
+ */
 export class PartitionTask {
   readonly #policy: TaskPolicy
   readonly #records: ReceivedRecord[]
   readonly #endOffset: number
-  /** The records before this index and offset are processed. */
+  /** The array index and the offset of the first unprocessed record. */
   #index = 0
   #offset: number
   #state: 'ready' | 'failed' | 'backed-off' | 'stopped' = 'ready'
 
-  /** The two offsets enclose the records, with the transaction markers and aborted records around them. */
+  /**
+   * `startOffset` and `endOffset` delimit the fetched range, which may also contain transaction markers and
+   * aborted records.
+   */
   constructor(policy: TaskPolicy, records: ReceivedRecord[], startOffset: number, endOffset: number) {
     this.#policy = policy
     this.#records = records
@@ -46,11 +55,15 @@ export class PartitionTask {
     return this.#index === this.#records.length
   }
 
-  /** `isActive` is false if the partition is revoked, paused or moved by a seek, or the consumer is closing. */
+  /**
+   * Returns the next step. `isActive` is false after the partition was revoked or paused, after a seek, and
+   * while the consumer is closing.
+   */
   next(isActive: boolean): Step {
     const first = this.#records[this.#index]!
     const { failures, backoffMs, isIsolated, finalError: error } = this.#policy.failures.of(first)
-    // The program learns of its handler's last failure even if the partition has been revoked since.
+    // If the final retry has just failed, report the error to the application even if the partition has been
+    // revoked in the meantime.
     if (error !== null && !this.#policy.hasDeadLetterQueue && (isActive || this.#state === 'failed'))
       return { type: 'fail', error: retriesExhausted(first, failures, error) }
     if (!isActive || this.#state === 'stopped') return { type: 'release', offset: this.#offset }
@@ -69,7 +82,10 @@ export class PartitionTask {
     return this.#index === 0 ? this.#records : this.#records.slice(this.#index)
   }
 
-  /** The records of an attempt are processed up to `offset`, which is before their end if the handler has stopped early. */
+  /**
+   * Reports that an attempt has processed its records up to `offset`. If the handler stopped early, `offset`
+   * is lower than the step's `nextOffset`.
+   */
   succeeded({ records, nextOffset }: AttemptStep, offset: number): void {
     this.#offset = offset
     this.#state = offset < nextOffset ? 'stopped' : 'ready'

@@ -21,7 +21,10 @@ export type Processor = (records: ReceivedRecord<unknown, unknown>[], attempt: B
 const pollMs = 1_000
 const schemaRetryMs = 1_000
 
-/** Calls the program with a group's records. Runs a `PartitionTask` for each fetched batch, and carries out its steps. */
+/**
+ * Passes a consumer's records to the application's handler. Creates a `PartitionTask` for each fetched batch,
+ * and performs the steps that the task returns.
+ */
 export class RecordLoop {
   readonly #context: ConsumerContext
   readonly #fetcher: Fetcher
@@ -131,7 +134,10 @@ export class RecordLoop {
     changes.notify()
   }
 
-  /** Resolves to whether all records are processed. Awaits only promises, which saves a microtask for each record of a synchronous handler. */
+  /**
+   * Processes a batch, and resolves to true if all its records were processed. A handler's result is awaited
+   * only if it is a promise, which saves one microtask per record for synchronous handlers.
+   */
   async #runSteps({ position, records }: Batch, work: Work): Promise<boolean> {
     const { watchdog, timeSlicer, options } = this.#context
     const task = new PartitionTask(this.#policy, records, position.done, position.next)
@@ -168,7 +174,7 @@ export class RecordLoop {
     return task.isDone
   }
 
-  /** Returns false if that has failed. */
+  /** Waits until the schemas of the records have been loaded. Returns false if loading fails. */
   async #loadSchemas(loading: Promise<unknown>, records: ReceivedRecord[], position: Position) {
     try {
       await loading
@@ -215,7 +221,7 @@ export class RecordLoop {
     else if (step.type === 'dead-letter') void this.#transactions.end()
   }
 
-  /** Throws if a dead letter cannot be written. */
+  /** Handles a failed attempt to process records. Throws if a dead letter cannot be written. */
   async #failed(task: PartitionTask, step: AttemptStep, attempt: RunningAttempt, thrown: unknown) {
     if (this.#isDiscarded(attempt)) return
     task.failed()
@@ -226,7 +232,10 @@ export class RecordLoop {
     await this.#transactions?.end()
   }
 
-  /** Whether the outcome of an attempt does not count. In a transaction, an aborted attempt fails instead. */
+  /**
+   * Whether to ignore the outcome of an attempt, because the loop was abandoned or the attempt was aborted.
+   * With transactions, an aborted attempt is treated as a failure instead.
+   */
   #isDiscarded(attempt: RunningAttempt): boolean {
     return this.#isAbandoned || (this.#transactions === null && attempt.isAborted)
   }

@@ -129,7 +129,10 @@ export class OffsetCommits {
       throw new LostError(topic, partition)
   }
 
-  /** A partition can return while a commit waits for a rebalance. The commit must not undo the progress of its owner in between. */
+  /**
+   * Rejects a commit that would overwrite another member's progress. While the commit was waiting for a
+   * rebalance, the partition may have been assigned to another member and then back to this consumer.
+   */
   #refuseIfOvertaken({ topic, partition, offset }: PartitionOffset, before: Position | undefined): void {
     const { committed } = this.#positions.get(topic, partition)!
     if (committed !== null && committed !== before?.committed && committed > offset)

@@ -26,7 +26,7 @@ export interface Position extends TopicPartition {
   isPaused: boolean
   /** The position to which the program has gone from here with `seek`; null if it has not. */
   movedTo: Position | null
-  /** Aborts the running handler; null until one asks for its signal. */
+  /** Aborts the running handler. Created lazily: null until a handler accesses its abort signal. */
   abort: AbortController | null
 }
 
@@ -36,7 +36,7 @@ export interface Position extends TopicPartition {
  */
 export class Positions {
   readonly #positions = new Map<string, Position>()
-  /** Partitions that are read again from their last commit if they return. */
+  /** Partitions that must restart from their committed offset if they are assigned to this consumer again. */
   readonly #toRepeat = new Set<string>()
 
   get(topic: string, partition: number): Position | undefined {
@@ -90,7 +90,9 @@ export class Positions {
     })
   }
 
-  /** Gives up the progress in these partitions that is not committed, with effect from their next assignment. */
+  /**
+   * Marks these partitions so that they restart from their committed offsets the next time they are assigned.
+   */
   repeat(partitions: readonly TopicPartition[]): void {
     for (const { topic, partition } of partitions) this.#toRepeat.add(`${topic} ${partition}`)
   }
@@ -171,7 +173,10 @@ export function offsetAt({ topic, partition, metadata, epochs }: Position, offse
   return { topic, partition, offset, metadata, lastEpoch: epochs.epochBefore(offset) }
 }
 
-/** Returns a signal that is aborted when the partition may have another owner, or the program has moved to another offset. */
+/**
+ * Returns a signal that aborts when the consumer loses the partition, or when the application seeks to
+ * another offset.
+ */
 export function signalOf(position: Position): AbortSignal {
   if (position.state === 'gone') return AbortSignal.abort()
   position.abort ??= new AbortController()

@@ -6,9 +6,12 @@ import type { ConsumerContext } from '../context.ts'
 import { decodeBeginning, encodeBeginning } from './beginnings.ts'
 
 /**
- * Chooses the start in partitions for which a group has no committed offset. With `latest`, that is the end. But a partition
- * that was added after the group began is read from its first record, because all its records are newer than the group.
- * With `isReadCommitted`, the end is the last stable offset, so that open transactions are read in full.
+ * Chooses the start offsets of partitions for which the group has no committed offset.
+ *
+ * `latest` normally starts at the log end offset. The exception is a partition that was added after the group
+ * first started: it is read from the beginning, because all its records are newer than the group. With
+ * `isReadCommitted`, the last stable offset replaces the log end offset, so that open transactions are read
+ * in full.
  */
 export async function startsOf(
   context: ConsumerContext,
