@@ -87,7 +87,8 @@ export class App {
   /** Runs the application on a cluster. Instances with the same id share the work. */
   async start(options: StartOptions): Promise<Running> {
     if (simulatedProcess() !== undefined) {
-      // A simulated process has no files, threads or HTTP servers.
+      // A simulated process has no files, threads or HTTP servers, so keep the state in memory and ignore the
+      // `workers` and `queries` options.
       const { workers: _, queries: __, ...rest } = options
       options = { ...rest, state: 'memory' }
     }

@@ -4,7 +4,7 @@ import { stripTypeScriptTypes } from 'node:module'
 import { test } from 'node:test'
 import { app, describe, text, topic, tumbling, within } from '../src/index.ts'
 
-test('the example of each operation prints what its comment says', async () => {
+test('the documentation example of each operation prints the output that it documents', async () => {
   const page = readFileSync(new URL('../../../docs/reference/kafka-streams.md', import.meta.url), 'utf8')
   const source = /^```ts\n(.*?)^```/ms.exec(page)![1]!
   const library = JSON.stringify(import.meta.resolve('../src/index.ts'))
@@ -17,7 +17,7 @@ test('the example of each operation prints what its comment says', async () => {
   )
 })
 
-test('a missing or misplaced argument is named', () => {
+test('the error for a missing or misplaced argument names that argument', () => {
   const shop = app('shop')
   const stream = shop.stream(topic('a', { value: text }))
   const table = shop.table(topic('b', { value: text }))
@@ -71,7 +71,7 @@ test('a missing or misplaced argument is named', () => {
     assert.throws(() => Reflect.get(target, operation).apply(target, given), message)
 })
 
-test('JavaScript calls that omit what they do not need keep working, with the same state', () => {
+test('JavaScript calls that omit unused arguments still work and produce the same state', () => {
   const call = (target: object, operation: string, ...given: unknown[]) =>
     Reflect.get(target, operation).apply(target, given)
   const shop = app('shop')

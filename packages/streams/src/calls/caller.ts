@@ -19,7 +19,10 @@ export class Caller {
   readonly #timers: CallTimers
   readonly #breaker: CircuitBreaker | null
   readonly #stop = new AbortController()
-  /** After a pause, more calls may be due than `concurrency` allows. */
+  /**
+   * Limits the number of concurrent calls. After a pause, more calls may be due at once than `concurrency`
+   * allows.
+   */
   readonly #slots: Semaphore
 
   constructor(limits: CallLimits, timers: CallTimers, breaker: CircuitBreaker | null) {

@@ -20,8 +20,8 @@ export function takeIdentity(folder: string): Identity {
 function identityAt(folder: string, path: string, lock: number): Identity {
   const file = `${path}.json`
   const { ino, birthtimeNs } = statSync(`${path}.lock`, { bigint: true })
-  // Identifies the lock file. A copy of the state directory has a different id, so that an instance on the
-  // copy does not take over the identity of an instance that still runs on the original.
+  // Tie the stored identity to this particular lock file. If the state directory is copied, the copy has a
+  // different `lockId`, so an instance that starts there cannot take the identity of the original instance.
   const lockId = `${ino} ${birthtimeNs}`
   const stored = read(file)
   let isHeld = true
@@ -48,7 +48,7 @@ function identityAt(folder: string, path: string, lock: number): Identity {
 }
 
 function read(file: string): { lockId: string; record: IdentityRecord } | null {
-  // If the file is corrupt, it is safe to use a new identity: the session and the transaction of the old
-  // identity time out.
+  // Treat a corrupt file as missing. Starting with a new identity is safe, because the old identity's group
+  // session and transaction will time out.
   return existsSync(file) ? (tryParseJson(readFileSync(file, 'utf8')) ?? null) : null
 }

@@ -22,8 +22,8 @@ const clearBatchSize = 10_000
 RocksDatabase.config({
   // One limit for the memtables of all tasks and threads of the process.
   writeBufferManagerSize: 96 * mebibyte,
-  // RocksDB's default policy repeatedly flushes the database that is being written, while idle databases keep
-  // their memory.
+  // Flush the largest memtable of any database. RocksDB's default policy would repeatedly flush the database
+  // that is being written, while idle databases keep their memory.
   writeBufferManagerFlushPolicy: 'largestAcrossDBs',
   // No transactions are used. The default allocates 2.5 MB of locks for each database.
   occValidation: 'serial',

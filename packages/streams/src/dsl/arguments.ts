@@ -1,11 +1,15 @@
-// Checks of the arguments of operations, for programs that no compiler has checked.
+// Runtime validation of the arguments of stream operations, for JavaScript applications that are not
+// type-checked.
 
 interface Kind {
   readonly words: string
   readonly fits: (value: unknown) => boolean
 }
 
-/** The classes are recognized by their members, because they import this file. */
+/**
+ * Recognises an instance of a class by its members. Using `instanceof` would create an import cycle, because
+ * the classes import this file.
+ */
 function having(words: string, ...members: readonly string[]): Kind {
   return {
     words,
@@ -24,21 +28,21 @@ const objects = {
 }
 const aFunction: Kind = { words: 'a function', fits: value => typeof value === 'function' }
 /**
- * An optional function. A program may omit the function if its rows never change, or its sessions never
- * merge.
+ * An optional callback, such as `subtract` or `merge`. An application may omit the callback if its table rows
+ * never change, or its session windows never merge.
  */
 const ifNeeded: Kind = { ...aFunction, fits: value => value === undefined || aFunction.fits(value) }
 
 /**
- * Also accepts an argument of the `substitute` kind. The TypeScript types forbid it, but existing JavaScript
- * programs rely on it.
+ * Extends an argument check to accept the `substitute` kind as well. The TypeScript types forbid such
+ * arguments, but existing JavaScript applications pass them.
  */
 function orSubstitute(kind: Kind, substitute: Kind): Kind {
   return { ...kind, fits: value => kind.fits(value) || substitute.fits(value) }
 }
 const aStream = orSubstitute(objects.stream, objects.grouped)
 
-/** The kind of argument that each parameter takes, by its name. */
+/** The expected kind of argument for each parameter name. */
 const parameters = {
   ...objects,
   stream: aStream,

@@ -210,7 +210,8 @@ function aggregatedByWindow<K, R, Deleted extends null>(
 }
 
 /**
- * Returns the fields that every aggregation needs. A JavaScript program may have omitted the whole object.
+ * Extracts the required `start` and `add` fields for validation. `aggregation` is undefined if a JavaScript
+ * caller has omitted it.
  */
 function requiredOf(aggregation: { start: unknown; add: unknown } | undefined) {
   return { start: aggregation?.start, add: aggregation?.add }

@@ -3,9 +3,9 @@ import { commitOffsets, offsetsOf, partitionsOf } from '@vivarium/kafka-client/i
 import type { Topology } from '../topology.ts'
 
 /**
- * At the first start of an application, commits the end offsets of topics with `startAt: 'latest'`. After that, every partition
- * without an offset is read from its first record, so that no record written since then is missed. With `isReadCommitted`, the
- * end is the last stable offset.
+ * Implements `startAt: 'latest'` by committing the end offsets of those topics when the application starts
+ * for the first time. On later starts, a partition without a committed offset is read from the beginning, so
+ * that no new record is missed. With `isReadCommitted`, the last stable offset is used as the end offset.
  */
 export async function skipEarlierRecords(
   cluster: Cluster,

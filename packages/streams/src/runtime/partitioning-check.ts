@@ -19,9 +19,12 @@ interface Evidence {
 const minSamples = 16
 
 /**
- * Samples the keys of input topics, and warns when joined topics were written with different partitioners: equal keys then reach
- * different tasks and never match. Topics that share a partitioner join correctly, whichever it is.
- * `isQueried`: queries look for a key in the partition where Java's partitioner puts it.
+ * Samples the keys of input topics, and warns if joined topics were written with different partitioners.
+ * Equal keys would then reach different tasks and never match. Any partitioner works for joins, as long as
+ * all joined topics use it.
+ *
+ * If `isQueried` is true, the topics must use Java's default partitioner, because queries rely on it to
+ * locate a key.
  */
 export function partitioningCheck(topology: Topology, isQueried: boolean, warn: (message: string) => void) {
   const byTopic = new Map<string, Evidence>()
