@@ -102,7 +102,7 @@ for (const [client, methods] of Object.entries(wrongCalls))
     assert.deepEqual(await refusalsOf(adapter), await refusalsOf(original))
   })
 
-test('arguments that kafkajs sends to the brokers unchecked are refused at once', async () => {
+test('invalid arguments that kafkajs would send to the brokers are rejected by the adapter itself', async () => {
   const gap = [0, 2].map(partition => ({ partition, replicas: [1] }))
   for (const [client, method, argument, message] of [
     [

@@ -98,7 +98,7 @@ test('aborted messages are hidden, and the committed offset passes them', async 
   assert.deepEqual(seen, ['commit'])
 })
 
-test('a producer whose transactional id has expired says so, and works again after a reconnect', async () => {
+test('a producer reports that its transactional id has expired, and works again after reconnecting', async () => {
   await using own = await startCluster({
     brokerSettings: {
       'transactional.id.expiration.ms': 60_000,

@@ -70,7 +70,7 @@ test('resolveOffset can rewind or skip ahead during a batch, but can only skip a
   assert.deepEqual([starts, await committed()], [['0', '2', '0', '1'], ['3']])
 })
 
-test('each message has its own retry count, and pausing before throwing postpones the message without using a retry', async t => {
+test('retries are counted per message, and a handler that pauses before it throws does not use up a retry', async t => {
   const { topic, producer, subscribe, logged } = await scene(t)
   await producer.send({ topic, messages: numbered(3) })
   const consumer = await subscribe({ retry: { retries: 1, initialRetryTime: 1 } })
@@ -97,7 +97,7 @@ test('each message has its own retry count, and pausing before throwing postpone
   )
 })
 
-test('bugs and errors that are not retriable crash a consumer for good', async t => {
+test('programming errors and non-retriable errors crash a consumer without a restart', async t => {
   const { topic, producer, subscribe } = await scene(t)
   await producer.send({ topic, messages: numbered(1) })
   for (const error of [
@@ -162,7 +162,7 @@ test('an unauthorized commit crashes the consumer, and a commit for an unassigne
   assert.deepEqual([crashes[0].error.type, crashes[0].restart], ['GROUP_AUTHORIZATION_FAILED', false])
 })
 
-test('heartbeats, fetches and rebalances are reported, and fetches also while all partitions are paused', async t => {
+test('a consumer emits heartbeat, fetch and rebalance events, and emits fetch events even while all partitions are paused', async t => {
   const { topic, producer, subscribe } = await scene(t)
   await producer.send({ topic, messages: numbered(1) })
   const consumer = await subscribe()
@@ -191,7 +191,7 @@ test('heartbeats, fetches and rebalances are reported, and fetches also while al
   assert.deepEqual([rebalances[0], others[0].isLeader, unsubscribed], [member, false, []])
 })
 
-test('a topic that was assigned without a subscription is reported, and not read', async t => {
+test('a consumer reports and does not read an assigned topic to which it has not subscribed', async t => {
   const { topic, subscribe } = await scene(t)
   const assignment = { [topic]: [0], other: [0] }
   const memberAssignment = AssignerProtocol.MemberAssignment.encode({
@@ -214,7 +214,7 @@ test('a topic that was assigned without a subscription is reported, and not read
   assert.deepEqual(joins[0].memberAssignment, { [topic]: [0] })
 })
 
-test('offsets that a transaction has committed are no longer uncommitted, and a failed commit can only be aborted', async t => {
+test('uncommittedOffsets omits offsets committed by a transaction, and a transaction whose commit failed must be aborted', async t => {
   const { topic, kafka, producer, subscribe } = await scene(t)
   await producer.send({ topic, messages: numbered(1) })
   const batch = Promise.withResolvers<Untyped>()

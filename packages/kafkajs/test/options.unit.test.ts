@@ -134,7 +134,7 @@ test('the default connection timeouts are at least as long as in kafkajs', async
   assert.equal(new RetryPolicy({ retries: 100, maxRetryTime: 300 }).totalMs, 30_000)
 })
 
-test('incomplete credentials are refused by name', async () => {
+test('incomplete credentials are rejected with an error that names the required fields', async () => {
   const keys = { authorizationIdentity: 'id', accessKeyId: 'key', secretAccessKey: 'secret' }
   for (const [sasl, message] of [
     [{ mechanism: 'plain', username: 'u' }, /SASL PLAIN: Invalid username or password/],
@@ -153,7 +153,7 @@ test('incomplete credentials are refused by name', async () => {
   await assert.rejects(sasl.token(), /must resolve to/)
 })
 
-test('a consumer gets the defaults of kafkajs, and its own options', () => {
+test('a consumer uses the kafkajs defaults unless its options override them', () => {
   const optionsOf = (config: object) =>
     groupOptionsOf(setUp().connection.context, { groupId: 'g', ...config })
   assert.deepEqual(optionsOf({}), {
@@ -278,7 +278,7 @@ test('a registered codec replaces the built-in one', async t => {
   }
 })
 
-test('messages without a key go in turn to the partitions that have a leader, or else to all', () => {
+test('messages without a key are spread round-robin over the partitions with a leader, or over all partitions if none has a leader', () => {
   const chosen = (leaders: number[], message = {}) => {
     const partitioner = Partitioners.LegacyPartitioner()
     const partitionMetadata = leaders.map((leader, partitionId) => ({ leader, partitionId })) as never
@@ -291,7 +291,7 @@ test('messages without a key go in turn to the partitions that have a leader, or
   assert.deepEqual(chosen([1, 1], { partition: 0, key: 'k' }), [0, 0, 0, 0])
 })
 
-test('round robin gives each member only its own topics, and is offered with the assignors of other clients', async () => {
+test('the round-robin assigner respects each member’s subscription, and is offered alongside the assignors of other clients', async () => {
   const cluster = { findTopicPartitionMetadata: () => [0, 1, 2].map(partitionId => ({ partitionId })) }
   const assigner = PartitionAssigners.roundRobin({ cluster } as never)
   const members = Object.entries({ y: ['a'], x: ['a', 'b'], z: ['a'] }).map(([memberId, topics]) => ({

@@ -21,7 +21,7 @@ test('a partition without a committed offset is read after a pause (kafkajs#1599
   assert.deepEqual(seen.sort(), ['0 0', '1 0'])
 })
 
-test('stop inside eachBatch returns, and commits what is resolved (kafkajs#1168)', async t => {
+test('calling stop() inside eachBatch does not hang, and commits the resolved offsets (kafkajs#1168)', async t => {
   const { topic, producer, subscribe, committed } = await scene(t)
   await producer.send({ topic, messages: numbered(5) })
   const consumer = await subscribe()
@@ -37,7 +37,7 @@ test('stop inside eachBatch returns, and commits what is resolved (kafkajs#1168)
   assert.deepEqual(await committed(), ['2'])
 })
 
-test('seeks right after run reach their own partitions (kafkajs#1363)', async t => {
+test('each seek() called right after run() is applied to the correct partition (kafkajs#1363)', async t => {
   const { topic, producer, subscribe } = await scene(t, 3)
   await producer.send({ topic, messages: [0, 1, 2].flatMap(partition => numbered(9, partition)) })
   const consumer = await subscribe()
@@ -52,7 +52,7 @@ test('seeks right after run reach their own partitions (kafkajs#1363)', async t 
   assert.deepEqual(firsts, ['7', '2', '5'])
 })
 
-test('without autoCommit, a successor starts at the offset that the program committed (kafkajs#540)', async t => {
+test('without autoCommit, the next consumer starts at the manually committed offset (kafkajs#540)', async t => {
   const { topic, producer, subscribe, committed } = await scene(t)
   await producer.send({ topic, messages: numbered(4) })
   const seen: string[] = []
@@ -71,7 +71,7 @@ test('without autoCommit, a successor starts at the offset that the program comm
   assert.deepEqual([seen.join(''), await committed()], ['012323', ['2']])
 })
 
-test('concurrent idempotent sends get offsets of their own, without a warning of Node (kafkajs#1653, #1751, platformatic#326)', async t => {
+test('concurrent idempotent sends get distinct offsets and cause no Node.js warning (kafkajs#1653, #1751, platformatic#326)', async t => {
   const warnings = t.mock.method(process, 'emitWarning')
   const { topic, kafka } = await scene(t)
   const producer = kafka.producer({ idempotent: true })
@@ -101,7 +101,7 @@ test('pausing repeatedly inside eachBatch loses no prefetched message (confluent
   assert.deepEqual(seen, valuesOf(40))
 })
 
-test('partitions that return start at the committed offsets, and a last pause rewinds none (platformatic#223, confluent#404)', async t => {
+test('partitions that are assigned back to a consumer start at their committed offsets, and a final pause does not rewind them (platformatic#223, confluent#404)', async t => {
   const { topic, producer, subscribe, committed } = await scene(t, 2)
   const seen: string[] = []
   const write = async (offset: number) => {
@@ -129,7 +129,7 @@ test('partitions that return start at the committed offsets, and a last pause re
   )
 })
 
-test('a group whose offset was deleted continues at the first record that is left (platformatic#304)', async t => {
+test('a group whose committed offset points to deleted records continues at the log start offset (platformatic#304)', async t => {
   const { topic, producer, admin, subscribe } = await scene(t)
   await producer.send({ topic, messages: numbered(10) })
   await admin.setOffsets({ groupId: topic, topic, partitions: [{ partition: 0, offset: '5' }] })
@@ -140,7 +140,7 @@ test('a group whose offset was deleted continues at the first record that is lef
   assert.deepEqual(seen, ['8', '9'])
 })
 
-test('a process exits after a stop that follows run at once (kafkajs#967)', async t => {
+test('the process exits if stop() is called immediately after run() (kafkajs#967)', async t => {
   const { topic } = await scene(t)
   const program = `
     const [library, broker, topic] = process.argv.slice(1)
@@ -158,7 +158,7 @@ test('a process exits after a stop that follows run at once (kafkajs#967)', asyn
   assert.equal(stdout.trim(), 'idle')
 })
 
-test('stop inside eachMessage returns, and no further message follows (kafkajs#903)', async t => {
+test('calling stop() inside eachMessage does not hang, and no further message is delivered (kafkajs#903)', async t => {
   const { topic, producer, subscribe, committed } = await scene(t)
   await producer.send({ topic, messages: numbered(5) })
   const consumer = await subscribe()
@@ -174,7 +174,7 @@ test('stop inside eachMessage returns, and no further message follows (kafkajs#9
   assert.deepEqual([seen, await committed()], [['0'], ['1']])
 })
 
-test('a pause holds back the rest of its batch until resume (kafkajs#612)', async t => {
+test('pause() holds back the rest of the current batch until resume() is called (kafkajs#612)', async t => {
   const { topic, producer, subscribe, committed } = await scene(t)
   await producer.send({ topic, messages: numbered(5) })
   const consumer = await subscribe()

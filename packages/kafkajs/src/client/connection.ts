@@ -19,7 +19,10 @@ const events = { Admin: adminEvents, Producer: producerEvents, Consumer: consume
 /** Elections and new topics take a moment, which the client waits for by retrying, even if the program wants no retries. */
 const minRetryForMs = 5_000
 
-/** The connection of each producer and consumer, for the hooks of tracing agents in `tools/release/kafkajs/`. */
+/**
+ * Maps each producer and consumer to its connection. The hooks for tracing agents in `tools/release/kafkajs/`
+ * use this map.
+ */
 export const connections = new WeakMap<object, Connection>()
 
 /** The `Cluster` of one producer, consumer or admin client. It is opened on demand, and again after `close`. */

@@ -110,7 +110,7 @@ export class Commits {
       .then(() => this.#consumer.commit())
       .catch((error: Error) => {
         const failure = this.#connection.errorOf(error)
-        // The commit is retried after the next assignment.
+        // Ignore a failure caused by a rebalance, because the commit is retried after the next assignment.
         if (isRebalanceError(failure)) return
         this.#connection.logger.warn('Failed to commit the start offsets, so a restart may skip messages', {
           error: failure.message,

@@ -144,7 +144,8 @@ export class Member implements Host {
     const hasOffset = new Set(committed.filter(({ offset }) => offset >= 0).map(partitionKey))
     const startsAtEnd = (one: TopicPartition) =>
       topics.get(one.topic) === 'latest' && !hasOffset.has(partitionKey(one)) && !seeks.has(partitionKey(one))
-    // The commit would overwrite a reset to the earliest offset.
+    // Do not commit the start offsets if the group was reset to the earliest offset, because the commit would
+    // overwrite that reset.
     const isReset = committed.some(({ offset }) => offset === earliest)
     if (!isReset && partitions.some(startsAtEnd)) this.commits.commitStarts()
     this.steer()
