@@ -5,14 +5,19 @@ import type { Log } from './log.ts'
 import { sleep } from './retry.ts'
 
 export const defaultReserveBytes = 256 * 1024 * 1024
-/** The largest part of a disk that the reserve takes. */
+/** The maximum size of the reserve, as a fraction of the disk size. */
 const maxShare = 0.1
 const maxBallastBytes = 16 * 1024 * 1024
-/** File systems refuse writes a little before they report no free space. */
+/**
+ * Less free space than this counts as none, because file systems start rejecting writes shortly before they
+ * report zero free bytes.
+ */
 const slackBytes = 64 * 1024
 const retryMs = 100
 
-/** The free space that copying a replica must leave, as a multiple of the reserve. */
+/**
+ * A replica may be copied to a disk only while the free space stays above this multiple of the reserve size.
+ */
 export const reservesLeftByCopies = 1.5
 
 /** The size of the reserve on a disk of `totalBytes`. */
@@ -28,19 +33,26 @@ export function isOutOfSpace(error: unknown): boolean {
 interface ReserveOptions {
   path: string
   reserveBytes: number
-  /** The fate of a write when the ballast is used up, too. */
+  /**
+   * Whether a write waits for space or fails if the disk is still full after the ballast file has been
+   * deleted.
+   */
   whenExhausted: 'wait' | 'fail'
 }
 
-/**
- * The free space that a server keeps on a disk for essential writes. Other programs may take it, so the server also holds a ballast
- * file, which it deletes when a write finds no space.
- */
+/** Tracks the free space of one disk, and keeps a reserve for essential writes. */
 export class DiskReserve {
-  /** @internal The disk, with writes that are retried when they find no space. A failed sync is never retried. */
+  /**
+   * A wrapper around the disk that retries writes which fail for lack of space. A failed fsync is never
+   * retried.
+   * @internal
+   */
   readonly disk: Disk
   readonly path: string
-  /** @internal An estimate between two checks. */
+  /**
+   * The estimated free space: the last measurement, minus the bytes written since.
+   * @internal
+   */
   freeBytes = Number.POSITIVE_INFINITY
   readonly #world: { disk: Disk; clock: Clock; log: Log }
   readonly #ballast: string
@@ -67,22 +79,35 @@ export class DiskReserve {
     this.disk = this.#guard(world.disk)
   }
 
-  /** @internal Whether only the reserve is left. */
+  /**
+   * Whether the disk counts as full, because its free space has fallen to the size of the reserve.
+   * @internal
+   */
   get isFull(): boolean {
     return this.#allowanceBytes !== null
   }
 
-  /** @internal Whether half of the reserve has been consumed, too. */
+  /**
+   * Whether the disk is full and half of the reserve has been used up, or writes are already waiting for
+   * space.
+   * @internal
+   */
   get isCritical(): boolean {
     return this.#waiting > 0 || (this.#allowanceBytes ?? 1) <= 0
   }
 
-  /** @internal Whether even the ballast is used up. */
+  /**
+   * Whether the disk has no space left at all, even after the ballast file has been deleted.
+   * @internal
+   */
   get isExhausted(): boolean {
     return this.#waiting > 0 || (this.freeBytes < slackBytes && !this.#hasBallast)
   }
 
-  /** @internal Whether the disk is not about to fill. */
+  /**
+   * Whether the free space is more than twice the size of the reserve.
+   * @internal
+   */
   get isAmple(): boolean {
     return !this.isFull && this.freeBytes > 2 * this.#reserveBytes
   }
@@ -92,12 +117,20 @@ export class DiskReserve {
     return this.#reserveBytes
   }
 
-  /** @internal Whether a copy of a replica may grow by this much. Copies stop well before producers are rejected. */
+  /**
+   * Whether there is room to copy `sizeBytes` more of a replica to this disk. Copying stops well before the
+   * disk is so full that produce requests are rejected.
+   * @internal
+   */
   hasSpaceForCopy(sizeBytes: number): boolean {
     return !this.isFull && this.freeBytes - sizeBytes > reservesLeftByCopies * this.#reserveBytes
   }
 
-  /** @internal Accounts for bytes that will be written, because a fast writer could use up the reserve between two checks. */
+  /**
+   * Subtracts an upcoming write from the estimated free space. Without this estimate, a fast writer could use
+   * up the reserve between two measurements.
+   * @internal
+   */
   consume(sizeBytes: number): void {
     this.freeBytes -= sizeBytes
     if (this.#allowanceBytes !== null) this.#allowanceBytes -= sizeBytes
@@ -112,11 +145,15 @@ export class DiskReserve {
     return this.#checking
   }
 
-  /** @internal Measures the free space without writing. Resolves to whether there is more than the reserve. */
+  /**
+   * Measures the free space without writing to the disk. Resolves to true if the free space exceeds the
+   * reserve.
+   * @internal
+   */
   async measure(): Promise<boolean> {
     const { disk } = this.#world
     const { totalBytes, usableBytes } = await disk.space(this.path)
-    // Some network and FUSE file systems report no size.
+    // Some network and FUSE file systems report a size of 0. Treat their free space as unlimited.
     this.freeBytes = totalBytes > 0 ? usableBytes : Number.POSITIVE_INFINITY
     this.#reserveBytes = effectiveReserveBytes(this.#maxReserveBytes, totalBytes)
     this.#ballastBytes = Math.min(maxBallastBytes, Math.floor(this.#reserveBytes / 2))
@@ -133,7 +170,8 @@ export class DiskReserve {
     try {
       if (!this.#hasBallast) await disk.allocate?.(this.#ballast, this.#ballastBytes)
     } catch (error) {
-      // A quota does not show in the free space.
+      // The allocation can fail despite the measured free space, because that measurement does not reflect
+      // disk quotas.
       if (!isOutOfSpace(error)) throw error
       return this.#releaseBallast()
     }
@@ -142,7 +180,10 @@ export class DiskReserve {
     this.#allowanceBytes = null
   }
 
-  /** @internal Makes writes fail that wait for space. */
+  /**
+   * Stops waiting for disk space: writes that are blocked on a full disk now fail.
+   * @internal
+   */
   stop(): void {
     this.#mayWait = false
   }
@@ -169,7 +210,8 @@ export class DiskReserve {
     const writes: Partial<Disk> = {
       open: async (path, mode) => {
         const file = await guarded(() => disk.open(path, mode))
-        // The object stays the same, because sendfile needs the platform's own.
+        // Patch the file object in place instead of wrapping it, because sendfile works only with the
+        // platform's original file object.
         for (const name of ['write', 'writeDurably'] as const) {
           const write = file[name].bind(file)
           file[name] = (buffers, position) => guarded(() => write(buffers, position))
@@ -185,7 +227,7 @@ export class DiskReserve {
       rename: (from, to) => guarded(() => disk.rename(from, to)),
       makeDirectory: path => guarded(() => disk.makeDirectory(path)),
     }
-    // Not a copy, because the disk may be an instance of a class.
+    // Use a proxy, because `disk` may be a class instance, whose methods an object spread would not copy.
     const bound = (member: unknown) => (typeof member === 'function' ? member.bind(disk) : member)
     return new Proxy(disk, { get: (_, name: keyof Disk) => writes[name] ?? bound(disk[name]) })
   }
@@ -215,12 +257,16 @@ export class DiskReserve {
   }
 }
 
-/** Replaces a file within the blocks that it has. That is not atomic, so it is the last resort. */
+/**
+ * Overwrites a file in place, reusing its disk blocks. This is not atomic, so it is used only when the disk
+ * has no space for a temporary file.
+ */
 async function overwrite(disk: Disk, path: string, content: string | Uint8Array): Promise<void> {
   const bytes = Buffer.from(content)
   const file = await disk.open(path, 'read-write')
   try {
-    // The new end comes first: if there is no space for it, the old content is still whole.
+    // Extend the file before overwriting it. If the extension fails for lack of space, the old content is
+    // still intact.
     const oldBytes = await file.size()
     if (bytes.length > oldBytes) await file.write([Buffer.alloc(bytes.length - oldBytes, '\n')], oldBytes)
     await file.write([bytes], 0)

@@ -38,7 +38,11 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>
   /** Size of the file system that holds `path`, and the space that this user can still use. */
   space(path: string): Promise<{ totalBytes: number; usableBytes: number }>
-  /** @internal Identifies the file system that holds `path` on this machine. Without it, the machine has one file system. */
+  /**
+   * Returns an id for the file system that contains `path`. If a disk does not implement this method, all
+   * paths are assumed to be on the same file system.
+   * @internal
+   */
   fileSystemId?(path: string): Promise<string>
   /**
    * Locks a file exclusively; creates it if it is missing. Rejects with FileLockedError if it is already locked, by this process

@@ -57,7 +57,7 @@ export function createLog(options: {
   wallMs: () => number
   level?: Level
   name?: string
-  /** Also gets each event that is written to `sink`. */
+  /** An optional listener that receives every log event that is written to `sink`. */
   onEvent?: ((event: LogEvent) => void) | undefined
 }): Log {
   return logNamed(options, options.name ?? 'main', new LogLevels(options.level ?? 'info'))

@@ -87,7 +87,8 @@ export function pathWarning({ key, path, where }: DirectorySetting): string | nu
 export function explainDiskError(error: Error, settings: readonly DirectorySetting[]): Error {
   const { code = '', path, syscall } = error as NodeJS.ErrnoException
   if (typeof path !== 'string') return error
-  // Creating a directory may also fail at one of its missing parents.
+  // Find the setting that the failed path belongs to. After a failed mkdir, the path may also be a parent of
+  // the configured directory.
   const setting =
     settings.find(directory => isWithin(path, directory.path)) ??
     settings.find(directory => syscall === 'mkdir' && isWithin(directory.path, path))

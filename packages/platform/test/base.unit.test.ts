@@ -20,7 +20,7 @@ test('only localhost and loopback addresses count as loopback, not names that re
   assert.deepEqual([...loopback, ...others].filter(isLoopback), loopback)
 })
 
-test('a binary search finds the end of every prefix', () => {
+test('partitionPoint finds the boundary at every possible position', () => {
   for (let length = 0; length < 9; length++)
     for (let end = 0; end <= length; end++)
       assert.equal(
@@ -29,7 +29,7 @@ test('a binary search finds the end of every prefix', () => {
       )
 })
 
-test('JSON numbers keep their digits', () => {
+test('JSON numbers are parsed and printed without losing digits', () => {
   for (const text of ['1.0', '-0', '1E3', '9007199254740993', '[0.10,7,"1.0"]'])
     assert.equal(JSON.stringify(parseLossless(text)), text)
   assert.deepEqual(parseExact('[-9007199254740993,9007199254740991,"9007199254740993"]'), [

@@ -81,7 +81,7 @@ test('after waiting for a disk, the event loop leaves short file I/O to the thre
   assert.deepEqual([work.wasSlow(3505), work.wasSlow(70_000)], [true, false])
 })
 
-test('a file is closed only after its large syncs have had their turn', async t => {
+test('closing a file waits for large fsyncs that are still queued', async t => {
   const file = await nodeDisk.open(join(folder(t), 'f'), 'create')
   const megabytes = [Buffer.alloc(2 ** 21)]
   const syncs: Promise<void>[] = []
@@ -93,7 +93,7 @@ test('a file is closed only after its large syncs have had their turn', async t 
   await Promise.all(syncs)
 })
 
-test('small and large syncs reject in the same way, and name the file', {
+test('a failed fsync rejects with an error that names the file, whether little or much data was pending', {
   skip: process.platform !== 'linux' && 'only Linux has a file whose sync fails',
 }, async () => {
   const file = await nodeDisk.open('/dev/null', 'read-write')

@@ -19,7 +19,7 @@ test('with VIVARIUM_LOG_FILE, a log is rotated at 10 MiB, and two old files are 
   assert.deepEqual(readdirSync(folder).sort().map(lettersIn), ['a.log gg', 'a.log.1 ef', 'a.log.2 cd'])
 })
 
-test('two writers of one file rotate it once, and neither goes on writing to the rotated file', t => {
+test('a log file with two writers is rotated only once, and both writers switch to the new file', t => {
   const folder = mkdtempSync(join(tmpdir(), 'vivarium-log-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'server.log')

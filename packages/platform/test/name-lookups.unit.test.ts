@@ -27,7 +27,7 @@ function nameService() {
   }
 }
 
-test('every connection gets the current address while the name service answers', () => {
+test('while DNS responds normally, every lookup returns the current address rather than a cached address', () => {
   const { ask, answer, outcomes } = nameService()
   for (const address of ['10.0.0.1', '10.0.0.2']) {
     ask()

@@ -8,7 +8,7 @@ import { test } from 'node:test'
 const inNamespace = ['--map-root-user', '--mount']
 const skip = spawnSync('unshare', [...inNamespace, 'true']).status !== 0 && 'needs user namespaces'
 
-test('a data directory that cannot be created on a read-only file system is explained', { skip }, t => {
+test('the error for a data directory on a read-only file system explains the cause', { skip }, t => {
   const disk = mkdtempSync(join(tmpdir(), 'read-only-'))
   t.after(() => rmSync(disk, { recursive: true }))
   const program = `

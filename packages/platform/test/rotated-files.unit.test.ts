@@ -30,7 +30,7 @@ test('the names of rotated files are recognised, and other files in the director
   assert.equal(rotationIn('server-1.log', 'server-10.log'), null)
 })
 
-test('files with equal times are ordered by their numbers', () => {
+test('rotated files with equal timestamps are ordered by the numbers in their names', () => {
   for (const names of [
     ['a.log.10.gz', 'a.log.2', 'a.log.1'],
     ['a-2.log', 'a-10.log'],
@@ -44,7 +44,7 @@ test('files with equal times are ordered by their numbers', () => {
   }
 })
 
-test('the log of another server whose name looks like that of a rotated file is not read', () => {
+test('another server’s log is not mistaken for a rotated file with a similar name', () => {
   const file = (path: string, bornMs: number, modifiedMs: number, wasCurrent = false): Candidate => ({
     ...{ path, inode: path, head: `${path}\n`, sizeBytes: 1, bornMs, modifiedMs, wasCurrent },
     ...{ format: 'plain', isAmbiguous: true, isNamed: true, successor: null },

@@ -73,18 +73,22 @@ test('a connection that is closed during a send ends, and no other gets its byte
   assert.equal((await later.received).length, 0)
 })
 
-test('a small part in the page cache costs a send and a sendfile, and no other thread', options, async t => {
-  readFileSync(path)
-  const { sender, received } = await connection()
-  const names = ['send', 'sendfile', 'sendfileInBackground', 'duplicate', 'readByte'] as const
-  const mocks = names.map(name => t.mock.method(systemCalls()!, name).mock)
-  assert.equal(await sender.sendFileInBackground!(head, { file, position: 0, length: 8_000 }), 8_004)
-  const [send, sendfile, inBackground, duplicate, probes] = mocks.map(mock => mock.callCount())
-  assert.deepEqual([send, sendfile, inBackground, duplicate], [1, 1, 0, 0])
-  assert.ok(probes! <= 2, `${probes} probes of the page cache`)
-  sender.end()
-  assert.equal((await received).length, 8_004)
-})
+test(
+  'a small cached file range is sent with one send and one sendfile call, without using another thread',
+  options,
+  async t => {
+    readFileSync(path)
+    const { sender, received } = await connection()
+    const names = ['send', 'sendfile', 'sendfileInBackground', 'duplicate', 'readByte'] as const
+    const mocks = names.map(name => t.mock.method(systemCalls()!, name).mock)
+    assert.equal(await sender.sendFileInBackground!(head, { file, position: 0, length: 8_000 }), 8_004)
+    const [send, sendfile, inBackground, duplicate, probes] = mocks.map(mock => mock.callCount())
+    assert.deepEqual([send, sendfile, inBackground, duplicate], [1, 1, 0, 0])
+    assert.ok(probes! <= 2, `${probes} probes of the page cache`)
+    sender.end()
+    assert.equal((await received).length, 8_004)
+  },
+)
 
 test(
   'the send thread keeps the order, bounds its backlog, and reports a failed send as 0 bytes',
@@ -116,7 +120,7 @@ test(
   },
 )
 
-test('many busy readers each get their own parts, whichever thread sends them', options, async t => {
+test('concurrent readers each receive the correct file data, whichever thread sends it', options, async t => {
   readFileSync(path)
   const sends = t.mock.method(SendThread.prototype, 'send').mock
   const part = { file, position: 0, length: 300_000 }

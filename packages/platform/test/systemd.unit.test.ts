@@ -33,7 +33,7 @@ test('the readiness notification is repeated until systemd has received it', asy
   assert.equal(await countNotifications(sent => sent < 20), 20)
 })
 
-test('the readiness notification is sent five times if systemd cannot be asked', async () => {
+test('the readiness notification is sent five times if its receipt cannot be checked', async () => {
   assert.equal(await countNotifications(() => null), 5)
 })
 

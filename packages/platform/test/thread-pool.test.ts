@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { shareOfThreadPool } from '../src/node/thread-pool.ts'
 
-test('slow tasks get their share of the thread pool', async () => {
+test('slow tasks are limited to their share of the thread pool', async () => {
   process.env.UV_THREADPOOL_SIZE = '16'
   const run = shareOfThreadPool(1 / 4)
   const ending = Promise.withResolvers<void>()

@@ -10,7 +10,10 @@ export function isBug(error: unknown): boolean {
   return bugTypes.some(type => error instanceof type)
 }
 
-/** Returns the error if it is a bug. Use it as a logger's last argument, so that only bugs print a stack trace. */
+/**
+ * Returns the error if it is a programming error, and undefined otherwise. Pass the result to a logger, so
+ * that only bugs print a stack trace.
+ */
 export function onlyIfBug(error: unknown): unknown {
   return isBug(error) ? error : undefined
 }

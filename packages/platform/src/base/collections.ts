@@ -1,4 +1,7 @@
-/** `Map.prototype.getOrInsertComputed`, which Node 22 lacks. */
+/**
+ * Returns the value for `key`, after creating and storing it if it is missing. Replaces
+ * `Map.prototype.getOrInsertComputed`, which Node 22 lacks.
+ */
 export function getOrInsert<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<V>): V {
   const known = map.get(key)
   if (known !== undefined) return known
@@ -7,7 +10,7 @@ export function getOrInsert<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<
   return created
 }
 
-/** Appends an item to the list of a key. */
+/** Appends an item to the list stored under `key`, and creates the list if necessary. */
 export function pushTo<K, V>(map: Map<K, V[]>, key: K, item: NoInfer<V>): void {
   if (map.get(key)?.push(item) === undefined) map.set(key, [item])
 }

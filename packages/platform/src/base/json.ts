@@ -1,4 +1,7 @@
-/** Raw JSON is a number that is printed as it was written. TypeScript does not declare these functions yet. */
+/**
+ * `JSON.rawJSON` wraps a number so that it is serialized with exactly its original digits. TypeScript does
+ * not declare these functions yet.
+ */
 export const rawJSON: (text: string) => object = Reflect.get(JSON, 'rawJSON')
 export const isRawJSON: (value: unknown) => value is { rawJSON: string } = Reflect.get(JSON, 'isRawJSON')
 

@@ -7,8 +7,8 @@ interface BlockCounts {
 }
 
 /**
- * Converts the result of `statfs` to bytes. Blocks are counted in units of `frsize`. `bsize` is only the preferred
- * size of a transfer, which is 256 times as large on virtiofs.
+ * Converts the result of `statfs` to bytes. Block counts are in units of `frsize`. `bsize` is the preferred
+ * I/O size, and is only a fallback: on virtiofs it is 256 times larger than `frsize`.
  */
 export function fileSystemSpace({ bsize, frsize, blocks, bavail }: BlockCounts): {
   totalBytes: number

@@ -93,7 +93,10 @@ export class ChannelClient {
     this.#world = world
   }
 
-  /** A timeout closes the connection, and so fails all of its requests. */
+  /**
+   * Sends a request and resolves to its reply. A timeout closes the connection, which also fails all other
+   * in-flight requests.
+   */
   async ask<T>(value: unknown, timeoutMs: number): Promise<Required<Reply<T>>> {
     if (this.#isClosed) throw new Error('the client is closed')
     this.#session ??= this.#connect()
@@ -152,7 +155,7 @@ function frameOf(envelope: Envelope, bytes: Buffer = noBytes): Buffer {
   return Buffer.concat([lengths, json, bytes])
 }
 
-/** Closes the connection on anything that is not a frame. */
+/** Calls `onFrame` for each frame that arrives. Closes the connection if the data is not a valid frame. */
 function readFrames(
   connection: Connection,
   maxBytes: number,
@@ -187,7 +190,7 @@ function envelopeIn(json: string): Envelope | null {
   return typeof envelope?.id === 'number' ? envelope : null
 }
 
-/** Parses `host:port`, `[ipv6]:port`, or `:port` for all interfaces; null if it is none of them. */
+/** Parses `host:port`, `[ipv6]:port`, or `:port` (all interfaces). Returns null for any other text. */
 export function parseChannelAddress(text: string): Address | null {
   const [, bracketed, name, port] = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i.exec(text.trim()) ?? []
   if (port === undefined || Number(port) > 65_535) return null

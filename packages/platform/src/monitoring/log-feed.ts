@@ -4,22 +4,30 @@ import { sleep } from '../retry.ts'
 import { type Reply, serveChannel } from './channel.ts'
 import { type LogFile, type LogFiles, nameByInode, type TrackedLog } from './log-files.ts'
 
-/** A machine serves at most one log of each kind on a port. */
+/**
+ * The kind of server that writes a log. The kind identifies the log in requests, because a port serves at
+ * most one log of each kind.
+ */
 export type LogKind = 'zookeeper' | 'broker'
 
 export interface FedLog {
   path: string
   files: LogFiles
-  /** Why new lines may be missing from the files; null if they are complete. */
+  /**
+   * Returns the reason why new lines may be missing from the log files, or null if the files are complete.
+   */
   problem?(): string | null
 }
 
-/** One file of a log. `head` is its first bytes, in Base64. */
+/** Describes one log file. `head` holds the first bytes of the file, encoded as Base64. */
 export interface FileState {
   inode: string
   sizeBytes: number
   head: string
-  /** As in `LogFile`. Earlier releases do not send it. */
+  /**
+   * The reason why lines may be missing between this file and the next file. Earlier releases do not send
+   * this field.
+   */
   gapAfter?: string | undefined
 }
 
@@ -36,11 +44,15 @@ export type FeedRequest = { log: LogKind } & (
 
 export interface FeedResponses {
   /**
-   * The payload of this response is the end of the current file: as many of the bytes beyond `after` as fit.
+   * The response to a `follow` request. Its binary payload holds the newest bytes of the current log file
+   * that the monitor has not seen, up to a size limit.
    */
   follow: {
     current: FileState | null
-    /** When the current file was written to, by the clock of its machine, and the time since then. */
+    /**
+     * The modification time of the current log file and the time elapsed since, both by the clock of the
+     * machine that serves the log.
+     */
     modifiedMs: number | null
     ageMs: number
     disk: { totalBytes: number; freeBytes: number } | null
@@ -67,7 +79,9 @@ const pollMs = 1_000
 const maxReadBytes = 2 ** 20
 const headBytes = 256
 const maxRotated = 1_000
-/** A listing is repeated if a rotation interferes with it. */
+/**
+ * Maximum number of attempts to list the log files. A listing is retried if a rotation happens while it runs.
+ */
 const maxListings = 5
 
 /**
@@ -79,7 +93,10 @@ export class LogFeed {
   readonly #logs: ReadonlyMap<string, FedLog>
   readonly #tracked = new Map<string, TrackedLog>()
   readonly #world: { network: Network; clock: Clock }
-  /** The last request of each connected monitor, which confirms how far it has read. */
+  /**
+   * The most recent `follow` request of each connected monitor. The request shows how far that monitor has
+   * read.
+   */
   readonly #followers = new Map<AbortSignal, FeedRequest & { ask: 'follow' }>()
 
   constructor(logs: ReadonlyMap<LogKind, FedLog>, world: { network: Network; clock: Clock }) {
@@ -87,7 +104,10 @@ export class LogFeed {
     this.#world = world
   }
 
-  /** Rotations are tracked for as long as the feed listens, whether or not a monitor is connected. */
+  /**
+   * Starts serving the logs. Rotations are tracked until the listener is closed, even while no monitor is
+   * connected.
+   */
   async listen(address: Address): Promise<Listener> {
     const listener = await serveChannel(this.#world, address, 1024, closed => {
       closed.addEventListener('abort', () => this.#followers.delete(closed))
@@ -105,7 +125,10 @@ export class LogFeed {
     }
   }
 
-  /** Resolves when every connected monitor has the whole log, and there are at least `minFollowers`. */
+  /**
+   * Resolves when at least `minFollowers` monitors are connected, and every connected monitor has read to the
+   * end of the log.
+   */
   async untilDelivered(minFollowers: number): Promise<void> {
     const isDelivered = () =>
       this.#followers.size >= minFollowers &&
@@ -161,7 +184,8 @@ export class LogFeed {
       const seenBytes = after?.inode === inode && after.sizeBytes <= sizeBytes ? after.sizeBytes : 0
       const from = Math.max(0, seenBytes, sizeBytes - maxReadBytes)
       const bytes = await bytesOf(file, from, sizeBytes - from)
-      // If the file has been truncated meanwhile, the bytes may belong to its new content.
+      // Discard the bytes if the file was truncated during the read, because they may come from the file's
+      // new content.
       const now = await stateOf(file)
       if (!isSameContent(current.head, now.head)) return { value: { ...about, current: now } }
       return { value: { ...about, current: { ...current, sizeBytes: from + bytes.length } }, bytes }
@@ -174,8 +198,8 @@ type Seen = FileVersion | null
 type Opener = Pick<LogFiles, 'open' | 'rotated'>
 
 /**
- * Whether the first bytes of a file, which were `earlier` and are now `later`, show that the file has at most
- * been appended to. Both are Base64.
+ * Whether a file still has the same content, apart from appended data. `earlier` and `later` are the file's
+ * first bytes at two points in time, encoded as Base64.
  */
 export function isSameContent(earlier: string, later: string): boolean {
   const before = Buffer.from(earlier, 'base64')
@@ -187,7 +211,10 @@ function hasChanged({ path, files }: FedLog, after: Seen): boolean {
   return (['inode', 'sizeBytes', 'modifiedMs'] as const).some(key => stat?.[key] !== after?.[key])
 }
 
-/** A list that lacks a file would make the monitor skip it, so a file that has vanished restarts the listing. */
+/**
+ * Lists the rotated files of a log. If a file disappears during the listing, the listing starts again,
+ * because the monitor would never read a file that is missing from the list.
+ */
 async function list(path: string, files: Opener): Promise<FeedResponses['list']> {
   for (let attempt = 0; attempt < maxListings; attempt++) {
     const states: (FileState | null)[] = []

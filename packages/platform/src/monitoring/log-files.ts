@@ -5,8 +5,8 @@ export interface LogFiles {
   /** Paths of the rotated files of `path`, oldest first. */
   rotated(path: string): Promise<string[]>
   /**
-   * Starts to observe the rotations of a log that another program rotates. A reader that uses the result in place
-   * of `open` and `rotated` also gets the files that were compressed, moved away or deleted.
+   * Starts tracking the rotations of a log that another program rotates. Unlike the plain `open` and
+   * `rotated` methods, the returned tracker can also read files that have been compressed, moved or deleted.
    */
   readonly track?: ((path: string) => TrackedLog) | undefined
   /** null if there is no such file. Lets readers skip a file that has not changed, so it must be cheap. */
@@ -14,8 +14,8 @@ export interface LogFiles {
   /** Calls `onChange` when the file may have changed, until the returned function is called. */
   watch?(path: string, onChange: () => void): () => void
   /**
-   * Whether the files are a spool, which a server writes only for monitors. A monitor reads a spool from its
-   * beginning, because no part of it is old history to skip.
+   * Whether the files are a spool, which is a copy of the log that a server writes only for monitors. A
+   * monitor reads a spool from the beginning instead of skipping old lines.
    */
   readonly isSpool?: boolean
   /** The reason why some lines of the log cannot be read at the moment, if there is such a reason. */
@@ -24,7 +24,10 @@ export interface LogFiles {
   disk(path: string): Promise<{ totalBytes: number; freeBytes: number } | null>
 }
 
-/** The files of one log. `rotated` returns names made by `nameByInode`, which no later rotation invalidates. */
+/**
+ * Gives access to the files of one log. `rotated` returns names that are based on inodes (see `nameByInode`),
+ * so the names stay valid after later rotations.
+ */
 export interface TrackedLog extends Pick<LogFiles, 'open' | 'rotated'> {
   close(): void
 }
@@ -37,7 +40,10 @@ export function nameByInode(path: string, inode: string): string {
 export interface LogFile {
   /** The file's inode number, which survives renaming. */
   readonly inode: string
-  /** For a rotated file: why lines may be missing between its end and the next file. */
+  /**
+   * Set on a rotated file if lines may be missing between this file and the next file. The text gives the
+   * reason.
+   */
   readonly gapAfter?: string | undefined
   /**
    * Returns the size of the content. For a compressed file, the result is only an upper bound until the file

@@ -45,9 +45,11 @@ let countedDiskReads = 0
 export const smallReadBytes = 128 * 1024
 
 /**
- * Whether a read may run in the event loop. Reads of old records need the disk and must not block the loop,
- * while reads of recent records should not queue behind them in the thread pool. Checking the page cache
- * costs system calls, so a small read is checked only while some reader needs the disk.
+ * Whether a read is expected to hit the page cache, and can therefore run synchronously on the event loop.
+ * Cached reads should not queue behind disk reads in the thread pool.
+ *
+ * Checking the page cache costs system calls, so small reads are assumed to be cached unless a recent read
+ * was slow.
  */
 export function isQuickRead(descriptor: number, position: number, length: number): boolean {
   const nowMs = performance.now()

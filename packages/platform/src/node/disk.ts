@@ -64,7 +64,7 @@ export const nodeDisk: Disk = {
   allocate: async (path, sizeBytes) => {
     const handle = await open(path, 'w', 0o644)
     try {
-      // Not zeros, which a file system with compression would not store.
+      // Fill the file with random bytes, because zeros would occupy no space on a compressing file system.
       const piece = nodeRandom.bytes(smallReadBytes)
       await writeAll(handle, path, Array(Math.ceil(sizeBytes / piece.length)).fill(piece), 0)
       await handle.truncate(sizeBytes)
@@ -86,7 +86,8 @@ export const nodeDisk: Disk = {
       const { code, path: failedPath } = error as NodeJS.ErrnoException
       if (code !== 'ENOENT' || failedPath === undefined) throw error
       await mkdir(failedPath).catch((cause: NodeJS.ErrnoException) => {
-        // A dangling symbolic link exists, but ENOENT describes it better.
+        // EEXIST here means that the path is a dangling symbolic link. The original ENOENT error describes
+        // that problem better.
         throw cause.code === 'EEXIST' ? error : cause
       })
       await mkdir(path, { recursive: true })
@@ -139,7 +140,10 @@ export class NodeDiskFile implements DiskFile {
   /** The same file opened with O_DSYNC, so that one call writes and syncs. */
   #durable: FileHandle | null = null
   #unsyncedBytes = 0
-  /** Pending while a sync waits for a thread: the handle does not know about that, and could be closed too early. */
+  /**
+   * Resolves when the queued fsyncs have finished. `close` must wait for this promise, because Node's file
+   * handle does not know about an fsync that is still waiting for a thread.
+   */
   #syncing: Promise<unknown> = Promise.resolve()
 
   constructor(path: string, handle: FileHandle) {

@@ -16,8 +16,8 @@ export class HelperThread<Answer> {
   #hasEnded = false
 
   /**
-   * If `program` is a function, the thread evaluates its source text, which works both from the sources and
-   * from a bundle. The function therefore must not refer to anything outside its own body.
+   * If `program` is a function, the thread evaluates the function's source text, so the function must not
+   * refer to anything outside its own body. This works in both bundled and unbundled builds.
    */
   constructor(name: string, program: URL | (() => void), workerData?: unknown) {
     const { Worker } = process.getBuiltinModule('node:worker_threads')
@@ -64,7 +64,7 @@ export class HelperThread<Answer> {
     return waiter.promise
   }
 
-  /** Settles the oldest request. */
+  /** Resolves the oldest pending request with the thread's answer. */
   answer(answer: Answer): void {
     this.#pending.shift()?.resolve(answer)
     if (this.#pending.length > 0) return

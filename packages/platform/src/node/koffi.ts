@@ -3,7 +3,10 @@ import { createRequire } from 'node:module'
 // A CommonJS bundle has no `import.meta.url`.
 const require = createRequire(import.meta.url ?? __filename)
 
-/** Loads the package that calls C functions. It is an optional dependency, because it has no binary for some machines. */
+/**
+ * Loads koffi, the package for calling C functions, or returns null if it is unavailable. koffi is an
+ * optional dependency, because it has no binary for some platforms.
+ */
 export function loadKoffi(): typeof import('koffi') | null {
   try {
     return require('koffi')

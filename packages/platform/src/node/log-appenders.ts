@@ -3,15 +3,24 @@
 import { kafkaLayout, type LogEvent, type LogLayout } from '../log.ts'
 import { countingDrops, rotatingWriter } from './log-sink.ts'
 
-/** Holds a JSON list of appenders. Only our own start commands set it. */
+/**
+ * The environment variable that holds the list of log appenders as JSON. Only Vivarium's start commands set
+ * this variable.
+ */
 export const appendersVariable = 'VIVARIUM_LOG_APPENDERS'
 
 /** A log file, and the events that belong in it. */
 export interface Appender {
   path: string
-  /** The file gets the events of this logger and of its descendants. Without a logger, it gets the events that no other file takes. */
+  /**
+   * The file receives the events of this logger and its child loggers. If no logger is set, the file receives
+   * all events that match no other appender.
+   */
   logger?: string
-  /** Whether the file has Kafka's layout instead of the server's own. Kafka's scripts give a ZooKeeper server that layout, too. */
+  /**
+   * Whether lines use Kafka's log layout instead of the server's default layout. A ZooKeeper server also uses
+   * Kafka's layout when Kafka's scripts start it.
+   */
   hasKafkaLayout?: boolean
 }
 

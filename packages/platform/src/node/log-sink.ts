@@ -51,10 +51,12 @@ function writerTo(descriptor: number): (text: string) => void {
 }
 
 /**
- * Rotates by renaming, so that a program that follows the file misses no line.
+ * Returns a function that appends to a log file. The file is rotated by renaming, so that programs that tail
+ * it miss no lines.
  *
- * Several processes may append to the same file, as Apache's servers do when they share LOG_DIR, and logrotate may rename or delete it.
- * So the writer checks before each line that the path still names its open file, and otherwise opens the path again.
+ * Other processes may rotate or delete the same file: logrotate, or another server that shares LOG_DIR.
+ * Before each line, the writer therefore checks that the path still refers to its open file, and reopens the
+ * path if not.
  */
 export function rotatingWriter(path: string, olderFiles: number, mode = 0o666): (text: string) => void {
   let file: { descriptor: number; inode: bigint } | null = null
@@ -78,7 +80,7 @@ function rotate(path: string, olderFiles: number): void {
   // Windows deletes a file that is still open, for example as standard output, but does not replace it.
   if (existsSync(`${path}.${olderFiles - 1}`)) rmSync(`${path}.${olderFiles}`, { force: true })
   for (let age = olderFiles - 1; age > 0; age--) renameIfPresent(`${path}.${age}`, `${path}.${age + 1}`)
-  // Another process may have rotated the file just now.
+  // The file may be missing, because another process may have just rotated it.
   renameIfPresent(path, `${path}.1`)
 }
 

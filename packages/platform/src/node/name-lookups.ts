@@ -16,22 +16,25 @@ import type { Clock } from '../clock.ts'
 
 /** A lookup that takes longer than this counts as slow. */
 const slowLookupMs = 500
-/** Limits the number of answers that are kept. */
+/** Maximum number of cached DNS results. */
 const maxAnswers = 1_000
 
-/** One address, or all addresses if the caller has asked for them. */
+/** The result of a DNS lookup: a single address, or a list if the caller set the `all` option. */
 interface Answer {
   readonly address: string | LookupAddress[]
   readonly family: number | undefined
 }
 
 interface Lookup {
-  /** The callers that have no answer yet. */
+  /** The callbacks that are still waiting for the result of this lookup. */
   readonly waiting: Parameters<LookupFunction>[2][]
   isSlow: boolean
 }
 
-/** Wraps a function like `dns.lookup`, for the option `lookup` of a socket. */
+/**
+ * Wraps `dns.lookup` so that it falls back to the previous result when DNS is slow or temporarily failing.
+ * Pass the returned function as a socket's `lookup` option.
+ */
 export function withPreviousAnswers(lookUp: LookupFunction, clock: Pick<Clock, 'after'>): LookupFunction {
   const answers = new Map<string, Answer>()
   const lookups = new Map<string, Lookup>()
@@ -60,8 +63,8 @@ export function withPreviousAnswers(lookUp: LookupFunction, clock: Pick<Clock, '
       return
     }
     const lookup: Lookup = { waiting: [callback], isSlow: false }
-    // `lookUp` throws for an invalid name, so the lookup is stored only after this call. That is safe,
-    // because `lookUp` never calls back synchronously.
+    // Register the pending lookup only after this call, because `lookUp` throws for an invalid name. The
+    // order is safe, because `lookUp` never invokes its callback synchronously.
     lookUp(host, options, (error, address, family) => {
       timer.cancel()
       lookups.delete(key)

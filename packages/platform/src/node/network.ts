@@ -24,8 +24,9 @@ import {
 } from './tls.ts'
 
 /**
- * Idle time after which TCP keepalives begin. Stateful firewalls and load balancers forget an idle connection after a few minutes, and
- * then drop its packets, including those that announce a crash.
+ * Idle time after which TCP keepalives begin. Without keepalives, firewalls and load balancers forget an idle
+ * connection after a few minutes. They then drop its packets, including the reset that signals a crashed
+ * peer.
  */
 const keepAliveMs = 15_000
 

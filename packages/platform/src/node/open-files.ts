@@ -10,7 +10,10 @@ const checkMs = 500
  */
 const rememberMs = 60_000
 
-/** Logs when file descriptors run out, because Node then closes new connections silently. The returned function lists the problem. */
+/**
+ * Logs a message when the process runs out of file descriptors, because Node then closes new connections
+ * silently. Returns a function that reports a current or recent shortage to health checks.
+ */
 export function watchOpenFiles(log: Log): () => string[] {
   const advice =
     `The process has reached its limit of ${maxOpenFiles() || 'allowed'} open files, so it cannot open files or accept connections. ` +

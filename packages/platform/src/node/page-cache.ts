@@ -13,8 +13,8 @@ const strideBytes = 128 * 1024
 const trustMs = 500
 
 /**
- * The file regions (strides) that were recently found in the page cache. A reader usually continues in the
- * same region, and other readers of the log are often close behind.
+ * The file regions that were recently found in the page cache. Remembering them saves system calls, because a
+ * consumer usually continues in the same region, and other consumers often read it soon after.
  */
 const found = new Set<number>()
 let foundUntilMs = 0

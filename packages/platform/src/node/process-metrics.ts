@@ -136,7 +136,7 @@ export function diskBytes(direction: 'read' | 'write'): number {
   return fromProc(() => numberAfter('/proc/self/io', new RegExp(`^${direction}_bytes: (\\d+)`, 'm')))
 }
 
-/** NaN where the system does not report it. */
+/** Returns the process's limit on open files, or NaN if the operating system does not report the limit. */
 export function maxOpenFiles(): number {
   return fromProc(() => numberAfter('/proc/self/limits', /^Max open files +(\d+)/m))
 }

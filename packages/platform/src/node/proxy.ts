@@ -2,8 +2,9 @@ const proxyVariables = ['http_proxy', 'HTTP_PROXY', 'https_proxy', 'HTTPS_PROXY'
 const loopback = ['localhost', '127.0.0.1', '::1', '[::1]']
 
 /**
- * Adds this machine and `hosts` to NO_PROXY, for this process and its children. With NODE_USE_ENV_PROXY, Node would send even requests
- * for localhost to the proxy. Only programs call this: a library leaves the choice to its user.
+ * Adds the local machine and `hosts` to NO_PROXY, for this process and its children. With NODE_USE_ENV_PROXY,
+ * Node would otherwise send even requests for localhost to the proxy. Library code must not call this
+ * function, because the proxy settings belong to the application.
  */
 export function bypassProxy(...hosts: string[]): void {
   const { env } = process

@@ -8,8 +8,9 @@ import { contextOptions } from './tls.ts'
 const reloadMs = 10_000
 
 /**
- * Periodically copies the certificates that `read` returns into `tls`, which is a TlsIdentity or Node's options. Clients and servers
- * read that object for each new connection, so they need no restart.
+ * Periodically reloads certificates with `read`, and updates the `tls` object in place. `tls` is a
+ * TlsIdentity or Node's TLS options. Clients and servers read that object for each new connection, so renewed
+ * certificates take effect without a restart.
  */
 export function renewCertificates(
   { clock, log }: { clock: Clock; log: Log },

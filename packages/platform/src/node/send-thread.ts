@@ -1,6 +1,9 @@
 import { HelperThread } from './helper-thread.ts'
 
-/** A power of two, so that the counters can wrap around. */
+/**
+ * The number of slots in the ring buffer. It must be a power of two, so that slot indexes stay correct when
+ * the 32-bit counters wrap around.
+ */
 const slotCount = 64
 const maxHeadBytes = 1024
 
@@ -10,7 +13,7 @@ export interface Part {
   length: number
 }
 
-/** A ring of sends in shared memory. */
+/** A ring buffer in shared memory, through which the event loop passes send requests to the send thread. */
 interface Ring {
   submitted: Int32Array
   completed: Int32Array
@@ -21,7 +24,7 @@ interface Ring {
   slots: { values: Float64Array; head: Uint8Array }[]
 }
 
-/** A thread that sends parts of files from the page cache. A hand-off to Node's thread pool would cost more than the send itself. */
+/** A dedicated thread that sends cached file data to sockets with sendfile(2). */
 export class SendThread extends HelperThread<number> {
   readonly #ring: Ring
   #submitted = 0
@@ -66,7 +69,10 @@ export class SendThread extends HelperThread<number> {
     return sending
   }
 
-  /** Waits once for all sends that complete while the event loop is busy. */
+  /**
+   * Resolves the promises of completed sends. A single wake-up collects all sends that completed while the
+   * event loop was busy.
+   */
   async #collect(): Promise<void> {
     const { slots, completed } = this.#ring
     while (this.pendingCount > 0) {

@@ -8,14 +8,17 @@ import { nodeClock } from './clock.ts'
 
 const pollMs = 100
 const resendMs = 1_000
-/** The number of notifications to send if systemd cannot be asked whether a notification has arrived. */
+/**
+ * How many times to send the readiness notification if there is no way to check that systemd has received it.
+ */
 const maxUnconfirmedAttempts = 5
 /** EX_CONFIG of sysexits.h, which `systemctl status` shows as CONFIG. */
 const configExitCode = 78
 
 /**
- * Returns the exit code for a fatal error. Apache's servers exit with 1 after a wrong setting, and scripts
- * rely on that. Our units opt in to a separate code, which they list in `RestartPreventExitStatus=`.
+ * Returns the exit code for a fatal error. The default is 1, as with Apache's servers, because scripts rely
+ * on that code. Vivarium's systemd units set VIVARIUM_SYSEXITS to get a distinct code for configuration
+ * errors, so that systemd does not restart the server in vain.
  */
 export function exitCodeFor(error: Error, env: NodeJS.ProcessEnv): number {
   const needsOperator = error instanceof ConfigError ? !error.isTransient : error.name === 'LogDirectoryError'
@@ -23,8 +26,9 @@ export function exitCodeFor(error: Error, env: NodeJS.ProcessEnv): number {
 }
 
 /**
- * Under a unit with `Type=notify`, lets `systemctl start` return when the server is ready. It also returns
- * after `timeoutMs`, because the server may be waiting for peers that the same script starts later.
+ * Notifies systemd (`Type=notify`) when the server is ready, which lets `systemctl start` return. After
+ * `timeoutMs`, the notification is sent even if the server is not ready, because the server may be waiting
+ * for peers that the same script starts later.
  */
 export async function notifySystemd(
   notReadyBecause: () => readonly string[],
@@ -41,7 +45,10 @@ export async function notifySystemd(
 
 export interface ServiceManager {
   sendReady(): Promise<unknown>
-  /** Whether the unit of this process still waits for the notification; null if that cannot be determined. */
+  /**
+   * Whether systemd is still waiting for this process's readiness notification; null if that cannot be
+   * determined.
+   */
   isActivating(): Promise<boolean | null>
 }
 
@@ -66,18 +73,20 @@ export async function notifyUntilReceived(manager: ServiceManager, clock: Clock,
 }
 
 const systemd: ServiceManager = {
-  // Node has no Unix datagram sockets.
+  // Run `systemd-notify`, because the notification needs a Unix datagram socket, which Node does not support.
   sendReady: () => outputOf('systemd-notify', ['--ready']),
   async isActivating() {
     try {
       const cgroups = await readFile('/proc/self/cgroup', 'utf8')
-      // The system's manager does not know the units of a user's manager.
+      // Exclude user units (below `user@`), because the system-wide service manager cannot report their
+      // state.
       const unit = /^(?!.*\/user@).*\/([^/\n]+\.service)$/m.exec(cgroups)?.[1]
       if (unit === undefined) return null
       const state = await outputOf('systemctl', ['show', '--property=ActiveState', unit])
       return state.trim() === 'ActiveState=activating'
     } catch {
-      // A machine without D-Bus does not answer unprivileged users. The caller then notifies several times.
+      // Without D-Bus, `systemctl` fails for unprivileged users. Returning null makes the caller send the
+      // notification several times instead.
       return null
     }
   },

@@ -22,8 +22,8 @@ export interface TlsServer extends TlsIdentity {
   /** Whether clients may connect without TLS, too: for a cluster that is migrating to or from TLS. */
   readonly admitsPlain?: boolean
   /**
-   * The identity whose certificates are replaced when they are renewed. If it is not set, this object's own
-   * certificates are used.
+   * A shared identity that always holds the most recently renewed certificates. If this field is not set, the
+   * certificates of this object are used.
    * @internal
    */
   readonly current?: TlsIdentity

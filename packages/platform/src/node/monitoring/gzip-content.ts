@@ -3,7 +3,10 @@ import { constants, createGunzip, type Gunzip, gunzipSync } from 'node:zlib'
 /** Reads the compressed bytes, as `LogFile.read` does. */
 type ReadAt = (into: Buffer, position: number) => Promise<number>
 
-/** One pass through the content. `bytes` is the part that was decompressed last, and begins at `position`. */
+/**
+ * The state of one sequential read through the gzip file. `bytes` is the most recently decompressed chunk,
+ * and `position` is that chunk's offset in the uncompressed content.
+ */
 interface Cursor {
   stream: Gunzip
   parts: AsyncIterator<Buffer>
@@ -12,12 +15,16 @@ interface Cursor {
 }
 
 /**
- * Allows for a pair of monitors, each of which reads a log twice: once for its rules, and once to publish it.
+ * Four cursors are enough for two monitors that each read the log twice: once to evaluate rules, and once to
+ * publish the lines.
  */
 const maxCursors = 4
 const partBytes = 64 * 1024
 
-/** The beginning of the content, from the first bytes of a gzip file that may be incomplete; null if it is not gzip. */
+/**
+ * Decompresses the first bytes of a gzip file, which need not be complete. Returns null if the bytes are not
+ * gzip data.
+ */
 export function gunzipHead(compressed: Buffer): Buffer | null {
   try {
     return gunzipSync(compressed, { finishFlush: constants.Z_SYNC_FLUSH })
@@ -32,12 +39,15 @@ export function gunzipHead(compressed: Buffer): Buffer | null {
  * that continues where its last read ended. A sequential reader thus decompresses the file once.
  */
 export class GzipContent {
-  /** The size of the content; null until its end has been reached. The size in gzip's trailer wraps at 4 GiB. */
+  /**
+   * The uncompressed size; null until the file has been read to its end. The size in the gzip trailer cannot
+   * be used, because it wraps at 4 GiB.
+   */
   sizeBytes: number | null = null
-  /** Why the content ends early; null if it does not, or its end has not been reached. */
+  /** The decompression error if the file is corrupt or truncated; null if no error has occurred so far. */
   damage: string | null = null
   readonly #readAt: ReadAt
-  /** The most recently used cursor is the last. */
+  /** The open cursors, ordered from least to most recently used. */
   #cursors: Cursor[] = []
   #reading: Promise<unknown> = Promise.resolve()
 
@@ -51,7 +61,7 @@ export class GzipContent {
     return reading
   }
 
-  /** Frees the cursors. A later read starts a new one. */
+  /** Frees all decompression cursors. A later read creates a new cursor. */
   release(): void {
     for (const { stream } of this.#cursors.splice(0)) stream.destroy()
   }
@@ -68,7 +78,7 @@ export class GzipContent {
     return count
   }
 
-  /** Returns false at the end of the content. */
+  /** Decompresses the cursor's next chunk. Returns false at the end of the file. */
   async #advance(cursor: Cursor): Promise<boolean> {
     cursor.position += cursor.bytes.length
     cursor.bytes = Buffer.alloc(0)
@@ -105,7 +115,10 @@ export class GzipContent {
     return { stream, parts: stream[Symbol.asyncIterator](), position: 0, bytes: Buffer.alloc(0) }
   }
 
-  /** Each write completes only when its output has been consumed, which bounds the memory of a cursor. */
+  /**
+   * Feeds the compressed file into the gunzip stream. Each write waits until its decompressed output has been
+   * consumed, which bounds the memory use.
+   */
   async #feed(stream: Gunzip): Promise<void> {
     for (let position = 0; !stream.destroyed; ) {
       const part = Buffer.allocUnsafe(partBytes)

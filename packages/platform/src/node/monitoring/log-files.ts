@@ -37,7 +37,8 @@ export const nodeLogFiles: LogFiles = {
       const watcher = watch(path, { persistent: false }, onChange).on('error', onChange)
       return () => watcher.close()
     } catch {
-      // There is no such file yet, or the system's limit of watches is reached. Callers also poll.
+      // Watching fails if the file does not exist yet, or if the system's limit on watches is reached. That
+      // is harmless, because callers also poll.
       return () => {}
     }
   },

@@ -25,14 +25,18 @@ export interface SpoolLimits {
 }
 
 const spoolLimits = { maxFileBytes: 16 * 2 ** 20, maxTotalBytes: 256 * 2 ** 20, maxFiles: 500 }
-/** Disk space that is allocated ahead, so that the lines about a full disk can still be written. */
+/**
+ * Disk space that is preallocated for the spool file, so that log lines can still be written when the disk is
+ * full.
+ */
 const reserveBytes = 2 ** 20
 
-/** Reads the files of spools. */
+/** Access to spool files, which are the copies of their logs that servers write for monitors. */
 export const spoolFiles: LogFiles = {
   ...nodeLogFiles,
   isSpool: true,
-  // A spool's files are neither compressed nor renamed twice, and the disk space of deleted files must be freed.
+  // Spool files need no rotation tracking, because they are never compressed and are renamed only once.
+  // Tracking would also hold deleted files open, which keeps their disk space in use.
   track: undefined,
   rotated: async path => numbersOf(path).map(number => `${path}.${number}`),
 }
@@ -81,7 +85,7 @@ function rotate(path: string, { maxFileBytes, maxTotalBytes, maxFiles }: SpoolLi
   if (sizeBytes === 0) return
   const numbers = numbersOf(path)
   numbers.push((numbers.at(-1) ?? 0) + 1)
-  // Frees the unused reserve for the next file.
+  // Truncating the file to its own size frees its unused preallocated space for the next file.
   truncateSync(path, sizeBytes)
   renameSync(path, `${path}.${numbers.at(-1)}`)
   let totalBytes = maxFileBytes

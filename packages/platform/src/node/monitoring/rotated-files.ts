@@ -12,25 +12,36 @@ export interface FileFacts {
 
 export interface RotatedFile extends FileFacts {
   path: string
-  /** `unreadable`: compressed in a format other than gzip. */
+  /** The file's compression format. `unreadable` means any compression other than gzip. */
   format: 'plain' | 'gzip' | 'unreadable'
-  /** Whether another log could have this name, too, as `server-2.log` could beside `server.log`. */
+  /**
+   * Whether the file could also be a separate log. For example, `server-2.log` may be a rotated `server.log`
+   * or the log of a second server.
+   */
   isAmbiguous: boolean
 }
 
-/** A directory is read again if a rotation has changed it meanwhile, because that can hide a file from one pass. */
+/**
+ * Maximum number of directory scans. A scan can miss a file that is renamed while it runs, so the directory
+ * is scanned until two results agree.
+ */
 const maxScans = 5
 const compression = /\.(gz|zip|zst|bz2|xz|lz4|lzma|Z|deflate)$/
-/** The suffix behind the whole name: `.1`, `-20260302`, `.2026-03-02-14`, `.old`, or nothing before `.gz`. */
+/**
+ * Matches what rotation appends to a file name, such as `.1`, `-20260302`, `.2026-03-02-14` or `.old`. The
+ * suffix may be empty, as in `server.log.gz`.
+ */
 const suffix = /^(?:[._-]?\d.*|\.old|\.bak|)$/
-/** The part between the name and its extension: `-1`, `.2026-03-02.0`, `_2026-03-02T14`. */
+/**
+ * Matches what rotation inserts before the file extension, such as `-1`, `.2026-03-02.0` or `_2026-03-02T14`.
+ */
 const infix = /^[._-]\d[\d._:T-]*$/
-/** logback gives a file such an ending while it compresses it. */
+/** Matches the temporary name that logback gives a file while compressing it. */
 const temporary = /\d+\.tmp$/
 
 /**
- * If `name` is the name of a rotated file of the log `own`, returns where the name has its number or date.
- * Otherwise returns null.
+ * Checks whether `name` is a rotated version of the log file name `own`. Returns 'suffix' for names like
+ * `server.log.1`, 'infix' for names like `server-1.log`, and null for unrelated names.
  */
 export function rotationIn(own: string, name: string): 'suffix' | 'infix' | null {
   if (name === own) return null
@@ -65,7 +76,7 @@ function scanOnce(path: string): RotatedFile[] {
   return [...new Map(files.map(file => [file.inode, file])).values()]
 }
 
-/** null unless `path` is a symbolic link to a file that exists. */
+/** Returns the target of a symbolic link, or null if `path` is not a link or the target does not exist. */
 function targetOf(path: string): string | null {
   if (!lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return null
   try {
@@ -90,8 +101,8 @@ function filesBeside(path: string): RotatedFile[] {
 }
 
 /**
- * The statistics use bigints, because inode numbers on Windows are too large for a number to represent
- * exactly.
+ * Extracts the inode, size and times from a `stat` result. The result must use bigints, because inode numbers
+ * on Windows are too large for a JavaScript number.
  */
 export function factsOf({ ino, size, mtimeNs, birthtimeNs }: BigIntStats): FileFacts {
   return {
@@ -102,14 +113,14 @@ export function factsOf({ ino, size, mtimeNs, birthtimeNs }: BigIntStats): FileF
   }
 }
 
-/** The name that a compressed file had before. */
+/** Returns the path without its compression extension, such as `.gz`. */
 export function uncompressedPath(path: string): string {
   return path.replace(compression, '')
 }
 
 /**
- * Sorts the oldest file first. File times advance in steps of some milliseconds, so they can be equal. The names
- * decide then: `.2` is older than `.1`, and numbers or dates in other places count upwards.
+ * Sorts files from oldest to newest. File timestamps are coarse, so ties are broken by name: `log.2` is older
+ * than `log.1`, but in all other naming schemes a higher number or date is newer.
  */
 export function byAge(...[a, b]: Pick<RotatedFile, 'path' | 'modifiedMs' | 'bornMs'>[]): number {
   const byTime = a!.modifiedMs - b!.modifiedMs || a!.bornMs - b!.bornMs

@@ -1,15 +1,24 @@
-/** Decides which rotated files make up a log, in which order, and where lines may be missing between them. Pure. */
+/**
+ * Decides which rotated files belong to a log, in which order they were written, and where lines may be
+ * missing between them. This module does no I/O.
+ */
 import { basename } from 'node:path'
 import { byAge, type RotatedFile, uncompressedPath } from './rotated-files.ts'
 
 export interface Candidate extends RotatedFile {
   /** The first bytes of the content, as Latin-1. Files with the same head are copies of each other. */
   head: string
-  /** False if only a descriptor leads to the file, because it was deleted or moved elsewhere. */
+  /**
+   * False if the file has been deleted or moved to another directory, and is readable only through an open
+   * file descriptor.
+   */
   isNamed: boolean
-  /** Whether the file was seen under the log's own name. */
+  /** Whether this file was ever observed as the active log file, before it was rotated. */
   wasCurrent: boolean
-  /** The inode of the file that was seen to take over the log's name from this file. */
+  /**
+   * The inode of the file that directly replaced this file as the active log file; null if that was not
+   * observed.
+   */
   successor: string | null
 }
 
@@ -24,14 +33,15 @@ export interface Generation {
  */
 const closingMs = 2_000
 
-/** `current` is the file that has the log's name now. Returns the rotated files that can be read, oldest first. */
+/** Returns the readable rotated files of a log, oldest first. `current` is the active log file. */
 export function generationsOf(candidates: readonly Candidate[], current: Candidate | null): Generation[] {
   const own = candidates.filter(file => !isOtherLog(file, candidates, current))
   const plain = own.filter(({ format, head }) => format === 'plain' && head !== '')
   const originals = current === null ? plain : [...plain, current]
   const compressed = own.filter(({ format, head }) => format === 'gzip' && head !== '')
   const readable = [
-    // copytruncate makes its copy while the current file still has the same lines.
+    // Skip a copy of the active file. With logrotate's copytruncate, both files have the same lines until the
+    // active file is truncated.
     ...withoutCopies(plain).filter(file => file.wasCurrent || current === null || !isCopy(file, current)),
     ...compressed.filter(file => !originals.some(original => isCopy(file, original))),
   ].sort(byAge)
@@ -47,8 +57,8 @@ export function generationsOf(candidates: readonly Candidate[], current: Candida
       ({ modifiedMs }) =>
         modifiedMs >= file.modifiedMs && (next === undefined || modifiedMs < next.modifiedMs),
     )
-    // If this file has been deleted, the first unreadable file after it is its own compressed copy, so that
-    // copy is not a gap.
+    // If this file has been deleted, assume that the next unreadable file is its compressed copy. Skipping
+    // that copy loses no lines.
     const skipped = file.isNamed ? between : between.slice(1)
     if (skipped.length > 0) {
       const more = skipped.length > 1 ? ` and ${skipped.length - 1} more files` : ''
@@ -70,8 +80,8 @@ export function generationsOf(candidates: readonly Candidate[], current: Candida
 }
 
 /**
- * Removes copies that an operator has made, such as `zookeeper.log.bak`. Among files that begin with the same
- * bytes, the longest file contains all their lines.
+ * Filters out manual copies of log files, such as `zookeeper.log.bak`. If several files begin with the same
+ * bytes, the longest file is kept, because it contains the lines of all the others.
  */
 function withoutCopies(plain: readonly Candidate[]): Candidate[] {
   const kept = plain.filter(({ wasCurrent }) => wasCurrent)
@@ -83,20 +93,24 @@ function withoutCopies(plain: readonly Candidate[]): Candidate[] {
 }
 
 /**
- * Compares the first bytes of two files. Leading zero bytes, which a truncation can leave, do not identify a
- * file. A copy that is still being written may be shorter than the original's `head`, so a prefix is enough.
+ * Whether one file is a copy of another, judged by their first bytes. A matching prefix is enough, because
+ * the copy may still be incomplete. A file that begins with zero bytes never counts as a copy, because
+ * truncation can leave such bytes in any file.
  */
 function isCopy(copy: Candidate, original: Candidate): boolean {
   return !copy.head.startsWith('\0') && original.head.startsWith(copy.head)
 }
 
-/** The files of one log are written one after another. A file that was written alongside them belongs to another log. */
+/**
+ * Whether a file with an ambiguous name belongs to a different log. The files of one log are written one
+ * after another, so a file whose write period overlaps theirs cannot be part of that log.
+ */
 function isOtherLog(file: Candidate, all: readonly Candidate[], current: Candidate | null): boolean {
   if (!file.isAmbiguous || file.wasCurrent || file.format !== 'plain' || file.bornMs === 0) return false
   const outlives = (other: Candidate) => file.bornMs < other.bornMs && file.modifiedMs > other.modifiedMs
   if (all.some(other => other.wasCurrent && outlives(other))) return true
-  // With copytruncate, the current file stays in place, so its copies are newer than it and still belong to
-  // this log. Such a copy is recognised by being last modified just after its creation.
+  // logrotate's copytruncate creates files that are newer than the active file, but still belong to this log.
+  // Such a copy can be recognised because it was last modified just after it was created.
   const isCopied = file.modifiedMs - file.bornMs < closingMs
   return current !== null && !isCopied && file.modifiedMs > current.bornMs + closingMs
 }

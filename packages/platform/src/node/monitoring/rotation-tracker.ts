@@ -36,9 +36,12 @@ import { GzipContent, gunzipHead } from './gzip-content.ts'
 import { byAge, factsOf, type RotatedFile, scanRotated } from './rotated-files.ts'
 import { type Candidate, type Generation, generationsOf } from './rotation-order.ts'
 
-/** A rotated file is held for this long after its rotation, or after it was last read. */
+/** A rotated file is kept open for this long after its rotation or its last read. */
 const holdMs = 5 * 60_000
-/** Windows cannot give the name of an open file to another file, so holding one would block the next rotation. */
+/**
+ * Maximum number of rotated files to keep open. On Windows the limit is 0, because an open file cannot be
+ * replaced there, which would block the next rotation.
+ */
 const maxHeld = process.platform === 'win32' ? 0 : 128
 /**
  * The interval for polling the log's path, which is needed because network file systems send no change
@@ -51,12 +54,15 @@ const pollMs = 250
  */
 const attentiveMs = 2_000
 const maxListed = 1_000
-/** A search starts over if a rotation interferes with it. */
+/**
+ * Maximum number of attempts to search the directory. A search is retried if a rotation happens while it
+ * runs.
+ */
 const maxSearches = 10
 const headBytes = 1_024
 /**
- * The number of compressed bytes that are enough to decompress `headBytes`, even after a gzip header with a
- * file name.
+ * Reading this many bytes of a gzip file is enough to decompress its first `headBytes`, even if the gzip
+ * header contains a file name.
  */
 const compressedHeadBytes = 2_048
 
@@ -80,12 +86,12 @@ export class RotationTracker implements TrackedLog {
   /** The open files, by inode. The file system cannot reuse an inode while its file is open. */
   readonly #open = new Map<string, OpenFile>()
   /**
-   * `#latest` is the file that was most recently seen at the log's path. `#checkedMs` is the last time at
-   * which no other file had replaced it.
+   * `#latest` is the file that was most recently seen at the log's path. `#checkedMs` is the time of the last
+   * check that confirmed that this file had not been replaced.
    */
   #latest: OpenFile | null = null
   #checkedMs = 0
-  /** The results of the last search, by inode. */
+  /** The files that the most recent directory search found, by inode. */
   #candidates = new Map<string, Candidate>()
   #generations = new Map<string, Generation>()
   #isClosed = false
@@ -117,13 +123,14 @@ export class RotationTracker implements TrackedLog {
     try {
       this.#watcher ??= this.#watchDirectory()
     } catch {
-      // The directory does not exist yet, or the system's limit of watches is reached. The timer covers both.
+      // Watching fails if the directory does not exist yet, or if the system's limit on watches is reached.
+      // The polling timer detects rotations in both cases.
     }
     try {
       this.#current()
       this.#release()
     } catch {
-      // A reader gets the same error from `open`, and reports it.
+      // The error can be ignored here, because readers get the same error from `open` and report it.
     }
   }
 
@@ -137,14 +144,15 @@ export class RotationTracker implements TrackedLog {
     })
   }
 
-  /** The file that has the log's name now. */
+  /** Returns the active log file, or null if no file exists at the log's path. */
   #current(): OpenFile | null {
     const stats = statSync(this.#path, { throwIfNoEntry: false, bigint: true })
     const file = stats === undefined ? null : (this.#open.get(String(stats.ino)) ?? this.#hold(this.#path))
     const nowMs = performance.now()
     const isAttentive = nowMs - this.#checkedMs < attentiveMs
-    // If a check comes late while the path has no file, keep the old time. The next file that appears then
-    // does not count as the direct successor.
+    // If this check is late and finds no file, a whole file may have come and gone unnoticed. Leave
+    // `#checkedMs` unchanged in that case, so that the next file is not treated as the direct successor of
+    // the previous file.
     if (file !== null || isAttentive) this.#checkedMs = nowMs
     if (file === null || file === this.#latest) return file
     if (this.#latest !== null) {
@@ -193,13 +201,15 @@ export class RotationTracker implements TrackedLog {
     return lookUp()
   }
 
-  /** Closes the files that are beyond the limits. */
+  /**
+   * Closes idle files that have been held longer than `holdMs`, or that exceed the limit of `maxHeld` files.
+   */
   #release(): void {
     const nowMs = performance.now()
     const idle = [...this.#open.values()].filter(
       file => file.readers === 0 && (this.#isClosed || file !== this.#latest),
     )
-    // Close files that were found in the directory first, because they can be opened again by name.
+    // Prefer to close the files that a directory search found, because they can be reopened by name.
     idle.sort((a, b) => Number(b.wasCurrent) - Number(a.wasCurrent) || b.usedMs - a.usedMs)
     for (const [index, file] of idle.entries()) {
       if (!this.#isClosed && index < maxHeld && nowMs - file.usedMs < holdMs) continue
@@ -239,8 +249,8 @@ export class RotationTracker implements TrackedLog {
   }
 
   #search(attempt = 1): void {
-    // Examine the current file after scanning the directory. If a file is rotated between the two steps, its
-    // descriptor is still held, so the file is still listed.
+    // Scan the directory before examining the active file. In this order, a file that is rotated between the
+    // two steps is still listed, because the tracker holds it open.
     const named = scanRotated(this.#path).sort(byAge).slice(-maxListed)
     const current = this.#current()
     const candidates = new Map<string, Candidate>()
@@ -272,7 +282,10 @@ export class RotationTracker implements TrackedLog {
     }
   }
 
-  /** null if the file has lost its name since the scan. */
+  /**
+   * Examines a file that the directory scan found. Returns null if the file has been renamed or deleted since
+   * the scan.
+   */
   #examineNamed(file: RotatedFile): Candidate | null {
     const held = this.#open.get(file.inode)
     if (held?.wasCurrent) return { ...this.#examineHeld(held), path: file.path, isNamed: true }
@@ -286,15 +299,15 @@ export class RotationTracker implements TrackedLog {
     const head = headOf(file)
     if (head === null) return null
     if (file.format === 'plain' && head.isReadable) return { ...file, ...about, head: head.text }
-    // A compressed file is written after the rotation, so its modification time is too late. Sort it by the
-    // time of its last line instead, as far as that is known.
+    // A compressed file's modification time says when it was compressed, not when its last line was logged.
+    // Sort by the modification time of the uncompressed original instead, if that is known.
     const original = this.#candidates.values().find(other => head.text !== '' && other.head === head.text)
     const modifiedMs = original?.modifiedMs ?? Math.min(file.modifiedMs, file.bornMs || file.modifiedMs)
     return { ...file, ...about, head: head.text, modifiedMs, format: head.isReadable ? 'gzip' : 'unreadable' }
   }
 }
 
-/** null if the name no longer leads to this file. */
+/** Reads the first bytes of a rotated file. Returns null if the path no longer refers to the same inode. */
 function headOf({ path, inode, format }: RotatedFile): { text: string; isReadable: boolean } | null {
   if (format === 'unreadable') return { text: '', isReadable: false }
   if (!isPermitted(path)) return { text: '', isReadable: false }
@@ -313,8 +326,8 @@ function headOf({ path, inode, format }: RotatedFile): { text: string; isReadabl
 }
 
 /**
- * logrotate may give a rotated file to another owner. A file that we may not read must not prevent reading
- * the other files.
+ * Whether this process has permission to read the file. logrotate may change the owner of a rotated file, and
+ * one unreadable file must not keep the other files from being read.
  */
 function isPermitted(path: string): boolean {
   try {

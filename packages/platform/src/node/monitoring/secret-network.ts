@@ -12,12 +12,12 @@ export const secretFix = `set ${secretVariable} for the monitors, servers and ag
 /** A short secret is unsafe: one attempted handshake lets an attacker test guesses offline. */
 const minSecretLength = 16
 /**
- * The key of processes that have no secret configured. It gives no protection, and exists so that all
- * processes speak the same protocol.
+ * The well-known secret that is used when no secret is configured. It gives no protection, and exists only so
+ * that all processes speak the same protocol.
  */
 const publicSecret = 'a cluster without credentials'
 const handshakeTimeout = 5_000
-/** Includes connections that have not finished their handshake. */
+/** Maximum number of open connections, including connections that have not finished their TLS handshake. */
 const maxSockets = 256
 /**
  * TLS settings with which both sides prove that they know the secret, and which use ephemeral keys. TLS 1.3
@@ -78,7 +78,8 @@ export function secretNetwork(
         server.maxConnections = maxSockets
         server.on('secureConnection', socket => onConnection(connectionOver(socket)))
         server.on('tlsClientError', (_, socket) => socket.destroy())
-        // After the start, a connection that cannot be accepted (EMFILE) does not affect the next.
+        // Reject if listening fails. Later errors, such as EMFILE while accepting a connection, are ignored,
+        // because the server can still accept further connections.
         server.on('error', reject)
         server.listen({ port, ...(!isWildcard(host) && { host }) }, () =>
           resolve({

@@ -12,7 +12,10 @@ import { readMonitorSecrets, secretFix, secretNetwork, secretVariable } from './
 const listenVariable = 'VIVARIUM_LOG_LISTEN'
 const spoolVariable = 'VIVARIUM_LOG_SPOOL'
 
-/** A process that exits waits this long for the connected monitors to confirm its last lines. */
+/**
+ * How long an exiting process waits for the connected monitors to confirm that they have received its last
+ * log lines.
+ */
 const lastLinesMs = 500
 /**
  * A process that fails within this time of its start waits longer before it exits, because no monitor may
@@ -48,7 +51,7 @@ export class ServedLog {
     this.#program = program
   }
 
-  /** Returns a sink that also writes to the spool. */
+  /** Returns a log sink that writes each line both to `sink` and to the spool file that monitors read. */
   tee(sink: (line: string) => void): (line: string) => void {
     return line => {
       // Write to the spool first. If the process is killed between the two writes, monitors still get every
@@ -59,8 +62,8 @@ export class ServedLog {
   }
 
   /**
-   * Opens the spool. Call this before reading the configuration: if a secret is set, configuration errors
-   * then reach the monitors, too.
+   * Opens the spool file that monitors read. Call this method before reading the configuration, so that
+   * configuration errors also reach the monitors, provided that a monitoring secret is set.
    */
   async open(log: Log): Promise<void> {
     const { [listenVariable]: listen, [spoolVariable]: folder = 'log-spool' } = process.env
@@ -78,7 +81,7 @@ export class ServedLog {
     const onDrop = (error: Error) =>
       process.nextTick(() => log.error(`Log lines do not reach the monitors: ${path}: ${error.message}`))
     this.#spool = await openLogSpool(path, onDrop).catch((error: NodeJS.ErrnoException) => {
-      // A server must be able to start on a full disk.
+      // Continue without a spool if the disk is full, because the server must still be able to start.
       if (error.code === 'ENOSPC') {
         onDrop(error)
         return () => {}
@@ -124,7 +127,10 @@ export class ServedLog {
   }
 }
 
-/** Serves the log if this is the thread of a `ServedLog`, and returns whether it is. */
+/**
+ * If the current thread is the worker thread of a `ServedLog`, starts serving the log and returns true.
+ * Otherwise returns false.
+ */
 export function runIfLogThread(): boolean {
   const { workerData, parentPort } = threads()
   const data = (workerData as Partial<ThreadData> | null)?.logFeed
