@@ -46,18 +46,19 @@ export interface ElectionEffects {
   reconnect(): void
   decided(vote: Vote, state: PeerState): void
   /**
-   * Reports that the result of the election is in doubt, for one of two reasons. Either this server was
-   * elected while a better candidate was unreachable, and the other voters may now follow that candidate. Or
-   * the server that this server elected now votes for another server. The receiver should start a new
-   * election, unless leader and follower are already connected.
+   * Called when the result of the election is in doubt. The caller should start a new election, unless leader
+   * and follower are already connected. There are two possible causes:
+   * - This server was elected while a better candidate was unreachable, and the other voters may now follow
+   *   that candidate.
+   * - The leader that this server voted for now votes for a different server.
    */
   betterCandidateAppeared(): void
 }
 
 const none = -(2n ** 63n)
 /**
- * A server that yields proposes itself after `maxYieldFactor` × `finalizeMs`, if no other candidate has
- * appeared.
+ * A server that defers to other candidates still votes for itself if no suitable candidate appears within
+ * `maxYieldFactor` × `finalizeMs`.
  */
 const maxYieldFactor = 5
 
@@ -82,7 +83,10 @@ export class Election {
   #vote: Vote
   #initial: { zxid: bigint; peerEpoch: bigint } = { zxid: 0n, peerEpoch: 0n }
   #round = 0n
-  /** A round that `start` skips; see `missed`. */
+  /**
+   * An election round in which this server missed a vote. The next election skips this round, so that the
+   * sender repeats its vote (see `missed`).
+   */
   #missedRound: bigint | null = null
   readonly #votes = new Map<Sid, Notification>()
   /** Votes of servers that are already FOLLOWING or LEADING. */
@@ -96,9 +100,15 @@ export class Election {
   #notificationMs: number
   #resendAtMs = Number.POSITIVE_INFINITY
   #finalizeAtMs = Number.POSITIVE_INFINITY
-  /** Whether this server prefers other candidates with the same history to itself. */
+  /**
+   * Whether this server defers to any other candidate whose transaction history is at least as recent as its
+   * own.
+   */
   #yields = false
-  /** The time at which a yielding server proposes itself, if it still has no candidate to vote for. */
+  /**
+   * The time at which this server stops deferring to other candidates and votes for itself, if no suitable
+   * candidate has appeared.
+   */
   #standAtMs = Number.POSITIVE_INFINITY
 
   constructor(options: ElectionOptions, effects: ElectionEffects) {
@@ -123,7 +133,10 @@ export class Election {
     return Math.min(this.#resendAtMs, this.#finalizeAtMs, this.#standAtMs)
   }
 
-  /** Starts a new round. This server becomes a candidate with the given history, unless it `yields`. */
+  /**
+   * Starts a new election round. This server votes for itself with the given history, unless `yields` tells
+   * it to wait for another candidate.
+   */
   start(history: { lastZxid: bigint; peerEpoch: bigint }, nowMs: number, yields = false): void {
     this.#state = peerState.LOOKING
     this.#skipped = new Set()
@@ -144,10 +157,11 @@ export class Election {
   }
 
   /**
-   * Call for a candidacy that arrives between elections, from a server that may be Apache's. The next
-   * election does not count that vote, so the sender must repeat it. Apache's server does not answer a worse
-   * vote of the same round, and repeats its own vote only after a silence of up to a minute. But it does
-   * answer a vote of a later round, so the next election skips the missed round.
+   * Records a vote that arrived between elections, and was therefore not counted.
+   *
+   * The sender must repeat that vote. An Apache server does not reply to a worse vote in the same round, and
+   * can take up to a minute to resend its vote unprompted. It does reply to a vote from a later round, so the
+   * next election skips the missed round.
    * @internal
    */
   missed({ round }: Vote): void {
@@ -217,8 +231,7 @@ export class Election {
   }
 
   /**
-   * Whether the notification comes from the server that this server elected, and says that the sender is a
-   * follower.
+   * Whether the notification shows that the leader which this server elected has itself become a follower.
    */
   #hasElectedFollower(n: Notification): boolean {
     return n.sender === this.#vote.leader && n.state === peerState.FOLLOWING && n.round >= this.#round
@@ -228,14 +241,20 @@ export class Election {
     return this.#standAtMs !== Number.POSITIVE_INFINITY
   }
 
-  /** Votes for nobody until another candidate appears. Servers that have a leader still answer that vote. */
+  /**
+   * Casts an empty vote until another candidate appears. Servers that already have a leader still reply to an
+   * empty vote, so this server can find an existing leader.
+   */
   #abstain(nowMs: number): void {
     this.#vote = { leader: none, zxid: none, peerEpoch: none, round: this.#round }
     this.#finalizeAtMs = Number.POSITIVE_INFINITY
     this.#standAtMs = nowMs + maxYieldFactor * this.#options.finalizeMs
   }
 
-  /** Handles a candidacy while this server yields and has no candidate for that round. */
+  /**
+   * Handles another server's vote while this server is deferring to other candidates and has not chosen a
+   * candidate in that round.
+   */
   #yieldTo(n: Notification, nowMs: number): void {
     if (!this.#rule.voters.has(n.leader) || n.zxid === -1n) return
     if (n.round > this.#round) {
@@ -244,7 +263,7 @@ export class Election {
       this.#abstain(nowMs)
     }
     if (n.round === this.#round) this.#votes.set(n.sender, n)
-    // This server's id is left out of the comparison, so it loses a tie.
+    // Compare without this server's id, so that the other candidate wins if both have the same history.
     if (this.#isBetter(n, { ...this.#ownCandidacy(), leader: none })) return this.#voteFor(n, nowMs)
     const isAwaited = (sid: Sid) =>
       sid !== this.#options.myId && !this.#votes.has(sid) && !this.#absent.has(sid)

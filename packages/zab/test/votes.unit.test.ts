@@ -202,7 +202,7 @@ test('a server outside the ensemble gets one reply within an interval', () => {
   assert.equal(hear(9n, 9n, { zxid: 9n }), '')
 })
 
-test('a follower learns that the server which it has elected now votes for another', () => {
+test('a follower is notified when its elected leader votes for a different server', () => {
   const { election, decisions, hear } = candidate()
   hear(2n, 2n)
   election.elapse(200)
@@ -220,7 +220,7 @@ function yielding() {
   return one
 }
 
-test('a server that yields proposes nobody, and votes for a candidate with its history, even of an older round', () => {
+test('a yielding server abstains, and then votes for a candidate with an equal history, even from an older round', () => {
   for (const round of [1n, 2n, 3n]) {
     const one = yielding()
     assert.ok(one.vote() < 0n)
@@ -228,7 +228,7 @@ test('a server that yields proposes nobody, and votes for a candidate with its h
   }
 })
 
-test('a server that yields never votes for an older history, and proposes itself before the others decide', () => {
+test('a yielding server votes for itself in time if the other candidate has an older history', () => {
   const one = yielding()
   assert.equal(one.hear(2n, 2n, { round: 2n, zxid: 4n }), '')
   assert.ok(one.election.nextDeadlineMs < 200)
@@ -258,7 +258,7 @@ test('a follower abandons its elected leader if that server reports that it is a
   assert.deepEqual(one.decisions, ['2 followed', 'better'])
 })
 
-test('an election begins after the round of a missed candidacy, so that Apache’s server repeats its vote', () => {
+test('an election skips the round in which a vote was missed, so that an Apache server repeats that vote', () => {
   for (const [missedRound, nextRound] of [
     [1n, 2n],
     [2n, 3n],

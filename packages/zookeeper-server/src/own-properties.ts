@@ -3,7 +3,10 @@ import { isMemberKey } from './members/configuration.ts'
 
 type Properties = ReadonlyMap<string, Property>
 
-/** System properties of Apache's client. Hosts often pass the same flags to their clients and their servers. */
+/**
+ * Matches the system properties of Apache's client. Servers often receive them, because operators pass the
+ * same JVM flags to clients and servers.
+ */
 const clientKey =
   /^zookeeper\.(server\.(principal|realm)|sasl\.client(config|\.username|\.canonicalize\.hostname)?|clientCnxnSocket|client\.secure|request\.timeout|disableAutoWatchReset|shuffleDnsResponse)$/
 const memberPrefix = /^(server|group|weight)(\.|$)/
@@ -21,8 +24,9 @@ export function ownProperties(
   for (const source of [flags, file])
     for (const [key, property] of source) {
       const name = key.replace(/^zookeeper\./, '')
-      // A key that begins like a member's key but is not valid is an error in the file, where it must be a
-      // typo. As a JVM flag, such as `-Dgroup.id`, the key belongs to another program.
+      // A JVM flag such as `-Dgroup.id` only resembles a membership key like `group.1`, and is meant for
+      // another program, so it causes just a warning. In `zoo.cfg`, the same key would be a typo, and is an
+      // error.
       const isForeign = source === flags && memberPrefix.test(name) && !isMemberKey(name)
       if (clientKey.test(key)) warnings.push(`${property.where}: ${key} has no effect: it is for clients`)
       else if (isForeign) warnings.push(`${property.where}: ${key} is unknown and has no effect`)

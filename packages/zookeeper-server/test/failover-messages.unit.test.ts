@@ -22,7 +22,7 @@ const heartbeat: Heartbeat = {
 }
 const frame = encodeHeartbeat(heartbeat).subarray(4)
 
-test('a heartbeat is read as it was written, also with bytes that a later version has added', () => {
+test('a heartbeat survives encoding and decoding, and trailing bytes from a later version are ignored', () => {
   assert.deepEqual(decodeHeartbeat(frame), heartbeat)
   assert.deepEqual(decodeHeartbeat(Buffer.concat([frame, Buffer.alloc(5, 1)])), heartbeat)
 })
@@ -38,7 +38,7 @@ test('a heartbeat is rejected as malformed if it is truncated or has an impossib
   }
 })
 
-test('the mark of fast failover changes nothing else in a vote', () => {
+test('appending the fast failover marker does not change how a vote is decoded', () => {
   const vote = { leader: 1n, zxid: 2n, peerEpoch: 3n, round: 4n }
   const encoded = (isMarked: boolean) =>
     encodeNotification(vote, peerState.LOOKING, 'version=0', isMarked).subarray(4)

@@ -36,7 +36,8 @@ export interface Role {
   /** Call when the client has sent something. */
   touch(connection: ClientConnection): void
   /**
-   * Whether a session is unknown to the other servers, so that its client must not move.
+   * Whether the session is a local session. Other servers do not know a local session, so its client must not
+   * fail over to them.
    * @internal
    */
   isLocal?(sessionId: bigint): boolean
@@ -269,7 +270,8 @@ export class ClientConnection implements Requester {
   }
 
   /**
-   * Returns the body of the reply to a ping; null if it has none, as on Apache's servers.
+   * Returns the fast failover parameters to send in a ping reply, or null to send an empty reply as Apache's
+   * servers do.
    * @internal
    */
   pingReply(xid: number): Buffer | null {

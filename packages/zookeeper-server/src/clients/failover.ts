@@ -5,17 +5,23 @@ import { failoverAnswer, failoverTerms } from '@vivarium/zookeeper-protocol/inte
 /** The ping interval for idle clients is chosen so that a server gets at most this many pings per second. */
 const maxPingsPerSecond = 500
 
-/** The verdicts of the ensemble's failure detection. */
+/** The results of the ensemble's failure detection that matter to clients. */
 interface Verdicts {
-  /** The silence after which a member is suspected; null while Apache's timeouts apply. */
+  /**
+   * How long a member may miss heartbeats before it is suspected of having failed; null while fast failover
+   * is inactive.
+   */
   readonly timeoutMs: number | null
-  /** Whether this server serves clients, and its leader suspects that member. */
+  /**
+   * Whether the current leader considers server `sid` failed. Always false while this server is not serving
+   * clients.
+   */
   isReplaced(sid: bigint): boolean
 }
 
 /**
- * A connection that asks about a server. It has no session, so it is closed after
- * `nio.sessionlessCnxnTimeout`.
+ * A client connection that asks whether another server has failed. The connection has no session, so it is
+ * closed after `nio.sessionlessCnxnTimeout`.
  */
 interface Asker {
   readonly socket: Connection
@@ -23,14 +29,15 @@ interface Asker {
 }
 
 /**
- * Tells our clients when the ensemble has replaced their server. `zookeeper-protocol` describes the messages.
+ * Tells Vivarium's clients when the ensemble has declared their server failed, so that they can reconnect
+ * early. The messages are defined in `zookeeper-protocol`.
  */
 export class ClientFailover {
-  /** Null on a standalone server, and without `fastFailover.enabled`. */
+  /** The ensemble's failure detection; null on a standalone server, or if fast failover is disabled. */
   ensemble: Verdicts | null = null
   readonly #myId: bigint
   readonly #countConnections: () => number
-  /** The unanswered questions: the server that each connection asks about. */
+  /** Pending failover queries: maps each client connection to the id of the server that it asks about. */
   readonly #questions = new Map<Asker, bigint>()
 
   constructor(myId: bigint, countConnections: () => number) {
@@ -50,7 +57,10 @@ export class ClientFailover {
     return encode(failoverTerms, { serverId: this.#myId, timeoutMs, pingIntervalMs })
   }
 
-  /** Takes a client's question whether the ensemble has replaced server `sid`. */
+  /**
+   * Handles a client's query whether server `sid` has failed. The reply is held back until the ensemble
+   * declares that server failed.
+   */
   ask(asker: Asker, sid: bigint): void {
     if (this.ensemble === null) asker.closeAfterFlush()
     else if (this.ensemble.isReplaced(sid)) this.#answer(asker)
@@ -61,7 +71,10 @@ export class ClientFailover {
     return this.#questions.has(asker)
   }
 
-  /** Call when the verdicts may have changed. */
+  /**
+   * Answers the pending queries about servers that are now considered failed. Call it whenever the state of
+   * the failure detector may have changed.
+   */
   answerQuestions(): void {
     for (const [asker, sid] of this.#questions) if (this.ensemble!.isReplaced(sid)) this.#answer(asker)
   }
@@ -71,7 +84,10 @@ export class ClientFailover {
     asker.closeAfterFlush()
   }
 
-  /** Call when a connection has closed, or asks for a session after all. */
+  /**
+   * Drops a connection's pending failover query. Call it when the connection closes, or starts a session
+   * handshake.
+   */
   forget(asker: Asker): void {
     this.#questions.delete(asker)
   }

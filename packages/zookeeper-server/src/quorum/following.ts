@@ -39,7 +39,7 @@ export class Following implements Upstream, LogListener {
   readonly #context: MemberContext
   readonly #epochs: EpochFiles
   readonly #guard: HistoryGuard
-  /** Whether this server claims to be empty, so that the leader sends a snapshot. */
+  /** Whether this server reports a last zxid of 0, which forces the leader to send a full snapshot. */
   readonly #wantsSnapshot: boolean
   readonly #leader: Sid
   /** Received transactions that are not committed yet. */
@@ -49,12 +49,12 @@ export class Following implements Upstream, LogListener {
   /** Serves the clients, once this server is synchronised with its leader. */
   #forwarding: Forwarding | null = null
   #stream: PeerStream | null = null
-  /** Ends the attempts to connect. */
+  /** Aborts the attempts to connect to the leader. */
   readonly #givingUp = new AbortController()
-  /** Ends the wait for a connection; null unless this server is waiting for one. */
+  /** The pending connection to the leader; null while this server is not connecting. */
   #connecting: PromiseWithResolvers<PeerStream> | null = null
   #wantsCallBack = false
-  /** Why this server is leaving its leader; null until it does. */
+  /** The reason why this server is disconnecting from its leader; null until `leave` is called. */
   #leaving: Error | null = null
   /** The leader's configuration, which is committed when the leader begins to serve. */
   #configuration: Configuration | null = null
@@ -76,8 +76,9 @@ export class Following implements Upstream, LogListener {
     this.#epochs = epochs
     this.#guard = guard
     this.#leader = leader
-    // A leader whose history was refused may later reach the same zxid as this server. It would then send an
-    // empty DIFF, which hides that the histories differ, so ask for a snapshot.
+    // After rejecting or doubting a leader's history, request a full snapshot. The leader may since have
+    // reached the same zxid as this server, and would then send an empty DIFF, which would hide that the
+    // histories differ.
     this.#wantsSnapshot = guard.doubted === leader || guard.refusal !== null
     this.isObserver = context.own.isObserver
     const { database, clients } = context
@@ -207,12 +208,15 @@ export class Following implements Upstream, LogListener {
       throw new LearnerError(`the leader sent ${kind} instead of a snapshot`)
   }
 
-  /** The elected leader now votes for another server, so it will never open its quorum port. */
+  /**
+   * Stops connecting to the elected leader. That server now votes for a different candidate, so it will never
+   * open its quorum port.
+   */
   betterCandidateAppeared(): void {
     if (this.#connecting !== null) this.leave(`the elected server ${this.#leader} has voted for another`)
   }
 
-  /** Makes `run` reject, whether this server is connected or still dialling. */
+  /** Stops following the leader and makes `run` reject, even if this server is still connecting. */
   leave(reason: string): void {
     this.#leaving ??= new Error(reason)
     this.#connecting?.reject(this.#leaving)
@@ -239,7 +243,10 @@ export class Following implements Upstream, LogListener {
       )
   }
 
-  /** Uses the first connection to a master. Returns false for a later one, which it closes. */
+  /**
+   * Adopts a new connection to the leader or observer master. If the connection is no longer needed, closes
+   * it and returns false.
+   */
   #connected(connection: Connection, master: Sid): boolean {
     const { clock, initLimit, tickMs } = this.#context
     if (this.#connecting === null || this.#leaving !== null) {
@@ -291,15 +298,13 @@ export class Following implements Upstream, LogListener {
     }
   }
 
-  /**
-   * Resolves with the first connection that succeeds, whether this server opened it or the leader called
-   * back.
-   */
+  /** Resolves to the first connection that is established, whether this server or the leader opened it. */
   async #connect(masters: readonly Master[]): Promise<PeerStream> {
     const { clock, callBacks } = this.#context
     const connecting = Promise.withResolvers<PeerStream>()
     this.#connecting = connecting
-    // An observer that is to use an observer master must not add to the leader's load.
+    // Ask the leader to open the connection only if this server follows the leader directly. An observer that
+    // is configured to use an observer master must not add load to the leader.
     const mayAsk = callBacks !== null && masters[0]!.sid === this.#leader
     const askForCallBack = () => {
       this.#wantsCallBack = true
@@ -335,8 +340,8 @@ export class Following implements Upstream, LogListener {
         const nowMs = clock.monotonicMs()
         const pauseMs = backoff({ initialMs: firstRetryMs, maxMs: connectRetryMs }, attempt - 1)
         const text = `Unexpected exception, tries=${attempt}, connecting to ${masters.map(formatAddress).join('|')} (${(error as Error).message})`
-        // If the leader has called back meanwhile, still warn, so that the operator learns why dialling
-        // failed.
+        // Log a warning even if the leader has opened a connection in the meantime, so that the operator
+        // learns why the outgoing connection failed.
         const isOver = this.#givingUp.signal.aborted
         if (pauseMs < connectRetryMs && !isOver) log.named('Learner').debug(text)
         else log.named('Learner').warn(text)

@@ -138,7 +138,10 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     return this.#leader.phase === 'over'
   }
 
-  /** Takes a connection that this leader has opened, because the learner could not. */
+  /**
+   * Accepts a learner over a connection that this leader has opened, because the learner could not connect to
+   * the leader.
+   */
   calledBack(connection: Connection, received: Buffer): void {
     this.#learners.accept(connection)
     if (received.length > 0) connection.onData(received)

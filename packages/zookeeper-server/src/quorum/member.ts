@@ -20,7 +20,8 @@ export interface MemberContext extends RoleContext, MemberLimits {
   /** Call when this server's epoch is established. Servers that join later must be told. */
   established(epoch: bigint): void
   /**
-   * The time for which a new leader must extend the sessions that it inherits.
+   * Returns the extra time that a new leader must add to the timeouts of existing sessions after a fast
+   * failover.
    * @internal
    */
   sessionGraceMs(): number

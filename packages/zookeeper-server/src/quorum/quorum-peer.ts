@@ -85,8 +85,8 @@ export class QuorumPeer implements Voter {
   #lostQuorumAtMs: number
   readonly #guard: HistoryGuard
   /**
-   * Whether this server has served clients in its current role, and the time at which it stopped serving in
-   * its previous role.
+   * `#hasServed` is true once this server has served clients in its current role. `#servedUntilMs` is the
+   * time at which it stopped serving in its previous role.
    */
   #hasServed = false
   #servedUntilMs = Number.NEGATIVE_INFINITY
@@ -447,7 +447,7 @@ export class QuorumPeer implements Voter {
   }
 
   /**
-   * Why this server refuses its leader; null if it does not.
+   * The reason why this server refuses to follow the elected leader; null if there is no such problem.
    * @internal
    */
   get refusal(): string | null {
@@ -455,7 +455,7 @@ export class QuorumPeer implements Voter {
   }
 
   /**
-   * Whether this server has just lost its leader, and enough servers are up to elect the next.
+   * Whether this server has just lost its leader, and enough servers are running to elect a new leader.
    * @internal
    */
   get isChangingLeader(): boolean {
@@ -465,8 +465,8 @@ export class QuorumPeer implements Voter {
   }
 
   /**
-   * A message that names the running members that have not connected to this server since it started; null if
-   * there are none.
+   * A message that lists the running members that have not yet connected to this server; null if all of them
+   * have connected.
    * @internal
    */
   get unreachable(): string | null {

@@ -21,7 +21,7 @@ export class SyncBackoff {
     this.#maxMs = maxMs
   }
 
-  /** Counts a failed attempt, and resolves when the next may begin. */
+  /** Records a failed synchronisation, and resolves after the backoff for the next attempt. */
   async failed(): Promise<void> {
     const attempts = this.#failures++
     if (attempts < attemptsWithoutBackoff) return

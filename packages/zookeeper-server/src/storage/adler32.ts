@@ -6,8 +6,8 @@ export function adler32(bytes: Uint8Array, seed = 1): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, length)
   let at = 0
   while (at + 4 <= length) {
-    // Each byte of a 32-bit word is added in its own 16-bit lane, and so are the running sums. A lane can
-    // hold the sums of 22 words without overflowing.
+    // Process four bytes at a time, accumulating each byte position and its running sum in a separate 16-bit
+    // lane. A lane could overflow after 22 words, so each pass is limited to that many.
     const words = Math.min(22, (length - at) >> 2)
     let even = 0
     let odd = 0

@@ -44,7 +44,8 @@ export class Database {
   /** @internal */
   onCommit: (zxid: bigint) => void = () => {}
   /**
-   * Whether the files that the leader's database is about to replace are renamed instead of deleted.
+   * If true, the old snapshots and logs are renamed instead of deleted when the leader's snapshot replaces
+   * them.
    * @internal
    */
   keepsReplacedFiles = false

@@ -10,7 +10,7 @@ const checkMs = 5_000
  * because waiting for space would stall its clients.
  */
 export class Reserves {
-  /** The disk, with writes that may use the reserves. */
+  /** A wrapper around the disk whose writes can use the reserved space when the disk is full. */
   readonly disk: Disk
   readonly #world: ServerWorld
   readonly #reserves: DiskReserve[] = []
@@ -28,7 +28,7 @@ export class Reserves {
     }
   }
 
-  /** The directories that have only their reserve left. */
+  /** The data directories whose disks are full except for the reserved space. */
   get full(): string[] {
     return this.#reserves.filter(({ isFull }) => isFull).map(({ path }) => path)
   }

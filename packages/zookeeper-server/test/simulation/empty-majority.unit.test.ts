@@ -12,11 +12,11 @@ import { bootAll, runEmptyMajority, withClient } from './empty-majority.ts'
 const origins = { 0: 'a standalone server', 1: 'a member in the first epoch', 3: 'a member in a later epoch' }
 for (const [epochs, origin] of Object.entries(origins))
   for (const foreignZnodes of [0, 3, 30])
-    test(`${origin} keeps its data from two empty servers that have since got ${foreignZnodes} znodes`, async () => {
+    test(`${origin} does not lose its data to two servers that started empty and now have ${foreignZnodes} znodes`, async () => {
       await runEmptyMajority(1, { epochs: Number(epochs), foreignZnodes })
     })
 
-test('a standalone server grows to three if it restarts first, and the new ones start one by one', async () => {
+test('a standalone server can be expanded to an ensemble of three if it restarts first and the new servers start one by one', async () => {
   const world = new World(1)
   const { members } = ensembleOf(3, world)
   const [first, second, third] = members as [Member, Member, Member]
@@ -46,7 +46,7 @@ test('a member rejoins if clients have replaced all znodes while it was down, an
   assert.ok(world.machine(first.host).disk.image().has('/data/version-2/replaced.log.100000001'))
 })
 
-test('followers stay ready while they replace a crashed leader, but not without a quorum', async () => {
+test('followers stay ready during the election after a leader crash, but become unready without a quorum', async () => {
   const world = new World(1)
   const { members } = ensembleOf(3, world)
   await bootAll(world, members)

@@ -12,7 +12,7 @@ function assertInBudget(tookMs: number, seed: number): void {
 }
 
 for (const [what, strike] of Object.entries(silentFaults)) {
-  test(`when the leader ${what}, the clients of every server write again within the budget`, async () => {
+  test(`when the leader ${what}, the clients of every server can write again within the failover time limit`, async () => {
     for (const seed of seeds) {
       const site = await Site.start(seed)
       const clients = []
@@ -29,7 +29,7 @@ for (const [what, strike] of Object.entries(silentFaults)) {
     }
   })
 
-  test(`when a follower ${what}, its clients move within the budget, even idle ones, and there is no election`, async () => {
+  test(`when a follower ${what}, its active and idle clients reconnect within the failover time limit, without an election`, async () => {
     for (const seed of seeds) {
       const site = await Site.start(seed)
       const follower = site.followers[0]!
@@ -51,14 +51,14 @@ for (const [what, strike] of Object.entries(silentFaults)) {
   })
 }
 
-test('a leader that hears nobody is replaced, although its followers hear it', async () => {
+test('a leader that can send but not receive messages is replaced', async () => {
   const site = await Site.start(1)
   const { leader } = site
   site.cutOff(leader, 'incoming')
   await site.replaced(leader, 2_000)
 })
 
-test('writers leave a leader that they can reach, but that is cut off from its followers', async () => {
+test('writing clients disconnect from a reachable leader that is partitioned from its followers', async () => {
   for (const seed of seeds) {
     const site = await Site.start(seed)
     const clients = []
@@ -70,7 +70,7 @@ test('writers leave a leader that they can reach, but that is cut off from its f
   }
 })
 
-test('clients stay with paused followers, because a leader that hears no quorum replaces nobody', async () => {
+test('clients stay connected to paused followers, because a leader without a quorum declares no server failed', async () => {
   const site = await Site.start(17)
   const client = await site.clientAt(site.followers[0]!)
   const states: string[] = []
@@ -90,7 +90,7 @@ test('a new client does not wait for a silent server', async () => {
   }
 })
 
-test('a client gives up a dead server even if the others were too slow for its first roll call', async () => {
+test('a client abandons a dead server even if the other servers missed the timeout of its first probe', async () => {
   const site = await Site.start(2)
   const dead = site.followers[0]!
   dead.losePower()
@@ -100,7 +100,7 @@ test('a client gives up a dead server even if the others were too slow for its f
   assert.ok((await site.msUntilWritten(...clients)) < 1_000)
 })
 
-test('an observer leaves a silent leader even if it does not hear the followers', async () => {
+test('an observer disconnects from an unresponsive leader even without heartbeats from the followers', async () => {
   const site = await Site.start(19, { observers: 1 })
   const observer = site.members[3]!
   const voters = site.except(observer).map(({ host }) => host)
@@ -117,7 +117,7 @@ test('five servers replace a silent leader while another server is down', async 
   await site.replaced(leader, failoverBudgetMs)
 })
 
-test('a silent leader is replaced with the help of a server that has started after its failure', async () => {
+test('a server that starts after the leader has failed counts towards the quorum that replaces the leader', async () => {
   for (const seed of seeds) {
     const site = await Site.start(seed)
     const { leader, world } = site
@@ -130,7 +130,7 @@ test('a silent leader is replaced with the help of a server that has started aft
   }
 })
 
-test('observers leave a silent leader, and a silent observer master', async () => {
+test('observers disconnect from an unresponsive leader or observer master', async () => {
   for (const observerMasterPort of [0, 2191]) {
     const site = await Site.start(4, { observers: 1, settings: { observerMasterPort } })
     const observer = site.members[3]!
@@ -155,7 +155,7 @@ async function assertNoElection(site: Site, trouble: () => Promise<void>): Promi
   assert.equal(site.elections, elections)
 }
 
-test('servers that were paused suspect nobody', async () => {
+test('a server does not suspect its peers because of heartbeats that it missed during its own pause', async () => {
   const site = await Site.start(5)
   for (const durationMs of [500, 1_100, 3_000, 8_000]) {
     await assertNoElection(site, () => site.pause(site.members, durationMs))
@@ -163,7 +163,7 @@ test('servers that were paused suspect nobody', async () => {
   }
 })
 
-test('a server that is paused keeps the suspicions that it had before', async () => {
+test('after a pause, a server still suspects the peers that it suspected before the pause', async () => {
   const site = await Site.start(18)
   const { leader, world } = site
   site.followers[0]!.losePower()
@@ -205,7 +205,7 @@ test('neither the members nor a client mistake a slow fsync for a silent server'
   assert.deepEqual(states, [])
 })
 
-test('after a false suspicion, a server may pause for longer until the backoff ends', async () => {
+test('a server that was wrongly suspected temporarily gets a longer failure timeout', async () => {
   const site = await Site.start(9)
   const { leader, world } = site
   /**
@@ -234,7 +234,7 @@ test('after a false suspicion, a server may pause for longer until the backoff e
   await site.replaced(leader, failoverBudgetMs)
 })
 
-test('with a member that lacks fast failover, as Apache’s servers do, syncLimit applies until it is upgraded', async () => {
+test('syncLimit applies to the whole ensemble until the last member without fast failover is upgraded', async () => {
   const configure = (member: Member, isEnabled: boolean) => {
     const settings = { ...shippedTimeouts, 'fastFailover.enabled': String(isEnabled) }
     member.configure(configFor(member.id, [1, 2, 3, 4, 5].map(serverLine), settings))
@@ -251,7 +251,7 @@ test('with a member that lacks fast failover, as Apache’s servers do, syncLimi
   await site.replaced(leader, failoverBudgetMs)
 })
 
-test('a session expires no earlier than if the followers had waited for syncLimit', async () => {
+test('fast failover does not make a session expire earlier than it would with syncLimit alone', async () => {
   const site = await Site.start(11)
   const { leader, world } = site
   const client = await site.clientAt(leader, { sessionTimeoutMs: 4_000 })
@@ -266,7 +266,7 @@ test('a session expires no earlier than if the followers had waited for syncLimi
   await world.until('the session has expired', 8_000, () => !isHeld())
 })
 
-test('a leader without a quorum steps down at once for a follower that has restarted', async () => {
+test('a leader without a quorum steps down immediately when a restarted follower starts an election', async () => {
   const site = await Site.start(15)
   const [dead, restarted] = site.followers as [Member, Member]
   dead.losePower()
@@ -339,7 +339,7 @@ function requireSasl(member: Member, world: World): void {
   member.configure(configFor(member.id, [1, 2, 3].map(serverLine), settings))
 }
 
-test('an unreachable server with the only copy of a write leads, and connects to its followers itself', async () => {
+test('a server that accepts no connections but has the only copy of a write becomes leader, and connects to its followers itself', async () => {
   for (const options of [{}, { prepare: requireSasl }]) {
     const site = await Site.start(12, options)
     const [first, second, third] = site.members as [Member, Member, Member]

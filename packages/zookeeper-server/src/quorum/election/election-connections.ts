@@ -41,21 +41,24 @@ const maxPendingBytes = 64 * 1024
 /** Maximum number of connections from servers outside the configuration. */
 const maxNonMemberConnections = 100
 /**
- * Timeout for opening a connection for heartbeats. It is short, because a member's address may change at any
- * moment.
+ * Connect timeout for heartbeat connections. The timeout is short, so that a retry soon picks up a member's
+ * new IP address.
  */
 const failoverConnectTimeoutMs = 2_000
 
-/** Takes the connections that other members open for fast failover. */
+/** Accepts the fast failover connections that other members open. */
 export interface Greeter {
   isWelcome(greeting: Greeting): boolean
-  /** Called after the authentication. */
+  /** Takes over a connection after the peer has been authenticated. */
   accept(greeting: Greeting, connection: Connection, received: Buffer): void
 }
 
-/** The outcome of opening a connection for fast failover. */
+/** Callbacks that receive the result of opening a fast failover connection. */
 export interface Dialled {
-  /** `received`: the bytes that have already arrived after the authentication. */
+  /**
+   * Called when the connection is authenticated. `received` holds any bytes that have already arrived after
+   * the authentication exchange.
+   */
   done(connection: Connection, received: Buffer): void
   failed(error: Error): void
 }
@@ -93,7 +96,7 @@ export class ElectionConnections {
   #listeners: Listener[] = []
   /** Explains why others cannot reach this server; null if no problem is known. */
   problem: string | null = null
-  /** Takes the connections that other members open for fast failover; null if it is disabled. */
+  /** Accepts the fast failover connections that other members open; null if fast failover is disabled. */
   greeter: Greeter | null = null
   #nextAnonymous = -1n
   /** Records are sent to one server at a time, because they stay in memory until it has received them. */
@@ -332,8 +335,8 @@ export class ElectionConnections {
   }
 
   /**
-   * Authenticates a fast failover connection. If a leader calls back, the learner logs in to the leader, as
-   * on the quorum port, even though the learner accepted the connection.
+   * Authenticates an incoming fast failover connection. If the leader opened the connection to reach this
+   * learner, the learner still acts as the authentication client, just as it does on the quorum port.
    */
   #greeted(connection: Connection, greeting: Greeting, received: Buffer, settle: () => void): void {
     const greeter = this.greeter!

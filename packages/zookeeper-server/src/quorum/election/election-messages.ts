@@ -52,8 +52,8 @@ function reachable(text: string): Address[] {
 }
 
 /**
- * A server that takes part in fast failover appends this mark to its votes, after the configuration. Other
- * servers ignore the mark.
+ * A server that supports fast failover appends this marker to its vote messages, after the configuration
+ * field. Servers without fast failover ignore the marker.
  */
 const failoverMark = Buffer.from('VFF1', 'latin1')
 

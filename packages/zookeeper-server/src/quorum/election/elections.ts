@@ -161,12 +161,18 @@ export class Elections {
     this.#connections.dial(to, purpose, outcome)
   }
 
-  /** Call when heartbeats show that a member is reachable. */
+  /**
+   * Opens the election connection to a member if it is missing. Call it when heartbeats show that the member
+   * is reachable.
+   */
   ensureConnected(sid: Sid): void {
     this.#connections.ensureConnected(sid)
   }
 
-  /** Call when a member has been silent for so long that its connection is probably dead. */
+  /**
+   * Closes the election connection to a member. Call it when the member has been silent for so long that the
+   * connection is probably dead.
+   */
   disconnect(sid: Sid): void {
     this.#connections.disconnect(sid)
   }
@@ -245,7 +251,9 @@ export class Elections {
     })
   }
 
-  /** Records whether a server is up. An election does not wait for the vote of a server that is not. */
+  /**
+   * Records whether a server is reachable. An election does not wait for the votes of unreachable servers.
+   */
   reached(sid: Sid, isReachable: boolean): void {
     if (isReachable) this.#reachable.add(sid)
     else this.#reachable.delete(sid)

@@ -21,11 +21,11 @@ export interface MemberParts {
   readonly membership: Membership
   readonly clients: Clients
   elections(): Elections
-  /** Null during an election. */
+  /** Returns this server's current role, or null during an election. */
   role(): Leading | Following | null
 }
 
-/** A member of an ensemble, as fast failover sees it. */
+/** The interface through which fast failover inspects and controls the local ensemble member. */
 export class FailoverMember {
   readonly #parts: MemberParts
 
@@ -46,7 +46,10 @@ export class FailoverMember {
     return { state, leader, wantsCallBack: role.wantsCallBack }
   }
 
-  /** The rules of the current configuration and, during a reconfiguration, of the next. */
+  /**
+   * Returns the quorum rule of the current configuration. During a reconfiguration, also returns the quorum
+   * rule of the next configuration.
+   */
   rules(): readonly QuorumRule[] {
     const { currentRule, nextRule } = this.#parts.membership
     return nextRule === null ? [currentRule] : [currentRule, nextRule]
@@ -72,12 +75,12 @@ export class FailoverMember {
     this.#parts.role()?.leave(reason)
   }
 
-  /** Takes a connection between a learner and its leader that the leader has opened. */
+  /** Passes a reverse connection, which the leader opened to a learner, to this server's current role. */
   calledBack(connection: Connection, received: Buffer): void {
     this.#parts.role()!.calledBack(connection, received)
   }
 
-  /** Call after each change that may have replaced a member. */
+  /** Answers clients' pending failover queries. Call it whenever a member may have been declared failed. */
   verdictsChanged(): void {
     this.#parts.clients.failover.answerQuestions()
   }

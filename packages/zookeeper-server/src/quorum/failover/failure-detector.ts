@@ -25,17 +25,23 @@ import type { Heartbeat } from './peer-messages.ts'
 
 /** A server that misses this many heartbeats in a row is suspected. */
 export const maxMissed = 5
-/** If an interval ends this many intervals late, this server was paused. */
+/**
+ * If the heartbeat timer fires more than this many intervals late, this server assumes that its own process
+ * was paused.
+ */
 const pausedAfterIntervals = 2
-/** The state in a heartbeat counts as current for this many intervals. */
+/** The state that a heartbeat reports is considered up to date for this many heartbeat intervals. */
 const freshIntervals = 3
-/** The duration of the backoff after a false suspicion. It doubles with each repeat. */
+/**
+ * How long a server gets an extended timeout after it was wrongly suspected of having failed. The duration
+ * doubles with each further false suspicion.
+ */
 const falseSuspicionBackoff = { initialMs: 30_000, maxMs: 600_000 }
 
 export interface DetectorOptions {
   readonly myId: Sid
   readonly intervalMs: number
-  /** `syncLimit` ticks: the silence after which Apache's follower leaves its leader. */
+  /** `syncLimit` in milliseconds: how long an Apache follower waits for an unresponsive leader. */
   readonly syncLimitMs: number
   /** The longest time that Apache's ensemble takes to replace a silent leader. */
   readonly graceMs: number
@@ -47,27 +53,36 @@ interface Watched {
   last: Heartbeat
   /** The number of intervals that have ended since the most recent heartbeat. */
   age: number
-  /** Consecutive intervals without a heartbeat that has `hearsReceiver` set. */
+  /**
+   * The number of consecutive intervals in which no heartbeat from the member confirmed that it can hear this
+   * server.
+   */
   missed: number
-  /** Consecutive intervals at the end of which the member was looking for a leader. */
+  /** The number of consecutive heartbeat intervals for which the member has been in the LOOKING state. */
   looking: number
-  /** Whether a heartbeat with `hearsReceiver` has arrived in the current interval. */
+  /** Whether a heartbeat in the current interval has confirmed that the member can hear this server. */
   isHeard: boolean
   /**
-   * The time at which Apache's follower would have left this member. Set only if the member was deposed as
-   * leader and has been silent since.
+   * If this member was deposed as leader and is still silent: the time at which `syncLimit` would have
+   * expired. A heartbeat before that time shows that the suspicion was false.
    */
   deposedUntilMs: number | null
   /**
-   * The number of recent false suspicions of the member, and the time at which the resulting backoff ends.
+   * How often the member was recently suspected by mistake, and the time until which it therefore gets an
+   * extended timeout.
    */
   falseSuspicions: number
   backoffUntilMs: number
-  /** The factor by which the member's timeout is extended after a false suspicion; 1 outside that backoff. */
+  /**
+   * The multiplier for the member's failure timeout. It is normally 1, and is raised temporarily after a
+   * false suspicion.
+   */
   tolerance: number
 }
 
-/** The backoff that a false suspicion has started. */
+/**
+ * The extended failure timeout that a member gets after a false suspicion, and how long the extension lasts.
+ */
 export interface Backoff {
   readonly timeoutMs: number
   readonly durationMs: number
@@ -75,11 +90,17 @@ export interface Backoff {
 
 export class FailureDetector {
   readonly #options: DetectorOptions
-  /** The members that have sent a heartbeat. No other member is suspected. */
+  /**
+   * The members from which this server has received at least one heartbeat. Only these members can be
+   * suspected of having failed.
+   */
   readonly #watched = new Map<Sid, Watched>()
   #wasPaused = false
   #graceUntilMs = Number.NEGATIVE_INFINITY
-  /** Whether anybody may be suspected. False while a member does not take part, such as an Apache server. */
+  /**
+   * Whether failure detection is active. False while any member lacks fast failover, as an Apache server
+   * does.
+   */
   isEnabled = true
 
   constructor(options: DetectorOptions) {
@@ -88,7 +109,10 @@ export class FailureDetector {
 
   // ---- inputs ---------------------------------------------------------------------------------------------
 
-  /** Takes a heartbeat. Returns the backoff if the heartbeat proves a suspicion false. */
+  /**
+   * Processes a heartbeat. If the heartbeat shows that its sender was wrongly deposed, returns the sender's
+   * extended timeout; otherwise returns null.
+   */
   heard(sid: Sid, heartbeat: Heartbeat, nowMs: number): Backoff | null {
     let watched = this.#watched.get(sid)
     if (watched?.last.incarnation !== heartbeat.incarnation) {
@@ -131,7 +155,10 @@ export class FailureDetector {
     this.#watched.delete(sid)
   }
 
-  /** Ends an interval, `lateMs` after it was due. */
+  /**
+   * Ends a heartbeat interval, and updates the counts of missed heartbeats. `lateMs` is how late the
+   * interval's timer fired.
+   */
   endInterval(nowMs: number, lateMs: number): void {
     const { intervalMs } = this.#options
     this.#wasPaused = lateMs > intervalMs / 2
@@ -139,8 +166,8 @@ export class FailureDetector {
     for (const [sid, watched] of this.#watched) {
       watched.age++
       watched.looking = this.fresh(sid)?.state === peerState.LOOKING ? watched.looking + 1 : 0
-      // Keep a suspicion from before the pause. Otherwise an overloaded server would wait for dead voters
-      // again.
+      // After a pause of this server, reset the missed heartbeats only for members that were not already
+      // suspected. Otherwise an overloaded server would keep waiting for voters that are down.
       const isExcused = isReset && !this.isSilent(sid)
       watched.missed = watched.isHeard || isExcused ? 0 : watched.missed + 1
       watched.isHeard = false
@@ -148,7 +175,7 @@ export class FailureDetector {
     }
   }
 
-  /** This server has left its leader because of `isDeposed`. */
+  /** Records that this server has stopped following its leader because a quorum suspects that leader. */
   deposed(leader: Sid, nowMs: number): void {
     const { intervalMs, syncLimitMs } = this.#options
     const watched = this.#watched.get(leader)
@@ -156,7 +183,8 @@ export class FailureDetector {
   }
 
   /**
-   * Call when this server has stopped leading or following sooner than it would have with Apache's timeouts.
+   * Starts the grace period for client sessions. Call it when fast failover makes this server stop leading or
+   * following before `syncLimit` has expired.
    */
   leftEarly(nowMs: number): void {
     this.#graceUntilMs = nowMs + this.#options.graceMs
@@ -165,14 +193,14 @@ export class FailureDetector {
   // ---- verdicts -------------------------------------------------------------------------------------------
 
   /**
-   * Converts a number of a peer's heartbeats to a number of this server's intervals. The peer may be
-   * configured with a longer interval.
+   * Returns how many of this server's intervals a peer needs to send the given number of heartbeats. The peer
+   * may be configured with a longer heartbeat interval.
    */
   #intervalsOf({ last, tolerance }: Watched, heartbeats: number): number {
     return Math.ceil(heartbeats * tolerance * Math.max(1, last.intervalMs / this.#options.intervalMs))
   }
 
-  /** The newest heartbeat of a member, unless it is too old to describe that member. */
+  /** Returns a member's most recent heartbeat, or null if there is no recent heartbeat. */
   fresh(sid: Sid): Heartbeat | null {
     const watched = this.#watched.get(sid)
     if (watched === undefined) return null
@@ -180,8 +208,8 @@ export class FailureDetector {
   }
 
   /**
-   * Whether this server reports to a member that it receives the member's heartbeats. Always true after a
-   * pause of this server, because heartbeats may be waiting to be read.
+   * Whether to tell a member that its heartbeats are arriving. Always true just after this server was paused,
+   * because unread heartbeats may still be in the socket buffer.
    */
   hears(sid: Sid): boolean {
     return this.#wasPaused || (this.#watched.get(sid)?.age ?? Number.POSITIVE_INFINITY) <= 1
@@ -201,7 +229,10 @@ export class FailureDetector {
     return [...this.#watched.keys()].filter(sid => this.isSuspected(sid))
   }
 
-  /** The servers that suspect a member, this server included. */
+  /**
+   * Returns the ids of all servers that suspect the given member of having failed, which may include this
+   * server.
+   */
   accusersOf(suspect: Sid): Sid[] {
     const others = [...this.#watched.keys()].filter(sid => this.fresh(sid)?.suspects.includes(suspect))
     return this.isSuspected(suspect) ? [this.#options.myId, ...others] : others
@@ -214,16 +245,17 @@ export class FailureDetector {
   }
 
   /**
-   * The members that have been looking for a leader for a whole timeout. They count against the leader,
-   * because they cannot suspect a server that they have never heard from.
+   * Returns the members that have been LOOKING for a whole failure timeout. They count as suspecting the
+   * leader, because a member that started after the leader failed has never heard from it, and so cannot
+   * report it as suspected.
    */
   #leaderless(): Sid[] {
     return [...this.#watched].filter(([, { looking }]) => looking >= maxMissed).map(([sid]) => sid)
   }
 
   /**
-   * Whether the ensemble goes on without a member: the leader, which may be this server, suspects that member
-   * but hears a quorum. A leader that hears no quorum is probably the one that is cut off.
+   * Whether the ensemble considers a member failed: the leader suspects the member, and still receives
+   * heartbeats from a quorum. Without that quorum, the leader itself is probably the server that is cut off.
    */
   isReplaced(sid: Sid, leader: Sid, rule: QuorumRule): boolean {
     const suspects = leader === this.#options.myId ? this.suspects : (this.fresh(leader)?.suspects ?? [])
@@ -232,9 +264,9 @@ export class FailureDetector {
   }
 
   /**
-   * Whether this server should stop leading, because it has no quorum and another leader can have one. A
-   * leader whose followers are merely silent stays, because they may be paused, and an election would not
-   * help.
+   * Whether this leader should step down, because it has lost its quorum and the other servers can form a
+   * quorum under a new leader. A leader does not step down if its followers are merely silent: they may be
+   * paused, and an election would not help.
    */
   isAbandoned(rule: QuorumRule): boolean {
     const { myId } = this.#options
@@ -248,17 +280,17 @@ export class FailureDetector {
   }
 
   /**
-   * The time left until Apache's ensemble would have noticed the failure that made this server stop leading
-   * or following; 0 if that moment has passed.
+   * Returns the remaining grace period for client sessions after a fast failover, or 0. The grace period ends
+   * when Apache's slower timeouts would have detected the same failure.
    */
   ownGraceMs(nowMs: number): number {
     return Math.max(0, this.#graceUntilMs - nowMs)
   }
 
   /**
-   * The time for which a new leader must extend the sessions that it inherits. Apache's ensemble would have
-   * started their timeouts that much later, and a client may need this time to notice that its server is
-   * silent.
+   * Returns the extra time that a new leader must add to the timeouts of existing sessions. Fast failover
+   * must not expire a session earlier than Apache ZooKeeper would, because a client may need that long to
+   * notice that its server has failed.
    */
   sessionGraceMs(nowMs: number): number {
     const ofOthers = [...this.#watched.keys()].map(sid => this.fresh(sid)?.sessionGraceMs ?? 0)

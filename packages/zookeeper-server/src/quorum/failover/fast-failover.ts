@@ -33,15 +33,22 @@ import { encodeHeartbeat, type Greeting, type Heartbeat, type Standing } from '.
 const defaultTimeoutMs = 1_000
 const minIntervalMs = 20
 /**
- * A disagreement about the leader must last this many intervals, because heartbeats and votes may overtake
- * each other.
+ * This server acts on a disagreement about who is leader only after this many heartbeat intervals. Brief
+ * disagreements are normal, because heartbeats and votes can arrive out of order.
  */
 const disagreementIntervals = 3
-/** The connections to a member are replaced when it has been silent for this many timeouts. */
+/**
+ * The connections to a member are closed and reopened when the member has been silent for this many failure
+ * timeouts.
+ */
 const renewAfterTimeouts = 3
-/** The maximum number of servers outside the configuration that are remembered as not taking part. */
+/** Limits how many non-member servers are remembered as lacking fast failover. */
 const maxOutsiders = 100
-/** A leader whose election port is reachable is probably just slow, so it gets more time. */
+/**
+ * How long a learner tries to connect to the leader before it asks the leader to open the connection instead.
+ * The delay is longer if the leader's election port is reachable, because the leader is then probably just
+ * slow.
+ */
 const callBackDelaysMs = { unreachable: 250, reachable: 2_000 }
 
 /**
@@ -52,7 +59,7 @@ export function hasFastFailover({ values }: ServerSettings): boolean {
   return values['fastFailover.enabled'] ?? !values.localSessionsEnabled
 }
 
-/** The silence after which a member is suspected. */
+/** Returns how long a member may miss heartbeats before it is suspected of having failed. */
 function failoverTimeoutMs({ values }: ServerSettings): number {
   const timeoutMs =
     values['fastFailover.timeoutMs'] || Math.max(defaultTimeoutMs, (values.syncLimit! * values.tickTime) / 10)
@@ -68,22 +75,25 @@ export class FastFailover implements Greeter {
   readonly #incarnation: number
   readonly #intervalMs: number
   readonly #linkHost: LinkHost
-  /** The links to the members that take part. */
+  /** The heartbeat links to the members that support fast failover, by server id. */
   readonly #links = new Map<Sid, PeerLink>()
   /**
    * The servers that do not take part in fast failover: Apache's servers, earlier releases, and servers on
    * which it is disabled.
    */
   readonly #outsiders = new Set<Sid>()
-  /** The suspects that this server last reported to the other members. */
+  /** The list of suspected servers that this server most recently sent to the other members. */
   #suspects: readonly Sid[] = []
-  /** The learners that this leader is calling back. */
+  /** The learners to which this leader is opening a connection, because they cannot connect to the leader. */
   readonly #called = new Set<Sid>()
-  /** Intervals for which the heartbeats have contradicted this server's choice of a leader. */
+  /**
+   * The number of consecutive intervals in which other servers' heartbeats have disagreed with this server
+   * about who is leader.
+   */
   #disagreements = 0
   /**
-   * Whether every running member has connected to this server at least once. From then on, no peer can make
-   * this server unready.
+   * Whether every running member has connected to this server at least once. Once this is true, connection
+   * problems of peers no longer affect this server's readiness.
    */
   #wasReached = false
   #timer: Timer | null = null
@@ -104,7 +114,7 @@ export class FastFailover implements Greeter {
     this.#intervalMs = Math.ceil(failoverTimeoutMs(settings) / maxMissed)
     const { syncLimit, tickTime } = settings.values
     const syncLimitMs = syncLimit! * tickTime
-    // Timeouts are checked about once a tick.
+    // Add one tick, because Apache's servers check their timeouts only about once per tick.
     const graceMs = syncLimitMs + tickTime
     this.#detector = new FailureDetector({ myId, intervalMs: this.#intervalMs, syncLimitMs, graceMs })
     this.#linkHost = {
@@ -134,8 +144,8 @@ export class FastFailover implements Greeter {
       this.#detector.voted(sid)
     } else {
       this.#unlink(sid)
-      // Remember non-members too: a server that joins by reconfiguration votes only before it becomes a
-      // member.
+      // Also remember non-members that lack fast failover. A server that joins by reconfiguration sends its
+      // votes before it is a member, and sends no further votes afterwards.
       if (isMember || this.#outsiders.size < maxOutsiders) this.#outsiders.add(sid)
     }
     this.#checkOutsiders()
@@ -155,13 +165,13 @@ export class FastFailover implements Greeter {
     else this.#member.calledBack(connection, received)
   }
 
-  /** Call after a reconfiguration. */
+  /** Closes the heartbeat links to servers that are no longer members. Call it after a reconfiguration. */
   membersChanged(): void {
     for (const sid of [...this.#links.keys()]) if (!this.#member.elections.isMember(sid)) this.#unlink(sid)
     this.#checkOutsiders()
   }
 
-  /** Enables failure detection only while no member is known to lack fast failover. */
+  /** Disables failure detection while any member is known to lack fast failover, and enables it otherwise. */
   #checkOutsiders(): void {
     const outsider = [...this.#outsiders].find(sid => this.#member.elections.isMember(sid))
     if (this.#detector.isEnabled === (outsider === undefined)) return
@@ -217,7 +227,7 @@ export class FastFailover implements Greeter {
     if (!this.#wasReached && this.#member.isServing()) this.#wasReached = this.#cutOff().length === 0
   }
 
-  /** Tells the other members at once if the suspects have changed. Returns whether they have. */
+  /** If the set of suspected servers has changed, immediately tells the other members and returns true. */
   #publishSuspects(): boolean {
     const before = this.#suspects
     const now = this.#detector.suspects
@@ -234,7 +244,10 @@ export class FastFailover implements Greeter {
     return true
   }
 
-  /** Sends a heartbeat to each member now. Call it when this server asks for a call back. */
+  /**
+   * Sends a heartbeat to every member immediately, so that a change of this server's state does not have to
+   * wait for the next interval.
+   */
   sendHeartbeats(): void {
     for (const link of this.#links.values()) link.sendHeartbeat()
   }
@@ -263,7 +276,7 @@ export class FastFailover implements Greeter {
 
   // ---- actions --------------------------------------------------------------------------------------------
 
-  /** Leaves a leader or an observer master that has failed. */
+  /** Disconnects from the leader or observer master if the failure detector considers it failed. */
   #act(): void {
     const { state, leader } = this.#member.standing()
     if (state === peerState.FOLLOWING || state === peerState.OBSERVING) {
@@ -271,8 +284,9 @@ export class FastFailover implements Greeter {
       if (this.#member.rules().every(rule => this.#detector.isDeposed(leader, rule))) this.#depose(leader)
       else if (master === null && this.#detector.isSuspected(leader))
         this.#leave(`the elected server ${leader} misses heartbeats`)
-      // An observer needs no quorum to leave: its leaving deposes nobody, and it may not hear enough voters
-      // to learn their verdict.
+      // An observer may disconnect from a suspected leader without waiting for a quorum to agree. Its
+      // disconnection cannot cause an election, and it may not receive heartbeats from enough voters to see a
+      // quorum.
       else if (state === peerState.OBSERVING && master === leader && this.#detector.isSuspected(leader))
         this.#member.leave(`this observer misses the heartbeats of the leader, server ${leader}`)
       else if (master !== null && this.#isReplacedUnder(leader, master))
@@ -290,7 +304,7 @@ export class FastFailover implements Greeter {
   #leave(reason: string): void {
     this.#detector.leftEarly(this.#clock.monotonicMs())
     this.#member.leave(reason)
-    // The next leader must know the grace period for sessions.
+    // Send heartbeats immediately, because they tell the next leader how long to extend the client sessions.
     this.sendHeartbeats()
   }
 
@@ -318,7 +332,10 @@ export class FastFailover implements Greeter {
     this.#disagreements = 0
   }
 
-  /** How long a learner dials its leader before it asks for a call back. */
+  /**
+   * Returns how long a learner tries to connect to its leader before it asks the leader to open the
+   * connection instead.
+   */
   callBackDelayMs(leader: Sid): number {
     return this.#links.get(leader)?.reachesPeer ? callBackDelaysMs.reachable : callBackDelaysMs.unreachable
   }
@@ -346,7 +363,10 @@ export class FastFailover implements Greeter {
 
   // ---- questions ------------------------------------------------------------------------------------------
 
-  /** The silence after which a member is suspected; null while a member does not take part. */
+  /**
+   * How long a member may miss heartbeats before it is suspected of having failed; null while any member
+   * lacks fast failover.
+   */
   get timeoutMs(): number | null {
     return this.#detector.isEnabled ? maxMissed * this.#intervalMs : null
   }
@@ -365,12 +385,15 @@ export class FastFailover implements Greeter {
     return this.#member.rules().every(rule => this.#detector.isReplaced(sid, leader, rule))
   }
 
-  /** The time for which a new leader must extend the sessions that it inherits. */
+  /** The extra time that a new leader must add to the timeouts of existing sessions after a fast failover. */
   get sessionGraceMs(): number {
     return this.#detector.sessionGraceMs(this.#clock.monotonicMs())
   }
 
-  /** The members that run, or may run, and have not connected to this server. */
+  /**
+   * Returns the members that have never connected to this server, although they are running or their state is
+   * still unknown.
+   */
   #cutOff(): Sid[] {
     const isCutOff = ([sid, link]: [Sid, PeerLink]) =>
       !link.wasReachedByPeer && (link.isUndecided || (link.reachesPeer && this.#detector.fresh(sid) !== null))
@@ -387,8 +410,8 @@ export class FastFailover implements Greeter {
   }
 
   /**
-   * Returns a message that names the running members that have not connected to this server since it started;
-   * null if there are none.
+   * Returns a message that lists the running members that have not yet connected to this server, or null if
+   * all of them have connected.
    */
   explainUnreachable(own: readonly Address[]): string | null {
     const awaited = this.#wasReached ? [] : this.#cutOff()

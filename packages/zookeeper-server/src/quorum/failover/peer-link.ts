@@ -5,7 +5,7 @@ import type { Dialled } from '../election/election-connections.ts'
 import { decodeHeartbeat, type Heartbeat, maxHeartbeatBytes } from './peer-messages.ts'
 
 const redialling = { initialMs: 100, maxMs: 1_000 }
-/** A peer with this many unread bytes gets no more heartbeats. */
+/** Heartbeats to a peer are skipped while this many bytes are waiting in the connection's send buffer. */
 const maxPendingBytes = 16 * 1024
 /**
  * Timeout for the first heartbeat on a new connection. A frozen process accepts connections, but sends
@@ -25,13 +25,14 @@ export interface LinkHost {
 interface Channel {
   readonly connection: Connection
   readonly openedMs: number
-  /** The process at the other end; null until its first heartbeat. */
+  /** The random id of the peer's process; null until the peer's first heartbeat arrives. */
   incarnation: number | null
 }
 
 /**
- * The connections on which this server and one other member exchange heartbeats. Each of the two opens one,
- * which shows that it can reach the other's address. Heartbeats need only one of the two connections.
+ * The heartbeat connections between this server and one other member. Each side opens its own connection,
+ * which proves that it can reach the other side's address. Either connection alone is enough to exchange
+ * heartbeats.
  */
 export class PeerLink {
   readonly #sid: Sid
@@ -61,7 +62,10 @@ export class PeerLink {
     return this.#incoming !== null
   }
 
-  /** Whether the first attempt to connect is in progress, so that it is unknown whether the peer runs. */
+  /**
+   * Whether the first connection attempt is still in progress, so that it is not yet known whether the peer
+   * is running.
+   */
   get isUndecided(): boolean {
     return this.#attempts === 1 && (this.#isDialling || this.#outgoing !== null)
   }
@@ -84,7 +88,8 @@ export class PeerLink {
       },
       failed: error => {
         this.#isDialling = false
-        // Pause after a timeout, too: a frozen peer gets all abandoned handshakes when it resumes.
+        // Back off even after a timeout. Otherwise a frozen peer would be flooded with abandoned handshakes
+        // when it resumes.
         this.#nextDialMs = this.#host.clock.monotonicMs() + pauseMs
         // Debug level is enough: missing heartbeats and unreachable servers are reported elsewhere.
         this.#host.log.debug(`Cannot connect to server ${this.#sid} for heartbeats: ${error.message}`)
@@ -127,8 +132,8 @@ export class PeerLink {
     if (channel.incarnation === null) {
       channel.incarnation = heartbeat.incarnation
       if (channel === this.#outgoing) this.#attempts = 0
-      // A machine that loses power closes no connection, so the other connection may lead to an earlier
-      // process.
+      // If the peer has restarted, close the other connection to its old process. After a power loss, that
+      // connection would still appear to be open.
       const other = channel === this.#outgoing ? this.#incoming : this.#outgoing
       if ((other?.incarnation ?? heartbeat.incarnation) !== heartbeat.incarnation) this.#drop(other)
       this.maintain()

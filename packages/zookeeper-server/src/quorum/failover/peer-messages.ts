@@ -1,12 +1,14 @@
 import { ByteReader, ByteWriter, MalformedBytesError } from '@vivarium/bytes'
 import { type PeerState, peerState, type Sid } from '@vivarium/zab'
 
-// The messages of fast failover. They travel on connections to the election port, which begin with a protocol
-// version that Apache's servers do not know. A server opens such a connection only to a member whose votes
-// carry our mark (`election-messages.ts`), so an Apache server never sees these messages.
+// The messages that servers exchange for fast failover. They are sent over separate connections to the
+// election port, which start with a protocol version that Apache's servers do not know. An Apache server
+// never receives these messages, because they are sent only to members whose votes announce fast failover
+// (see `election-messages.ts`).
 
 /**
- * The purpose of a connection: to exchange heartbeats, or to let a learner follow the leader that opened it.
+ * The purpose of a fast failover connection. A 'call-back' connection is opened by the leader to a learner
+ * that cannot connect to the leader itself.
  */
 export type Purpose = 'heartbeats' | 'call-back'
 
@@ -26,7 +28,8 @@ export function encodeGreeting({ purpose, sid }: Greeting): Buffer {
 }
 
 /**
- * Reads the greeting at the start of `bytes`; null while it is incomplete, undefined if it is something else.
+ * Parses the fast failover greeting at the start of `bytes`. Returns null if more bytes are needed, and
+ * undefined if the bytes belong to a different protocol.
  */
 export function readGreeting(bytes: Buffer): Greeting | null | undefined {
   if (bytes.length < 8) return null
@@ -51,17 +54,17 @@ export interface Heartbeat extends Standing {
   /** The time between two heartbeats of the sender. */
   readonly intervalMs: number
   /**
-   * Whether the sender has heard the receiver in the last interval. If not, the network may work in one
-   * direction only.
+   * Whether the sender has received a heartbeat from the receiver in the last interval. False can indicate a
+   * one-way network partition.
    */
   readonly hearsReceiver: boolean
   /** The servers that the sender suspects. */
   readonly suspects: readonly Sid[]
-  /** The time for which a new leader must extend the sessions that it inherits. */
+  /** The extra time that a new leader must add to the timeouts of existing sessions after a fast failover. */
   readonly sessionGraceMs: number
 }
 
-/** Room for the ids of thousands of servers. */
+/** The size limit for a heartbeat, which is large enough to list thousands of suspected servers. */
 export const maxHeartbeatBytes = 64 * 1024
 const fixedBytes = 28
 const flag = { wantsCallBack: 1, hearsReceiver: 2 }
@@ -85,7 +88,10 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Buffer {
   return writer.written()
 }
 
-/** Ignores unknown flags and further bytes, which later versions may add. Throws a MalformedBytesError. */
+/**
+ * Decodes a heartbeat, or throws a MalformedBytesError. Unknown flags and trailing bytes are ignored, so that
+ * later versions can add fields.
+ */
 export function decodeHeartbeat(frame: Buffer): Heartbeat {
   if (frame.length < fixedBytes) throw new MalformedBytesError(`a heartbeat of ${frame.length} bytes`)
   const reader = new ByteReader(frame)

@@ -3,16 +3,18 @@ import type { DataTree } from '../../tree/data-tree.ts'
 import type { Znode } from '../../tree/znodes/znode.ts'
 
 /**
- * Identifies a znode across ensembles. Two ensembles can assign the same zxid to a path, but practically
- * never in the same millisecond.
+ * Returns a string that identifies a znode even across ensembles. Two ensembles can create the same path with
+ * the same zxid, but practically never in the same millisecond.
  */
 const identityOf = ({ czxid, ctimeMs, path }: Znode) => `${czxid} ${ctimeMs} ${path}`
 
 /**
- * A sample of a server's committed znodes: the top-level znodes, and the siblings of the most recently
- * changed znode. A legitimate leader either has these znodes or has deleted them, so the sample reveals a
- * leader with a foreign history. Zab's packets carry no ensemble id, and comparing znodes also works with
- * Apache's leaders. This class does no I/O.
+ * A sample of this server's committed znodes, used to detect a leader with an unrelated history. A legitimate
+ * leader either has these znodes or has deleted them.
+ *
+ * The sample consists of the top-level znodes and the siblings of the most recently changed znode. Znodes are
+ * compared because Zab's packets carry no ensemble id, and because this method also works with Apache's
+ * leaders. This class does no I/O.
  */
 export class CommittedZnodes {
   #newest = { zxid: 0n, path: '/' }
@@ -31,7 +33,10 @@ export class CommittedZnodes {
     }))
   }
 
-  /** Names a committed change that a history up to `zxid` lacks; null if there is none. */
+  /**
+   * Describes a committed transaction that is newer than `zxid`. Returns null if the sample contains no such
+   * transaction.
+   */
   missingAfter(zxid: bigint): string | null {
     const newest = this.#newest
     return zxid < newest.zxid
@@ -39,12 +44,16 @@ export class CommittedZnodes {
       : null
   }
 
-  /** Names committed znodes that were never created in the history of `tree`; null if there is no proof of that. */
+  /**
+   * Describes the sampled znodes that provably never existed in `tree`. Returns null if every missing znode
+   * could have been deleted normally.
+   */
   missingIn(tree: DataTree): string | null {
     for (const { path, identity, children } of this.#parents) {
       const parent = tree.nodes.get(path)
       if (parent === undefined || identityOf(parent) !== identity) continue
-      // The stored cversion counts all children that were ever created, including deleted ones.
+      // The stored cversion counts every child that was ever created. If the present and missing children
+      // together exceed that count, some missing children never existed in this tree.
       const present = childrenOf(tree, path, tree.lastProcessedZxid)
       const missing = children.difference(present).size
       if (missing > 0 && present.size + missing > parent.cversion >>> 0)
@@ -60,7 +69,7 @@ export class CommittedZnodes {
   }
 }
 
-/** Whether a client created this znode at or before `zxid`, and the znode outlives the client's session. */
+/** Whether the znode is not ephemeral, and was created by a client at or before `zxid`. */
 function isLasting({ czxid, kind }: Znode, zxid: bigint): boolean {
   return czxid > 0n && czxid <= zxid && kind !== 'session'
 }

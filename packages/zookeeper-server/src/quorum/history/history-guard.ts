@@ -7,8 +7,8 @@ import type { ServerWorld } from '../../world.ts'
 import { CommittedZnodes } from './committed-znodes.ts'
 
 /**
- * The interval between writes of the committed zxid. It starts short, because a new ensemble is unprotected
- * until its first commits are recorded.
+ * The interval at which the committed zxid is saved to disk. The interval starts short, because the guard
+ * cannot protect a new ensemble's data until the first commits have been saved.
  */
 const storeBackoff = { initialMs: 2, maxMs: 5_000 }
 
@@ -30,7 +30,10 @@ const storeBackoff = { initialMs: 2, maxMs: 5_000 }
 export class HistoryGuard {
   /** The reason why the last leader was refused; null once this server has joined a leader. */
   refusal: string | null = null
-  /** A leader whose transactions did not fit this server's tree. It is asked for a snapshot, which can be compared. */
+  /**
+   * The id of a leader whose transactions could not be applied to this server's tree. The next
+   * synchronisation with that leader requests a full snapshot, so that the histories can be compared.
+   */
   doubted: Sid | null = null
   readonly #world: ServerWorld
   readonly #database: Database
@@ -59,7 +62,7 @@ export class HistoryGuard {
     await this.#storing
   }
 
-  /** Call when this server begins to serve: its whole tree is committed then. */
+  /** Records that this server's whole tree is committed. Call it when the server starts serving clients. */
   joined(): void {
     this.refusal = null
     this.doubted = null
@@ -80,7 +83,10 @@ export class HistoryGuard {
       .catch((error: Error) => log.warn(`Could not write ${this.#path}: ${error.message}`))
   }
 
-  /** Only a standalone server writes in epoch 0. */
+  /**
+   * Whether this server's last transaction was written in standalone mode. Only a standalone server writes in
+   * epoch 0.
+   */
   get #wasStandalone(): boolean {
     return epochOf(this.#database.lastLoggedZxid) === 0n
   }
@@ -88,12 +94,16 @@ export class HistoryGuard {
   get #committedZxid(): bigint {
     const last = this.#database.lastLoggedZxid
     if (this.#wasStandalone) return last
-    // A leader proposes only after it has committed all earlier epochs.
+    // A logged proposal proves that all earlier epochs are committed, because a leader commits them before it
+    // makes its first proposal.
     const proven = counterOf(last) === 0n ? 0n : last - counterOf(last)
     return proven > this.#committed ? proven : this.#committed
   }
 
-  /** Throws a LearnerError if the leader's history ends too early, at `zxid`. */
+  /**
+   * Throws a LearnerError if a leader whose last transaction is `zxid` lacks changes that this server knows
+   * to be committed.
+   */
   checkEnd(zxid: bigint): void {
     if (zxid >= this.#committedZxid) return
     this.#refuseFor(new CommittedZnodes(this.#database.tree, this.#committedZxid).missingAfter(zxid))
@@ -111,8 +121,8 @@ export class HistoryGuard {
     this.#refuseFor(own.missingIn(tree))
     if (!own.areAllGoneIn(tree)) return
     if (wasStandalone) this.#refuseFor('all znodes from the time as a standalone server')
-    // Clients may have deleted all sampled znodes while this server was down. That cannot be proven, so keep
-    // the old files.
+    // The leader has none of the sampled znodes. Clients may have deleted them all while this server was
+    // down, but the history may also be unrelated, so keep the old files as a backup.
     this.#world.log.warn('The leader has none of this server’s znodes: keeping the old files as replaced.*')
     this.#database.keepsReplacedFiles = true
   }
