@@ -107,7 +107,7 @@ export interface RegistrySettings {
   /** Whether clients must authenticate as a user of the brokers. */
   readonly asksForLogin: boolean
   /**
-   * Reads the key stores and trust stores again; missing without TLS.
+   * Reloads the key stores and trust stores. Undefined if TLS is not configured.
    * @internal
    */
   readonly readCertificates?: () => Promise<Certificates>

@@ -22,7 +22,7 @@ function keyStore(name: string): string {
   return key + certificate
 }
 
-test('renewed certificates take effect for clients and for brokers, and invalid files change nothing', async () => {
+test('the registry uses renewed certificates for client and broker connections, and ignores invalid certificate files', async () => {
   await using cluster = await startCluster({ secure: true })
   await using folder = await temporaryFolder()
   const { username, password, ca } = cluster.access!

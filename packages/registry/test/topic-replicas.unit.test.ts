@@ -21,7 +21,7 @@ async function inSync({ admin }: ThreeBrokers): Promise<number> {
 
 for (const factor of [2, 3])
   test(
-    `_schemas is reported while one broker runs, and gets its ${factor} replicas when the others start`,
+    `the registry warns that _schemas has too few replicas on one broker, and raises it to ${factor} replicas when more brokers start`,
     withThreeBrokers(async scene => {
       await scene.runBrokers(1)
       const warnings = await startNode(scene, factor)
@@ -40,7 +40,7 @@ for (const factor of [2, 3])
   )
 
 test(
-  'a topic that somebody else has created with one replica is only reported',
+  'the registry warns about, but does not change, a single-replica topic that it did not create',
   withThreeBrokers(async scene => {
     const configs = { 'cleanup.policy': 'compact' }
     await scene.admin.createTopics([{ name: '_schemas', partitions: 1, replicationFactor: 1, configs }])

@@ -153,8 +153,8 @@ async function mayWriteTo(cluster: Cluster, name: string): Promise<boolean> {
 }
 
 /**
- * Whether the connection failed because the broker's certificate was rejected, which says nothing about the
- * user's password. Such an error comes from Node, and only Node's errors have a string as their code.
+ * Whether the connection failed because the broker's certificate was rejected, rather than because of the
+ * user's password. Certificate errors come from Node, and can be recognised by their string error code.
  */
 function isTlsFailure({ cause }: KafkaError): boolean {
   return typeof (cause as NodeJS.ErrnoException | undefined)?.code === 'string'

@@ -1,6 +1,9 @@
 import { isJsonObject, isRawJSON, parseLossless } from '@vivarium/platform/internal/base'
 
-/** Keeps each number as it was written. Throws a RangeError if the schema is nested too deeply. */
+/**
+ * Parses the JSON of a schema, and preserves the original text of each number. Throws a RangeError if the
+ * schema is nested too deeply.
+ */
 export function parseSchemaJson(text: string): unknown {
   const value = parseLossless(text)
   checkDepth(value, 0)

@@ -84,7 +84,7 @@ export class Election {
   #generationId = -1
   #isClosed = false
   #isInterrupted = false
-  /** Ends the current pause early. */
+  /** Aborting this controller wakes the election loop from its current sleep. */
   #wakeUp = new AbortController()
 
   constructor(
@@ -219,7 +219,8 @@ export class Election {
   async #leave(): Promise<void> {
     if (this.#memberId === '' || this.#cluster.isClosed) return
     const request = { groupId: this.#options.groupId, memberId: this.#memberId }
-    // If this fails, the group removes this member after the session timeout.
+    // A failed LeaveGroup request can be ignored, because the coordinator removes this member after the
+    // session timeout.
     await this.#ask(leaveGroup, { retryForMs: 1_000, timeoutMs: 5_000 }, request).catch(() => {})
   }
 }

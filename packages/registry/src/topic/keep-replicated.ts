@@ -6,7 +6,10 @@ const checkMs = 5_000
 /** A problem that lasts is logged again at this interval. */
 const remindMs = 3_600_000
 
-/** Gives the schemas topic its replication factor as brokers appear, and warns until then. Ends when the client is closed. */
+/**
+ * Adds replicas to the schemas topic as brokers become available, and logs warnings until the topic has
+ * reached its replication factor. Runs until the client is closed.
+ */
 export async function keepReplicated(
   cluster: Cluster,
   { topic, replicationFactor }: { topic: string; replicationFactor: number },
@@ -28,7 +31,8 @@ export async function keepReplicated(
       else if (shortfalls.length > 0) warn(keeper.describe(shortfalls))
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      // The reader of the topic reports brokers that are down.
+      // Do not log retriable errors here, because the consumer of the schemas topic already reports
+      // unreachable brokers.
       if (!error.isRetriable && !cluster.isClosed)
         warn(`The replicas of ${topic} cannot be checked or added: ${error.message}`)
     }

@@ -34,9 +34,9 @@ export class SchemaLog {
     const found = await this.#cluster.topics([this.#topic])
     if (found.length === 0) {
       const replicas = Math.min(replicationFactor, this.#cluster.brokers.size)
-      // Record the replica count in the topic's configuration only if the topic needs more replicas later.
-      // Hosted clusters refuse most configuration keys, but they have enough brokers, so they never get this
-      // record.
+      // Store the replica count in the topic's configuration only if replicas must be added later. This
+      // avoids errors on hosted clusters, which reject most configuration keys but always have enough
+      // brokers.
       const configs = {
         'cleanup.policy': 'compact',
         ...(replicas < replicationFactor && replicationRecord(replicas)),

@@ -58,7 +58,7 @@ test('types that are used many times do not multiply the reasons', () => {
   assert.equal(reader!.whyUnreadable(writer!).length, 50)
 })
 
-test('comments are ignored, except in strings', () => {
+test('comments in an Avro schema are ignored, but comment markers inside strings are preserved', () => {
   const plain = '{"type":"record","name":"R","doc":"a \\" // b /* c */","fields":[]}'
   for (const text of [
     `/* "licence"\n */${plain}`,

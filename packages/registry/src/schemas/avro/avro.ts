@@ -61,7 +61,10 @@ class AvroSchema implements Schema {
   }
 }
 
-/** Also matches an unterminated string or comment, so that no part of a text is scanned twice. */
+/**
+ * Matches a JSON string or a comment. Unterminated strings and comments also match, which keeps the scan
+ * linear in the length of the text.
+ */
 const stringOrComment = /"[^"\\]*(?:\\.[^"\\]*)*"?|(\/\/[^\r\n]*|\/\*.*?\*\/)|\/\*.*/gs
 
 function jsonOf(source: string): unknown {

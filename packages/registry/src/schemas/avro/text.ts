@@ -36,8 +36,8 @@ function written(type: AvroType, namespace: string, state: State): unknown {
 }
 
 /**
- * The keys are in the order in which Java prints them. Keys whose value is undefined are left out of the
- * JSON.
+ * Returns the JSON definition of a named Avro type, with its keys in the order in which Java's Avro library
+ * prints them. Keys with undefined values are omitted when the object is serialized.
  */
 function defined(type: NamedType, namespace: string, state: State): unknown {
   state.known.add(type)
