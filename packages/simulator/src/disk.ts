@@ -149,7 +149,10 @@ export class SimulatedDisk {
     return `${path}: sector ${lost} ${kind}${hit === lost ? '' : ` to ${hit}`}`
   }
 
-  /** @internal Changes a file behind the back of the process that may have it open. */
+  /**
+   * Replaces the content of a file from outside, even while the simulated process has the file open.
+   * @internal
+   */
   tamper(path: string, content: Buffer): void {
     const file = this.#existingFile(path)
     file.truncate(0)

@@ -1,4 +1,4 @@
-// For `@vivarium/testing`: these names may change in any release.
+// Internal exports for `@vivarium/testing`. They may change in any release.
 
 export { Chance } from './chance.ts'
 export type { Machine } from './machine.ts'

@@ -123,7 +123,10 @@ export class SimulatedNetwork {
     this.#late.set(host, delays)
   }
 
-  /** How long the next write of a host is delayed on a broken connection; null if it is not. */
+  /**
+   * Decides at random whether the host's next write breaks its connection and arrives late. Returns the
+   * delay, or null if the write is delivered normally.
+   */
   requestDelayMs(host: string): number | null {
     const delays = this.#late.get(host)
     return delays !== undefined && this.#chance.happens(delays.rate) ? this.#chance.below(delays.maxMs) : null
@@ -335,7 +338,7 @@ class End implements Connection {
     if (delayMs !== null) {
       this.holdUntil(Math.max(this.#lastArrivalMs, this.#timeline.nowMs + delayMs))
       this.#send({ kind: 'bytes', bytes })
-      // The receiver has time to execute the request before it sees the reset.
+      // Delay the connection reset, so that the receiver has time to execute the request first.
       this.holdUntil(this.#lastArrivalMs + 10)
       return this.break(reset())
     }

@@ -2,7 +2,10 @@ interface Event {
   atMs: number
   /** Events at the same time happen in the order in which they were scheduled. */
   number: number
-  /** Null once the event is cancelled, so that it holds no memory while it waits in the heap. */
+  /**
+   * The event's callback. Set to null on cancellation, so that the closure can be garbage-collected while the
+   * event is still in the heap.
+   */
   task: (() => void) | null
 }
 

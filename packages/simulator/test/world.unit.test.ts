@@ -242,7 +242,7 @@ test('a disk with Windows’ rules replaces no open file, renames no folder with
   assert.equal(machine.disk.textOf('/b/renamed'), 'old')
 })
 
-test('an unreachable host connects to others and to itself, and accepts connections again later', async () => {
+test('an unreachable host can still open connections, and accepts connections again when the outage ends', async () => {
   const world = new World(1)
   const networks = new Map(['a', 'b', 'c'].map(host => [host, world.machine(host).start().network]))
   for (const [host, network] of networks) await network.listen({ host, port: 1 }, () => {})

@@ -1,9 +1,15 @@
 // Checks a history of transactions for the anomalies that Jepsen's analyses of Kafka-compatible systems define.
 
 export interface RecordedTransaction {
-  /** `unknown`: the client has asked for a commit and got no answer, so it may have taken effect. */
+  /**
+   * `unknown` means that the client requested a commit but got no response, so the transaction may or may not
+   * be committed.
+   */
   outcome: 'committed' | 'aborted' | 'unknown'
-  /** Values are unique in the history. The offset is missing if the write was not acknowledged. */
+  /**
+   * The records that the transaction wrote. Each value is unique across the whole history. `offset` is
+   * missing if the write was not acknowledged.
+   */
   readonly writes: { partition: number; value: string; offset?: number }[]
 }
 
@@ -14,13 +20,18 @@ export interface PolledRecord {
 }
 
 export interface TransactionHistory {
-  /** The transactions of each producer, in its order. */
+  /** For each producer, its transactions in the order in which it ran them. */
   readonly producers: readonly (readonly RecordedTransaction[])[]
-  /** The records of each `read_committed` consumer, in its order. Each starts at the beginning, and one at least has read to the end. */
+  /**
+   * For each `read_committed` consumer, the records in the order in which it received them. Every consumer
+   * must start at the beginning, and at least one consumer must read to the end.
+   */
   readonly consumers: readonly (readonly PolledRecord[])[]
 }
 
-/** Returns one line for each anomaly, which begins with its name. */
+/**
+ * Returns a description of each anomaly in the history. Each description begins with the name of the anomaly.
+ */
 export function anomaliesOf({ producers, consumers }: TransactionHistory): string[] {
   const found = new Set<string>()
   const positions = new Map<string, PolledRecord>()
@@ -66,7 +77,10 @@ export function anomaliesOf({ producers, consumers }: TransactionHistory): strin
   return [...found, ...consumers.flatMap(polled => pollAnomalies(polled, [...positions.values()]))]
 }
 
-/** Compares one consumer's records with those that any consumer has seen. */
+/**
+ * Finds anomalies in the records that one consumer polled, by comparing them with the records seen by all
+ * consumers.
+ */
 function pollAnomalies(polled: readonly PolledRecord[], visible: readonly PolledRecord[]): string[] {
   const found: string[] = []
   const lastOffsets = new Map<number, number>()

@@ -61,7 +61,8 @@ export async function readTopic(
   isEnough: (values: readonly string[]) => boolean,
 ): Promise<readonly string[]> {
   const values: string[] = []
-  // A consumer disconnects only when its last fetch has returned, by default after 5 s.
+  // Use a short fetch wait. A kafkajs consumer disconnects only after its last fetch has returned, which
+  // takes 5 s by default.
   const consumer = connect(brokers).consumer({
     groupId: `kafkajs-${process.pid}-${++groups}`,
     maxWaitTimeInMs: 200,

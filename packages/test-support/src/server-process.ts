@@ -5,7 +5,10 @@ import { serverEnvironment } from '@vivarium/platform/internal'
 
 const keptOutput = 200_000
 
-/** The flags with which Node runs our sources. They include the test runner's resolver, which shortens each start. */
+/**
+ * The Node flags for running a server from its TypeScript sources. They include the test runner's module
+ * resolver, which speeds up the start.
+ */
 export const sourceFlags: readonly string[] = [
   '--conditions=source',
   ...process.execArgv.filter(flag => flag.startsWith('--import=')),

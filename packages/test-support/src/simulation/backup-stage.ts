@@ -1,4 +1,5 @@
-// A simulated cluster with an operator who backs it up, or restores into it.
+// A test fixture for backup and restore: a simulated cluster, with helpers that run backups and restores
+// against it.
 import { subscribe } from 'node:diagnostics_channel'
 import {
   type BackupOptions,
@@ -17,7 +18,8 @@ import { World } from '@vivarium/simulator'
 import { clusterOf, start } from './cluster.ts'
 import { SimulatedStore } from './remote-store.ts'
 
-// Without a subscriber, clients print a warning whenever the simulated brokers are down.
+// Subscribe to client warnings to silence them. Otherwise clients print a warning whenever the simulated
+// brokers are down.
 subscribe('vivarium:kafka-client:warning', () => {})
 
 export type Stage = Awaited<ReturnType<typeof stage>>
@@ -30,7 +32,10 @@ export async function readAll(cluster: Cluster, topic: string): Promise<Received
   return all.sort((a, b) => a.partition - b.partition || a.offset - b.offset)
 }
 
-/** `from` has the backups to begin with. */
+/**
+ * Starts a simulated cluster with a backup store. If `from` is given, the store starts with the backups of
+ * that fixture.
+ */
 export async function stage({
   seed = 1,
   brokers: count = 3,

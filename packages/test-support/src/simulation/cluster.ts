@@ -76,7 +76,7 @@ export class SimulatedBroker extends SimulatedServer<KafkaBroker> {
       const remoteStore = this.remoteStore?.from(access)
       const broker = new KafkaBroker(settings, { ...access, log, remoteStore }, end)
       process.server = broker
-      // The error is thrown by an event of the timeline, so that no catch block of the broker can swallow it.
+      // Throw from a separate simulation event, so that no catch block in the broker can swallow the error.
       broker.tasks.onBug = (task, cause) =>
         this.world.timeline.after(0, () => {
           throw new Error(

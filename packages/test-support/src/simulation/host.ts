@@ -9,7 +9,7 @@ export type Program = (process: Process) => Promise<void>
 
 /** One run of a program on a machine, from its start until it returns or is killed. */
 export class Process {
-  /** Name of this run, different for each start. */
+  /** A name that identifies this run of the program. Each restart gets a new name. */
   readonly name: string
   readonly address: string
   readonly site: Site
@@ -126,7 +126,7 @@ export class Host {
   }
 }
 
-/** Asks programs to stop, and waits until they have. */
+/** Asks the programs on these hosts to stop, and waits until they have exited. */
 export async function ended({ world, problems }: Site, hosts: readonly Host[]): Promise<void> {
   for (const host of hosts) host.stop()
   const isOver = () => hosts.every(({ isRunning }) => !isRunning)

@@ -1,14 +1,19 @@
 import type { World } from '@vivarium/simulator'
 
-/** A real server on a simulated machine, through all its restarts. */
+/**
+ * Runs the real server code on a simulated machine. The same object represents the server across restarts.
+ */
 export abstract class SimulatedServer<Server> {
   readonly id: number
   readonly host: string
-  /** The error with which its process exited, if any. */
+  /** The error with which the server's process exited, if any. */
   failure: Error | null = null
   protected readonly world: World
   protected readonly lines: string[] = []
-  /** null while it is down. A process has no server until it has read its settings. */
+  /**
+   * The running process; null while the server is down. `server` is undefined until the process has read its
+   * settings.
+   */
   protected process: { server?: Server; isStarted?: boolean } | null = null
 
   constructor(id: number, host: string, world: World) {

@@ -1,4 +1,4 @@
-// The topic `t` on a stage.
+// Helpers for the test topic `t` in the simulated cluster of the backup tests.
 import { Producer } from '@vivarium/kafka-client'
 import type { Stage } from './backup-stage.ts'
 

@@ -7,7 +7,10 @@ export interface ThreeBrokers {
   brokers: readonly SimulatedBroker[]
   cluster: Cluster
   admin: Admin
-  /** Stops or starts brokers until the first `count` run, and the client knows it. */
+  /**
+   * Starts or stops brokers so that exactly the first `count` brokers are running, and waits until the
+   * client's metadata reflects that.
+   */
   runBrokers(count: number): Promise<void>
 }
 
@@ -17,7 +20,7 @@ export function withThreeBrokers(body: (scene: ThreeBrokers) => Promise<void>): 
     const world = new World(1)
     const settings = {
       'min.insync.replicas': 1,
-      // Longer waits save the steps of idle brokers.
+      // Long intervals speed up the simulation, because idle brokers then generate fewer events.
       'replica.fetch.wait.max.ms': 3_000,
       'replica.lag.time.max.ms': 30_000,
       'replica.high.watermark.checkpoint.interval.ms': 60_000,
