@@ -328,13 +328,19 @@ test('documents and examples import only the five libraries, by one name', () =>
       assert.equal(other.exec(text)?.[0], undefined, path)
 })
 
+const commentLine = /^\s*(\/\/|\/\*\*|\*( |\/|$))/
+
 test('every package has a README, and no source file is too long', () => {
   for (const name of Object.keys(mayImport))
     assert.ok(existsSync(`packages/${name}/README.md`), `packages/${name}/README.md`)
   for (const path of sources) {
-    const lines = textOf.get(path)!.split('\n').length
+    // Comments do not count, so that the limit is never a reason to leave out an explanation.
+    const lines = textOf
+      .get(path)!
+      .split('\n')
+      .filter(line => !commentLine.test(line)).length
     const isTable = path.endsWith('keys.ts')
-    assert.ok(lines <= (isTable ? 650 : 500), `${path} has ${lines} lines: split it`)
+    assert.ok(lines <= (isTable ? 600 : 475), `${path} has ${lines} lines of code: split it`)
   }
 })
 
