@@ -6,11 +6,14 @@ import { Command, Option } from 'commander'
 import { withLag } from './tests/environment.ts'
 import { needsOwnReport, splitArguments } from './tests/node-flags.ts'
 import { maxFilesInDetail, runInDetail, runWithSummary } from './tests/run-tests.ts'
-import { type Tier, testFilesIn, tierOf, tiers } from './tests/tiers.ts'
+import { isSimulation, type Tier, testFilesIn, tierOf, tiers } from './tests/tiers.ts'
 
 const program = new Command('npm test --')
   .argument('[paths...]', 'test files, or folders to search for them (default: packages examples tools)')
-  .option('--quick', 'only the unit tests and the house rules, and the linter on uncommitted files')
+  .option(
+    '--quick',
+    'only the unit tests outside the simulation folders, the house rules, and the linter on uncommitted files',
+  )
   .addOption(
     new Option('--tier <names...>', 'the tiers to take from folders')
       .choices(Object.keys(tiers))
@@ -34,9 +37,7 @@ if (paths.length === 0) paths.push('packages', 'examples', 'tools')
 const missing = paths.filter(path => !existsSync(path))
 if (missing.length > 0) program.error(`There is no file or folder ${missing.join(', ')}.`)
 const wanted = quick ? ['unit'] : tier
-const files = paths.flatMap(path =>
-  statSync(path).isDirectory() ? testFilesIn(path).filter(file => wanted.includes(tierOf(file))) : [path],
-)
+const files = paths.flatMap(path => (statSync(path).isDirectory() ? chooseFilesIn(path) : [path]))
 if (files.length === 0) program.error(`${paths.join(', ')} has no tests of the tier ${wanted.join(' or ')}.`)
 
 const { unit = [], other = [] } = Object.groupBy(files, file => (tierOf(file) === 'unit' ? 'unit' : 'other'))
@@ -48,14 +49,30 @@ if (other.length > 10 || !isLight) execFileSync(process.execPath, ['tools/setup.
 const concurrency = `--test-concurrency=${availableParallelism() * (isLight ? 2 : 1)}`
 const inOwnProcesses = { flags: [concurrency, ...flags], files: other, env: lag ? withLag : {} }
 // Unit tests use no real time, so lag would change nothing.
-const inOneProcess = { flags: ['--test-isolation=none', ...flags], files: unit }
+const inSharedProcesses = divide(unit, quick ? Math.min(availableParallelism(), 4) : 1).map(share => ({
+  flags: ['--test-isolation=none', ...flags],
+  files: share,
+}))
 
 const lintCode = quick ? lintUncommitted() : 0
 const code =
   files.length <= maxFilesInDetail || flags.some(needsOwnReport)
     ? await runInDetail({ ...inOwnProcesses, files })
-    : await runWithSummary([inOneProcess, inOwnProcesses].filter(run => run.files.length > 0))
+    : await runWithSummary([...inSharedProcesses, inOwnProcesses].filter(run => run.files.length > 0))
 process.exitCode = Math.max(lintCode, code)
+
+function chooseFilesIn(folder: string): string[] {
+  const inTier = testFilesIn(folder).filter(file => wanted.includes(tierOf(file)))
+  // Simulated clusters take half of the unit tests' time, so a quick run includes them only on request.
+  return quick && !isSimulation(folder) ? inTier.filter(file => !isSimulation(file)) : inTier
+}
+
+/** Deals the files out in turn, so that each process gets a part of every package. */
+function divide(all: readonly string[], processCount: number): string[][] {
+  return Array.from({ length: processCount }, (_, turn) =>
+    all.filter((_, index) => index % processCount === turn),
+  )
+}
 
 function lintUncommitted(): number {
   const list = (...args: string[]) => execFileSync('git', args, { encoding: 'utf8' }).split('\0')

@@ -1,5 +1,5 @@
 import { globSync } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 
 /** The name of a test file shows its tier: `backoff.unit.test.ts`. A file without such a word is in the tier `integration`. */
 export const tiers = {
@@ -15,6 +15,11 @@ export type Tier = keyof typeof tiers
 export function tierOf(file: string): Tier {
   const [, word = ''] = /\.(\w+)\.test\.ts$/.exec(file) ?? []
   return Object.hasOwn(tiers, word) ? (word as Tier) : 'integration'
+}
+
+/** Whether a path is a `simulation` folder or lies in one. The tests there run whole clusters in simulated time. */
+export function isSimulation(path: string): boolean {
+  return relative('.', path).split(sep).includes('simulation')
 }
 
 /** The test files below a folder, except those of `npm run interop`. */
