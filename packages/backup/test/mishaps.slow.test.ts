@@ -115,3 +115,25 @@ test('the progress of share groups can be skipped in a cluster without share gro
     differences: ['group "packers" in t-0: missing in the cluster'],
   })
 })
+
+test('a repeated restore does not hide that retention has deleted the records of the interrupted run', async () => {
+  const source = await filled()
+  await source.backUp()
+  const settings = { 'log.retention.check.interval.ms': 200 }
+  const target = await stage({ seed: 2, brokers: 1, from: source, settings })
+  const restoreWith = (retentionMs: string) => target.restore({ configs: { 'retention.ms': retentionMs } })
+  let appends = 0
+  beforeRequests(target, api => {
+    // The second request carries the records, and the third request would end the partition.
+    if (api === 'RestoreRecords' && ++appends === 3) throw new Error('interrupted')
+  })
+  await assert.rejects(restoreWith('1000'), /interrupted/)
+  await target.world.pass(10_000)
+  await assert.rejects(restoreWith('-1'), /already deleted restored records of topic t.*delete the topic/)
+  await restoreWith('1000')
+  assert.match(target.warnings.join(), /already deleted restored records of topic t/)
+  await target.run(target.admin.deleteTopics(['t']))
+  await target.world.pass(2_000)
+  await restoreWith('-1')
+  assert.deepEqual(await target.read('t'), await source.read('t'))
+})

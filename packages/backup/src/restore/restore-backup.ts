@@ -37,6 +37,7 @@ import {
 import { configUpdate, patternOf } from '../znodes/entities.ts'
 import { restoreApplications } from './applications.ts'
 import { EntityWriter } from './entity-writer.ts'
+import { warnOfDeletedRecords } from './expired-records.ts'
 import { restorePositions } from './positions.ts'
 import { restorePartition } from './records.ts'
 import { actionFor, isClosed, type RestorePlan, type TopicPlan } from './restore-plan.ts'
@@ -80,6 +81,11 @@ async function execute(
     await removeRestoreMarker(connections, intentOf(plan.target.name))
   })
   const closed = claimed.filter(topic => topic.isClosed)
+  // Retention may have run since the plan was made. This check precedes the ACLs, which may deny it.
+  await warnOfDeletedRecords(
+    connections,
+    topics.filter(({ action }) => action === 'resume'),
+  )
   await entities.restoreAcls(ofTopics)
 
   const partitions = closed.flatMap(target =>

@@ -29,6 +29,7 @@ import { verifyRecords, verifyZnodes } from '../verify/verify-backup.ts'
 import { entitiesAmong, patternOf } from '../znodes/entities.ts'
 import { type ApplicationPlan, planApplications } from './applications.ts'
 import { withoutRetentionDefaults } from './broker-defaults.ts'
+import { conflictOfOverrides } from './expired-records.ts'
 
 export interface RestoreOptions {
   /** Default: the backup of an unfinished restore of the same topics, or else the newest backup. */
@@ -260,6 +261,11 @@ async function planTopics(
       if (!isComplete && activeGroups.has(groupId))
         conflicts.add(`Group ${groupId} has members. Fix: stop them until the restore is complete`)
     const target = targetOf(source, name, options, state.brokerCount)
+    if (action === 'resume') {
+      const overrides = options.configs ?? {}
+      const conflict = await conflictOfOverrides(connections, { source, target }, { overrides, isComplete })
+      if (conflict !== null) conflicts.add(conflict)
+    }
     const replicaCount = found?.partitions[0]?.replicas.length ?? target.replicationFactor
     if (replicaCount < target.replicationFactor)
       reporter.warn(
@@ -271,7 +277,7 @@ async function planTopics(
   const created = plans.filter(({ action }) => action === 'create').map(({ target }) => target)
   await admin.createTopics(created, { validateOnly: true })
   await inParallel(
-    plans.filter(({ action }) => action !== 'create'),
+    plans.filter(({ action }) => action === 'fill'),
     ({ target }) =>
       admin.alterConfigs({ type: 'topic', name: target.name }, target.configs, { validateOnly: true }),
   )

@@ -1,0 +1,63 @@
+/**
+ * Notices when retention has deleted restored records before their restore is complete.
+ *
+ * Retention counts from the records' timestamps, so brokers may delete the records of an old backup within minutes.
+ * An operator who reads the warning about this will interrupt the restore, and repeat it with a longer retention.
+ * A repetition only appends to the logs, however, and cannot bring back the records that were deleted in between.
+ */
+import { Admin, type Cluster } from '@vivarium/kafka-client'
+import type { Connections } from '../connections.ts'
+import { retentionKeys, type SavedTopic } from '../repository/format.ts'
+
+interface RestoredTopic {
+  source: SavedTopic
+  target: { name: string; configs: Readonly<Record<string, string>> }
+}
+
+/** Returns the reason why an interrupted restore cannot continue with these overrides; null if it can continue. */
+export async function conflictOfOverrides(
+  { cluster, reporter }: Connections,
+  topic: RestoredTopic,
+  { overrides, isComplete }: { overrides: Readonly<Record<string, string>>; isComplete: boolean },
+): Promise<string | null> {
+  const { name } = topic.target
+  const keys = Object.keys(overrides)
+  if (keys.length === 0) return null
+  const entries = await cluster.retry(() => new Admin(cluster).describeConfigs({ type: 'topic', name }, keys))
+  const changedKeys = entries.filter(entry => entry.value !== overrides[entry.name]).map(entry => entry.name)
+  const changesRetention = changedKeys.some(key => retentionKeys.includes(key))
+  if (changesRetention && (await withDeletedRecords(cluster, [topic])).size > 0)
+    return `Retention has already deleted restored records of topic ${name}, and another retention cannot bring them back. Fix: delete the topic, and restore it again`
+  if (isComplete && changedKeys.length > 0)
+    reporter.warn(
+      `Topic ${name} is already restored, and keeps its ${changedKeys.join(' and ')}. Fix: change its configuration with kafka-configs`,
+    )
+  return null
+}
+
+export async function warnOfDeletedRecords(
+  { cluster, reporter }: Connections,
+  topics: readonly RestoredTopic[],
+): Promise<void> {
+  for (const name of await withDeletedRecords(cluster, topics))
+    reporter.warn(
+      `Retention has already deleted restored records of topic ${name}. To keep all records, delete the topic, and restore it with --topic-config retention.ms=-1 --topic-config retention.bytes=-1`,
+    )
+}
+
+/** Returns the names of the topics in which a log starts later than in the backup. */
+async function withDeletedRecords(cluster: Cluster, topics: readonly RestoredTopic[]): Promise<Set<string>> {
+  // A log that is only compacted may start later without any loss, because a restore skips a large leading gap.
+  const isOnlyCompacted = ({ source, target }: RestoredTopic) =>
+    source.retention['cleanup.policy'] === 'compact' && !target.configs['cleanup.policy']?.includes('delete')
+  const sources = new Map(
+    topics.filter(topic => !isOnlyCompacted(topic)).map(({ source, target }) => [target.name, source]),
+  )
+  const partitions = [...sources].flatMap(([topic, source]) =>
+    source.partitions.map((_, partition) => ({ topic, partition })),
+  )
+  const names = new Set<string>()
+  for (const { topic, partition, offset } of await new Admin(cluster).listOffsets(partitions, 'earliest'))
+    if (offset > sources.get(topic)!.partitions[partition]!.startOffset) names.add(topic)
+  return names
+}
