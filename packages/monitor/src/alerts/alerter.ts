@@ -1,3 +1,21 @@
+/**
+ * Turns samples of the cluster into notifications.
+ *
+ * Alerts matter most when the cluster is down, so this path uses neither Kafka nor ZooKeeper, and keeps
+ * working when the monitor's own disk is full.
+ *
+ *     samples ─► RuleEngine ─► Incidents ─► unsent (state file) ─► an Outbox per receiver
+ *
+ * Invariants:
+ * - A notification is saved together with the state that caused it before it goes to the outboxes, so a crash
+ *   does not lose it. The exception is a failing disk: after `saveTimeoutMs`, the notification is sent
+ *   anyway.
+ * - A notification that is sent again after a crash keeps its id, so receivers can discard the duplicate.
+ * - In a pair, only the active monitor evaluates rules. The standby copies the active monitor's state, and
+ *   only finishes or resolves notifications that its peer has not taken over.
+ * - The heartbeat is sent only after an evaluation with fresh samples, so an external service notices a
+ *   monitor that runs but no longer works.
+ */
 import type { MonitorConfig } from '../config.ts'
 import type { AlertRecord, Silence } from '../records.ts'
 import { RuleClock } from '../rule-clock.ts'
@@ -35,12 +53,7 @@ const freshMs = 20_000
 /** Maximum time for which a notification waits for the disk. */
 const saveTimeoutMs = 1_000
 
-/**
- * Passes samples through the rules to the receivers. Uses neither Kafka nor ZooKeeper, and survives a full disk.
- *
- * A notification is saved with the state that caused it before it is sent, so a crash loses none. One that is sent twice has the
- * same id both times.
- */
+/** Connects the rule engine, the grouping into incidents, and the receivers. */
 export class Alerter {
   readonly notifier: Notifier
   readonly #world: OutboxWorld

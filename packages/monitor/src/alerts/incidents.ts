@@ -1,3 +1,18 @@
+/**
+ * Groups related alerts into incidents, so that one failure pages the on-call engineer once.
+ *
+ * A failed broker also raises alerts about replicas, leaders and latency. As with Alertmanager's inhibition
+ * rules, a table (`causes.ts`) says which alerts explain which other alerts. An incident is announced under
+ * its root cause, and its consequences are attached without further notifications. A consequence can fire
+ * before its cause, so a notification waits up to `gatherMs` while a possible cause is pending.
+ *
+ * Invariants:
+ * - An alert inhibits only alerts of the same or a lower severity.
+ * - A silenced alert inhibits nothing, because nobody has been told about it.
+ * - Every alert that was sent gets one resolution, when its incident ends.
+ * - An outage that outlasts its cause by `recoveryMs` becomes a new incident. The new incident is announced
+ *   before the old incident is resolved.
+ */
 import { type AlertRecord, severityRanks } from '../records.ts'
 import { type Moment, resolutionOf } from '../rules/lifecycle.ts'
 import { annotator } from './annotate.ts'
@@ -40,10 +55,7 @@ const forgetMs = 20 * 60_000
 const electionMs = 5_000
 const maxListed = 20
 
-/**
- * Groups alerts into incidents: one notification for an incident, with its consequences attached, and one resolution when all of
- * it is resolved. Pure.
- */
+/** The open and recently resolved incidents. This class does no I/O. */
 export class Incidents {
   #all: Incident[]
   /** When each alert was first seen firing, while its notification waits. */

@@ -1,3 +1,21 @@
+/**
+ * Delivers notifications to one receiver, at least once.
+ *
+ * A receiver may be down, enforce a rate limit, or reject one particular alert. Each receiver therefore has
+ * its own queue, which is saved in a file and survives restarts. `AlertQueue` chooses the next batch; this
+ * module sends the batch and handles the response:
+ *
+ *     accepted                       remove the batch from the queue
+ *     timeout, 5xx or rate limit     back off, or wait for Retry-After, and retry
+ *     URL or credentials rejected    set the batch aside ("park" it), and retry soon
+ *     content rejected               retry the alerts one by one, and park only the rejected alert
+ *
+ * Invariants:
+ * - At most one request is in flight, so a resolution cannot overtake its firing notification.
+ * - Delivery never waits for the disk, which may be full or hung.
+ * - A silenced alert stays queued. If it resolves during the silence, it is never sent.
+ * - The queue is bounded. An overflow drops the least severe alerts and logs an error.
+ */
 import { background, backoff, type Clock, type Disk, type Log, sleep } from '@vivarium/platform'
 import { type AlertRecord, severityRanks } from '../records.ts'
 import type { ReceiverTrouble } from '../rules/view.ts'
@@ -34,10 +52,7 @@ export interface OutboxWorld {
   transport: Transport
 }
 
-/**
- * Posts alerts to one receiver, each at least once: undelivered alerts wait in a file, which survives restarts. Silenced alerts
- * wait, too; one that resolves during its silence is never sent.
- */
+/** The persistent queue and the delivery loop of one receiver. */
 export class Outbox {
   /** Names the receiver in logs and alerts. */
   readonly name: string
@@ -254,8 +269,8 @@ export class Outbox {
   }
 
   /**
-   * Backs off after a failed post. A new alert ends the backoff early, but a `Retry-After` delay is always
-   * honoured.
+   * Backs off after a failed post. A new alert ends the backoff early, but does not shorten a
+   * `Retry-After` delay.
    */
   async #backOff(
     { rule }: AlertRecord,

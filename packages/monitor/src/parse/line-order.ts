@@ -5,13 +5,13 @@
  * before a stack frame may be any line of the file. The file's order is restored from what the records say about themselves: their
  * offset in the file, else the time at which the shipper read them, else the time at which it produced them.
  *
- * Times can be equal. Then several entries may be the one directly before a line:
+ * Times can be equal. A continuation line may then belong to any of several entries:
  *
  *     partition 0    ERROR a (time 7)
  *     partition 1    ERROR b (time 7)
  *     partition 2    "\tat …" (time 7)      belongs to a or to b
  *
- * Invariant: such a line is given to no entry, because a wrong stack trace misleads more than a missing one. The one exception is a
+ * Invariant: an ambiguous line is attached to no entry, because a wrong stack trace is worse than no stack trace. The one exception is a
  * stack trace for which only one of the candidates is a warning or an error.
  */
 

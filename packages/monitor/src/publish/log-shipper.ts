@@ -1,3 +1,20 @@
+/**
+ * Publishes the entries of one log file to Kafka.
+ *
+ * The most valuable lines are written while Kafka is down, possibly for hours. The shipper therefore uses the
+ * log file itself as its buffer. It also needs no checkpoint file: each record contains its position in the
+ * log, and after a failure the shipper resumes after the newest record that it finds in the topics.
+ *
+ * Invariants:
+ * - The next batch is sent only after the previous batch has been acknowledged. Otherwise, resuming after the
+ *   newest record could skip entries.
+ * - A failure of the monitor or the brokers loses no entries while the log's files exist. Lines that are
+ *   rotated away before they are published are reported through `onLoss`.
+ *
+ * Delivery is at least once. An entry is duplicated if a crashed monitor's request reaches the broker after
+ * the next monitor has read the topic, or if the log's newest record is not among the last `deepestTail`
+ * records.
+ */
 import { type Clock, sleep } from '@vivarium/platform'
 import type { Position } from '../collect/log-files/log-follower.ts'
 import { isParsed, LogReader, type PublishedLog, positionOf } from '../collect/log-files/log-reader.ts'
@@ -26,11 +43,7 @@ const relayMs = 1_000
  */
 const unwritten = /^(\d+) log lines are missing here/m
 
-/**
- * Publishes one log file. The file is its buffer, and the topic shows its progress: each record contains its position in the file.
- * So no entry is lost when the monitor or the brokers fail. One is published twice only if a request of a crashed monitor reaches
- * the broker after the next monitor has read the topic.
- */
+/** Follows one log file, and produces a record for each entry. */
 export class LogShipper {
   readonly #source: FollowedLog
   readonly #connection: Connection

@@ -1,3 +1,19 @@
+/**
+ * Evaluates the alert rules.
+ *
+ * Each sample updates a `View` of the cluster. A rule is a function from that view to findings, and
+ * `lifecycle.ts` turns findings into pending, firing and resolved alerts, as Prometheus does. The engine does
+ * no I/O, so the same code serves the live monitor and the replay of old logs.
+ *
+ * Invariants:
+ * - Time comes only from `advance` and `wake`. Samples are given new timestamps on arrival, so a wrong clock
+ *   on a server cannot stall the rules.
+ * - Time in which the monitor was not running does not count towards an alert's `forSeconds`.
+ * - After a start or a suspension, no rule is evaluated until every source has been sampled again, or
+ *   `warmUpMs` has passed.
+ * - A firing alert stays open while its subject cannot be observed. For example, a broker's crash does not
+ *   resolve the alert about its full disk.
+ */
 import type { AlertRecord, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
 import { dictionary } from './dictionary.ts'
 import {
@@ -45,10 +61,7 @@ const warmUpMs = 10_000
 /** Adopted alerts stay open at least this long: enough to sample every consumer group. */
 const adoptedMs = 30_000
 
-/**
- * Applies the rules to samples and returns the transitions of alerts. Pure. Time comes from `advance` alone, never from a sample,
- * so no timestamp can stop it.
- */
+/** Applies the rules to samples, and returns the transitions of alerts. */
 export class RuleEngine {
   /** May be replaced at any time. */
   rules: readonly Rule[] = rules

@@ -1,3 +1,19 @@
+/**
+ * Tracks which servers and brokers are down, and distinguishes planned restarts from crashes.
+ *
+ * A rolling restart should page nobody, while a crash should page quickly. A probe fails in the same way in
+ * both cases, so a downtime counts as a planned restart only under these conditions:
+ *
+ *     broker or Vivarium ZooKeeper server, with a log   it has logged a graceful shutdown
+ *     broker without a log                              it has handed over its partitions, or deregistered
+ *     any other ZooKeeper server                        always, because it gives no sign of a shutdown
+ *
+ * Invariants:
+ * - A planned restart only delays alerts. A process that is still down after the grace period is reported.
+ * - A logged shutdown excuses a single downtime. It is forgotten when the process is back, so that a later
+ *   crash is not mistaken for another restart.
+ * - The full grace period applies only while no other process of the same kind is down.
+ */
 import type { BrokerStatus, LogRecord, MetricsRecord } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
 import { shutdownMessage, startMessage } from './lifecycle-messages.ts'

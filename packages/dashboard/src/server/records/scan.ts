@@ -1,3 +1,18 @@
+/**
+ * Reads and filters the records of a topic for browsing, export and replay.
+ *
+ * A search may cover millions of records, some with fields that the user is not allowed to see. Records are
+ * therefore streamed through these stages, of which the byte search cheaply discards most records:
+ *
+ *     fetch ─► transaction state ─► byte search ─► decode and mask ─► filter
+ *
+ * Invariants:
+ * - The filter sees only masked content, and masked records bypass the byte search. Otherwise, the results or
+ *   the progress counters would reveal what a masked field contains.
+ * - The records of a partition are returned in offset order.
+ * - Matches are yielded in bounded chunks, and the event loop gets a turn about every `sliceMs`.
+ * - A corrupt batch is reported in `Chunk.damage`, and the scan continues after that batch.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Cluster, DamagedRecordsError } from '@vivarium/kafka-client'
 import type { RecordCursor } from '@vivarium/kafka-client/internal'
@@ -25,10 +40,7 @@ const maxChunkRecords = 2_000
 /** A scan lets other requests in after this time. */
 const sliceMs = 20
 
-/**
- * Reads the records of a selection: finds the state of their transactions, decodes and masks them, and only then filters them.
- * Browsing, export and replay all read through a scan. Memory does not grow with the number of records.
- */
+/** Streams the records that match a selection, and tracks its progress. */
 export class Scan {
   readonly topic: string
   readonly ranges: Ranges

@@ -8,7 +8,7 @@
  * Invariants:
  * - The entries of a partition leave in the order of their offsets, because readers resume at the offset of the last entry.
  * - Each line of a log leaves exactly once: as an entry, as a part of an entry, or as a dead letter. Only GC logs are skipped.
- * - At most `maxHeldBytes` are held after `takeDue`, and no line longer than `maxHoldMs`.
+ * - At most `maxHeldBytes` are held after `takeDue`, and no line is held for longer than `maxHoldMs`.
  */
 import type { ReceivedRecord } from '@vivarium/kafka-client'
 import { Fifo } from '@vivarium/platform'
