@@ -111,7 +111,7 @@ export function refuseOpenChannels(
   const key =
     pair !== undefined
       ? 'pair'
-      : [...servers, ...brokers, otherBrokers].some(one => one?.logAddress)
+      : [...servers, ...brokers, otherBrokers].some(settings => settings?.logAddress)
         ? 'logAddress'
         : null
   if (hasCredentials && key !== null)

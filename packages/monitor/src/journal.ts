@@ -71,7 +71,7 @@ export class Journal {
     const [run, sequence] = cursor.split(':')
     let last = run === this.#run ? Number(sequence) || 0 : 0
     const waiting = [...this.#kinds.values()]
-      .flatMap(({ entries }) => entries.slice(entries.findLastIndex(one => one.sequence <= last) + 1))
+      .flatMap(({ entries }) => entries.slice(entries.findLastIndex(entry => entry.sequence <= last) + 1))
       .sort((a, b) => a.sequence - b.sequence)
     const page: string[] = []
     let length = 0

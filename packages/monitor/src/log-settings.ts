@@ -75,5 +75,7 @@ export const logSettings = {
 export const oneLog = 'has more than one of logFile, logAddress and logTopic; keep one'
 
 export function hasOneLog(given: { logFile?: unknown; logAddress?: unknown; logTopic?: unknown }): boolean {
-  return [given.logFile, given.logAddress, given.logTopic].filter(one => one !== undefined).length <= 1
+  return (
+    [given.logFile, given.logAddress, given.logTopic].filter(setting => setting !== undefined).length <= 1
+  )
 }

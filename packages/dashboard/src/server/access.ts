@@ -51,14 +51,18 @@ export class Access {
   }
 
   async deleteUser(name: string): Promise<void> {
-    const user = (await this.#admin.describeUserScramCredentials()).find(one => one.name === name)
+    const user = (await this.#admin.describeUserScramCredentials()).find(
+      credentials => credentials.name === name,
+    )
     if (user === undefined) throw new RequestError(404, `there is no user ${name}`)
     for (const mechanism of user.mechanisms)
       await this.#admin.alterUserScramCredentials(name, null, { mechanism })
   }
 
   async limit({ entity, limits }: QuotaChange): Promise<void> {
-    const given = Object.entries(limits).filter((one): one is [string, number | null] => one[1] !== undefined)
+    const given = Object.entries(limits).filter(
+      (limit): limit is [string, number | null] => limit[1] !== undefined,
+    )
     const named = Object.fromEntries(Object.entries(entity).filter(([, name]) => name !== undefined))
     await this.#admin.alterClientQuotas(named as QuotaEntity, Object.fromEntries(given))
   }

@@ -126,7 +126,7 @@ function lagOf(offset: number, end: number | undefined): number | undefined {
 function eachTopic(name: string, about: string, read: ReadOffset): Metric<Scrape> {
   return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups, ends }) {
     for (const { id: consumergroup, committed } of groups)
-      for (const [topic, positions] of Map.groupBy(committed, one => one.topic)) {
+      for (const [topic, positions] of Map.groupBy(committed, position => position.topic)) {
         const values = positions.map(({ partition, offset }) =>
           read(offset, ends.get(`${topic} ${partition}`)),
         )

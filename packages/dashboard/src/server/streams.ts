@@ -16,7 +16,7 @@ export class Streams {
     const groups = (await new Admin(this.#cluster).listGroups()).filter(({ state }) => state !== 'Empty')
     const found = await Promise.all(groups.map(({ groupId }) => describeApplication(this.#cluster, groupId)))
     return found
-      .filter(one => one !== null)
+      .filter(application => application !== null)
       .map(({ id, state, instances, owners }) => ({
         id,
         state,

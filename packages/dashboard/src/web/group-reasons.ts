@@ -45,7 +45,10 @@ export function stalledPartitions(group: GroupDetails): GroupPartition[] {
   const partitions = subscribedOf(group)
   if (isQueue) return []
   const isStuck = ({ topic, partition, committed }: GroupPartition) =>
-    look?.stuck?.some(one => one.topic === topic && one.partition === partition && one.offset === committed)
+    look?.stuck?.some(
+      position =>
+        position.topic === topic && position.partition === partition && position.offset === committed,
+    )
   const stuck = partitions.filter(isStuck)
   if (stuck.length > 0 || (members.length > 0 && !look?.stalledMs)) return stuck
   return partitions
@@ -73,7 +76,7 @@ export function subscribedOf({ partitions, look }: GroupDetails): GroupPartition
 /** Partitions by their names, as members list them. */
 export function readBy({ partitions }: GroupDetails, names: readonly string[]): GroupPartition[] {
   const wanted = new Set(names)
-  return partitions.filter(one => wanted.has(partitionName(one)))
+  return partitions.filter(position => wanted.has(partitionName(position)))
 }
 
 export function oldestOf(partitions: readonly GroupPartition[]): number | null {

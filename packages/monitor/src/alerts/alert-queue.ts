@@ -1,4 +1,4 @@
-import { backoff } from '@vivarium/platform'
+import { assert, backoff } from '@vivarium/platform'
 import { type AlertRecord, severityRanks } from '../records.ts'
 
 interface Entry {
@@ -101,18 +101,18 @@ export class AlertQueue {
     })
     // If an alert has resolved and then fired again, its queued resolution blocks the new notification, so
     // the resolution gets the same priority.
-    const isNews = ({ alert }: Entry) => {
+    const hasUnsentFiring = ({ alert }: Entry) => {
       const latest = last.get(alert.fingerprint)!
       return latest.state === 'firing' && !latest.isReminder
     }
     // A critical alert may itself cause the receiver's failures. In that case it must not block all other
     // alerts.
-    const isYielding = this.#failuresInARow % (failuresBeforeYielding + 1) === failuresBeforeYielding
+    const ignoresSeverity = this.#failuresInARow % (failuresBeforeYielding + 1) === failuresBeforeYielding
     const [first, ...others] = ready.sort(
       (a, b) =>
-        (isYielding ? 0 : rankOf(b) - rankOf(a)) ||
+        (ignoresSeverity ? 0 : rankOf(b) - rankOf(a)) ||
         setbacksOf(a) - setbacksOf(b) ||
-        Number(isNews(b)) - Number(isNews(a)),
+        Number(hasUnsentFiring(b)) - Number(hasUnsentFiring(a)),
     )
     if (first === undefined) return []
     const isAlike = ({ alert, isSentAlone }: Entry) =>
@@ -130,6 +130,7 @@ export class AlertQueue {
 
   /** The receiver has accepted the post. */
   accepted(): void {
+    assert(this.#posted.size > 0, 'only a post that is in flight can be accepted')
     this.#entries = this.#entries.filter(({ alert }) => !this.#posted.has(alert))
     this.#posted = new Set()
     this.#failuresInARow = 0

@@ -240,7 +240,7 @@ export class Alerter {
     if (transitions.length > 0) this.#events.transitions(transitions)
     if (transitions.length > 0 || notifications.length > 0) this.#notify(notifications)
     notifier.receivers.deliver()
-    this.#hasBacklog &&= this.#isEveryReceiverBehind
+    if (this.#hasBacklog && !this.#isEveryReceiverBehind) this.#hasBacklog = false
     if (this.isFresh && !this.#hasBacklog) notifier.beat()
   }
 

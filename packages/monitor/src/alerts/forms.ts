@@ -215,6 +215,6 @@ function statusWordOf(alert: AlertRecord, stillFiring: readonly AlertRecord[]): 
 function common<T>(all: readonly Record<string, T>[]): Record<string, T> {
   const [first = {}, ...others] = all
   return Object.fromEntries(
-    Object.entries(first).filter(([key, value]) => others.every(one => one[key] === value)),
+    Object.entries(first).filter(([key, value]) => others.every(other => other[key] === value)),
   )
 }

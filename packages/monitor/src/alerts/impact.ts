@@ -156,20 +156,27 @@ export interface Diagnosis<T> {
 /** Finds an alert's causes and effects among the other pending and firing alerts. */
 export function diagnose<T extends Alert>(alert: T, open: readonly T[], partitions: number): Diagnosis<T> {
   const all = [alert, ...open.filter(({ fingerprint }) => fingerprint !== alert.fingerprint)]
-  const isExplained = (one: T) => all.some(other => depthOf(other) < depthOf(one) && explains(other, one))
-  const isRelated = (one: T) =>
-    one === alert || explains(one, alert) || (isRoot(alert) && isRoot(one) && one.rule === alert.rule)
+  const isExplained = (candidate: T) =>
+    all.some(other => depthOf(other) < depthOf(candidate) && explains(other, candidate))
+  const isRelated = (candidate: T) =>
+    candidate === alert ||
+    explains(candidate, alert) ||
+    (isRoot(alert) && isRoot(candidate) && candidate.rule === alert.rule)
   const related = all.filter(isRelated)
   // Include indirect causes. For example, a full disk causes a crash, and the crash causes this alert.
-  const deeper = all.filter(one => related.includes(one) || related.some(other => explains(one, other)))
-  const causes = deeper.filter(one => !isExplained(one)).sort((a, b) => depthOf(a) - depthOf(b))
+  const deeper = all.filter(
+    candidate => related.includes(candidate) || related.some(other => explains(candidate, other)),
+  )
+  const causes = deeper.filter(candidate => !isExplained(candidate)).sort((a, b) => depthOf(a) - depthOf(b))
   // List a lost controller quorum as a separate cause even if failed brokers explain it, because the lost
   // quorum is what prevents the election of new partition leaders.
   const lostQuorum = all.find(({ rule }) => rule === 'ControllerQuorumLost')
   if (lostQuorum && !causes.includes(lostQuorum) && causes.some(cause => explains(cause, lostQuorum)))
     causes.push(lostQuorum)
   const effects = all.filter(
-    one => !causes.includes(one) && (one === alert || causes.some(cause => explains(cause, one))),
+    candidate =>
+      !causes.includes(candidate) &&
+      (candidate === alert || causes.some(cause => explains(cause, candidate))),
   )
   const involved = [...causes, ...effects]
   return { impact: impactOf(involved, partitions)?.text ?? null, causes, effects }

@@ -140,7 +140,7 @@ export class Incidents {
     const unnotified: AlertRecord[] = []
     for (const alert of alerts) {
       if (known.has(alert.fingerprint)) continue
-      const incident = notifiedIncidents.find(one => covers(one, alert, nowMs))
+      const incident = notifiedIncidents.find(candidate => covers(candidate, alert, nowMs))
       if (incident !== undefined) incident.attached.push(alert.fingerprint)
       else if (alert.state === 'firing') unnotified.push(alert)
     }
@@ -178,7 +178,7 @@ export class Incidents {
         : []
       const causes = [
         alert,
-        ...candidates.filter(other => isRoot(alert) && isRoot(other) && standsBeside(alert, other)),
+        ...candidates.filter(other => isRoot(alert) && isRoot(other) && isAtLeastAsSevere(alert, other)),
       ]
       const effects = (leads ? [...candidates, ...pending] : []).filter(
         other =>
@@ -235,10 +235,10 @@ function causesOf({ sent }: Incident): AlertRecord[] {
 
 /** Whether the notification of `cause` inhibits that of `alert`: it must reach at least the same receivers. */
 function inhibits(cause: AlertRecord, alert: AlertRecord): boolean {
-  return explains(cause, alert) && standsBeside(cause, alert)
+  return explains(cause, alert) && isAtLeastAsSevere(cause, alert)
 }
 
-function standsBeside(main: AlertRecord, other: AlertRecord): boolean {
+function isAtLeastAsSevere(main: AlertRecord, other: AlertRecord): boolean {
   return severityRanks[main.severity] >= severityRanks[other.severity]
 }
 

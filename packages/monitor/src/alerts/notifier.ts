@@ -32,11 +32,11 @@ export async function resolveEndpoints(
   const found = await Promise.all([
     webhook === undefined ? null : secrets.receiver(webhook, 'webhook').catch(note),
     ...[receivers, settings.receivers].flatMap(list =>
-      list.map((one, index) => secrets.receiver(one, `receivers.${index}`).catch(note)),
+      list.map((receiver, index) => secrets.receiver(receiver, `receivers.${index}`).catch(note)),
     ),
   ])
   const heartbeat = settings.heartbeat && (await secrets.heartbeat(settings.heartbeat).catch(note))
-  const usable = found.filter(one => one !== null).map(one => ({ ...one, dashboardUrl }))
+  const usable = found.filter(receiver => receiver !== null).map(receiver => ({ ...receiver, dashboardUrl }))
   return { receivers: usable, heartbeat, problems: problems.sort() }
 }
 

@@ -104,15 +104,15 @@ export class Outbox {
     earlierPath: string,
     onOpen: () => void = () => {},
   ): Promise<void> {
-    const left =
+    const undelivered =
       (await this.#read(this.#saved)) ?? (await this.#read(new SavedFile(earlierPath, this.#world)))
     this.#notified = notified
     const firing = notified()
     const alive = new Set(
-      [...firing, ...(left ?? []).filter(({ state }) => state === 'resolved')].map(episodeOf),
+      [...firing, ...(undelivered ?? []).filter(({ state }) => state === 'resolved')].map(episodeOf),
     )
     this.#queue = new AlertQueue(
-      (left ?? firing).filter(one => alive.has(episodeOf(one)) && this.#isWanted(one)),
+      (undelivered ?? firing).filter(alert => alive.has(episodeOf(alert)) && this.#isWanted(alert)),
     )
     this.assume(firing)
     onOpen()
@@ -149,7 +149,9 @@ export class Outbox {
   assume(notified: readonly AlertRecord[]): void {
     const queued = this.#queue.alerts.filter(({ state, isReminder }) => state === 'firing' && !isReminder)
     const unknown = new Set(queued.map(episodeOf))
-    this.#known = new KnownAlerts(notified.filter(one => this.#isWanted(one) && !unknown.has(episodeOf(one))))
+    this.#known = new KnownAlerts(
+      notified.filter(alert => this.#isWanted(alert) && !unknown.has(episodeOf(alert))),
+    )
   }
 
   /** Removes these notifications from the queue, because the peer monitor delivers them. */
@@ -245,24 +247,24 @@ export class Outbox {
     const { signal } = this.#closing
     await sleep(clock, groupWaitMs, signal)
     while (!this.#isClosed) {
-      const together = this.#next()
-      if (together.length === 0) return
-      this.#queue.posting(together)
-      const others = this.#known.besides(together)
-      const answer = await send(this.#receiver, together, this.#world, signal, others)
+      const batch = this.#next()
+      if (batch.length === 0) return
+      this.#queue.posting(batch)
+      const others = this.#known.besides(batch)
+      const answer = await send(this.#receiver, batch, this.#world, signal, others)
       if (this.#isClosed) return
       if (answer.outcome === 'failed') {
-        await this.#backOff(together[0]!, answer)
+        await this.#backOff(batch[0]!, answer)
         continue
       }
       if (answer.warning !== undefined)
-        log.warn(`${this.name} accepted ${together[0]!.rule}, but ${answer.warning}`)
+        log.warn(`${this.name} accepted ${batch[0]!.rule}, but ${answer.warning}`)
       this.#failure = null
       this.#failures = 0
       if (answer.outcome === 'refused') this.#park(answer)
       else {
         this.#queue.accepted()
-        this.#known.note(together)
+        this.#known.note(batch)
       }
       void this.#save()
     }

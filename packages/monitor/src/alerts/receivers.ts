@@ -29,7 +29,7 @@ export class Receivers {
 
   /** Replaces the list. New receivers get the alerts that `firing` returns. */
   async use(receivers: readonly Receiver[], firing: () => readonly AlertRecord[]): Promise<void> {
-    const wanted = new Map(named(receivers).map(one => [JSON.stringify(one), one]))
+    const wanted = new Map(named(receivers).map(receiver => [JSON.stringify(receiver), receiver]))
     const files = new Set([...wanted.values()].map(({ file }) => file))
     for (const [key, outbox] of this.#outboxes) {
       if (wanted.has(key)) continue
@@ -39,10 +39,10 @@ export class Receivers {
       if (!files.has(outbox.file)) await this.#remove(outbox.file)
     }
     const earlier = new Set<string>()
-    for (const [key, one] of wanted) {
+    for (const [key, receiver] of wanted) {
       if (this.#outboxes.has(key)) continue
-      const { file, earlierFile } = one
-      const outbox = this.#newOutbox(one)
+      const { file, earlierFile } = receiver
+      const outbox = this.#newOutbox(receiver)
       await outbox.open(firing, this.#pathOf(earlierFile), () => {
         this.#outboxes.set(key, outbox)
         outbox.cede(this.#ceded)

@@ -53,9 +53,13 @@ function readEnd(host: string, port: number, tls: PageTls, timeoutMs: number): P
 function earliestEnd(first: DetailedPeerCertificate): number | null {
   const ends: number[] = []
   const seen = new Set<DetailedPeerCertificate>()
-  for (let one = first; one !== undefined && !seen.has(one); one = one.issuerCertificate) {
-    seen.add(one)
-    ends.push(Date.parse(one.valid_to))
+  for (
+    let certificate = first;
+    certificate !== undefined && !seen.has(certificate);
+    certificate = certificate.issuerCertificate
+  ) {
+    seen.add(certificate)
+    ends.push(Date.parse(certificate.valid_to))
   }
   const end = Math.min(...ends)
   return Number.isFinite(end) ? end : null

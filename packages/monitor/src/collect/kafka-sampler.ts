@@ -131,7 +131,10 @@ export class KafkaSampler {
     // the quorum.
     const leaderId = record.quorum?.leaderId
     if (leaderId !== undefined)
-      record.brokers = record.brokers.map(one => ({ ...one, isController: one.isUp && one.id === leaderId }))
+      record.brokers = record.brokers.map(broker => ({
+        ...broker,
+        isController: broker.isUp && broker.id === leaderId,
+      }))
     emit({ kind: 'brokers', record }, startedMs, scraped !== null)
     return brokerProbeMs
   }

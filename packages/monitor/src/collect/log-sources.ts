@@ -130,7 +130,7 @@ export class LogSources {
    * agent reports.
    */
   async diskOf(name: string): ReturnType<LogFiles['disk']> {
-    const log = this.followed.find(one => one.name === name)
+    const log = this.followed.find(candidate => candidate.name === name)
     // LogUnreadable reports a log that cannot be reached.
     return (await log?.files.disk(log.path).catch(() => null)) ?? null
   }

@@ -104,7 +104,7 @@ export class Envelopes {
     const [prefix, time = ''] = runtimeTime.exec(named) ?? []
     if (prefix !== undefined) {
       const text = named.slice(prefix.length)
-      this.#hasRuntimeTimes ||= isWholeLine(text, nowMs)
+      if (!this.#hasRuntimeTimes && isWholeLine(text, nowMs)) this.#hasRuntimeTimes = true
       if (this.#hasRuntimeTimes) return { text, time }
     }
     return named.length < line.length ? { text: named, time: '' } : null

@@ -398,7 +398,7 @@ class Header {
   /** Notes that a field ends at `end`, so that the unknown tokens before it are fields, too. Returns the start of the next token. */
   #endField(end: number, isLogger = false): number {
     this.thread ??= this.#unknown.find(token => threadName.test(token))
-    this.#hasUnknownFields ||= this.#unknown.length > 0
+    if (this.#unknown.length > 0) this.#hasUnknownFields = true
     this.#unknown = []
     const next = this.#gapEnd(end)
     const between = this.#text.slice(end, next)

@@ -106,7 +106,10 @@ function datesOf(parts: TimeParts, nowMs: number): { midnights: number[]; assume
     return { midnights: [midnightOf(Number(year), monthNumber, Number(day))], assumed: null }
   const thisYear = new Date(nowMs).getUTCFullYear()
   const years = [thisYear - 1, thisYear, thisYear + 1]
-  return { midnights: years.map(one => midnightOf(one, monthNumber, Number(day))), assumed: 'year' }
+  return {
+    midnights: years.map(candidateYear => midnightOf(candidateYear, monthNumber, Number(day))),
+    assumed: 'year',
+  }
 }
 
 function midnightOf(year: number, month: number, day: number): number {

@@ -156,7 +156,7 @@ export class LogShipper {
       for await (const records of this.#connection.tail(topic, last)) {
         count += records.length
         const found = records.findLast(
-          one => one.key?.equals(key) && typeof objectIn<LogRecord>(one)?.source?.file === 'string',
+          record => record.key?.equals(key) && typeof objectIn<LogRecord>(record)?.source?.file === 'string',
         )
         if (found !== undefined)
           newest = {

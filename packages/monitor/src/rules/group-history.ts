@@ -80,10 +80,10 @@ export class GroupHistory {
   stalledMs(assignments: GroupSample['assignments'] = []): number {
     const ofMember = (keys: readonly string[]) => {
       const own = keys.flatMap(key => this.#partitions.get(key)?.progress ?? [])
-      const committedMs = own.reduce((last, one) => Math.max(last, one.committedMs ?? 0), 0)
-      return own.reduce((longest, one) => {
-        const ms = one.stalledMs(judgedAfterMs)
-        return ms > 0 && one.waitingSinceMs! + ms - committedMs > judgedAfterMs
+      const committedMs = own.reduce((last, progress) => Math.max(last, progress.committedMs ?? 0), 0)
+      return own.reduce((longest, progress) => {
+        const ms = progress.stalledMs(judgedAfterMs)
+        return ms > 0 && progress.waitingSinceMs! + ms - committedMs > judgedAfterMs
           ? Math.max(longest, ms)
           : longest
       }, 0)

@@ -297,7 +297,7 @@ export const kafkaRules: readonly Rule[] = [
     find: ({ rebalances, nowMs }, limits) =>
       Object.entries(rebalances).flatMap(([group, all]) => {
         const recent = all.filter(({ ts }) => nowMs - ts < limits.withinSeconds * 1000)
-        const members = Math.max(0, ...recent.map(one => one.members))
+        const members = Math.max(0, ...recent.map(sample => sample.members))
         const value = recent.length
         if (value <= Math.max(limits.rebalances, members * limits.perMember)) return []
         const minutes = limits.withinSeconds / 60

@@ -2,13 +2,13 @@ import type { Trouble } from '../records.ts'
 import { type Finding, percent, type Rule, rule } from './rule.ts'
 
 /** The singular and plural endings of a sentence about partitions. */
-export type OneOrMany = readonly [one: string, many: string]
+export type OneOrMany = readonly [singular: string, plural: string]
 
 /** One finding about all affected partitions, which names some of them. */
-export function findingAbout({ count, names }: Trouble, [one, many]: OneOrMany): Finding {
+export function findingAbout({ count, names }: Trouble, [singular, plural]: OneOrMany): Finding {
   const shown = names.slice(0, 5)
   const more = count > shown.length ? ` and ${count - shown.length} more` : ''
-  const what = count === 1 ? `partition ${one}` : `partitions ${many}`
+  const what = count === 1 ? `partition ${singular}` : `partitions ${plural}`
   return { summary: `${count} ${what}: ${shown.join(', ')}${more}`, value: count }
 }
 

@@ -83,7 +83,7 @@ export function step(
   }
   for (const [fingerprint, alert] of Object.entries(open)) {
     if (seen.has(fingerprint)) continue
-    const rule = found.find(one => one.rule.name === alert.rule)?.rule
+    const rule = found.find(result => result.rule.name === alert.rule)?.rule
     alert.foundAt ??= nowMs
     const isKept =
       rule !== undefined && (nowMs - alert.foundAt < (rule.keepSeconds ?? 0) * 1000 || isUnknown(alert))

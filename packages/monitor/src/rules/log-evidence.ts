@@ -42,7 +42,7 @@ export function noteServerEvents(
   const hasChangedRole =
     before !== undefined &&
     before.role !== role &&
-    [before.role, role].every(one => quorumRoles.includes(one))
+    [before.role, role].every(sampledRole => quorumRoles.includes(sampledRole))
   if (hasChangedRole) evidence[server] = { notBeforeMs: before.ts - slackMs, event: 'election' }
 }
 

@@ -69,7 +69,7 @@ const concurrentDownGraceMs = 4_000
 const deregistrationMs = 4_500
 
 /** Only Vivarium's servers have this value. */
-const ownValue = 'event_loop_heap_used'
+const vivariumOnlyMetric = 'event_loop_heap_used'
 
 /** Returns whether the entry announces a graceful shutdown. */
 export function noteLogEntry(presence: Presence, { server, message, ts }: LogRecord): boolean {
@@ -100,8 +100,11 @@ export function followServer(
 ): void {
   const { server, ts, role, values } = record
   const { startedMs = 0, isVivarium = false } = presence.processes[server] ?? {}
-  if ('uptime' in values || ownValue in values)
-    presence.processes[server] = { startedMs: ts - (values.uptime ?? ts), isVivarium: ownValue in values }
+  if ('uptime' in values || vivariumOnlyMetric in values)
+    presence.processes[server] = {
+      startedMs: ts - (values.uptime ?? ts),
+      isVivarium: vivariumOnlyMetric in values,
+    }
   const announcesStops = presence.logged[server] === true && isVivarium
   const isAnnounced = isStopping(presence, server, ts) && presence.stops[server]! >= startedMs
   const isRestart = isAnnounced || !announcesStops

@@ -4,7 +4,9 @@ import { increase, isSettled, serving, type View } from './view.ts'
 
 type Reading = (record: MetricsRecord, view: View) => number | undefined
 
-const above = thresholdRules('server', view => serving(view).map(one => ({ ...one, name: one.server })))
+const above = thresholdRules('server', view =>
+  serving(view).map(sample => ({ ...sample, name: sample.server })),
+)
 
 const minutes5 = 300
 /** Used for servers that do not report their `tickTime`. */

@@ -64,7 +64,7 @@ export class Brokers {
       ),
     )
     const partitions = held
-      .map(one => ({ ...one, bytes: sizes.get(`${one.topic} ${one.partition}`) ?? null }))
+      .map(replica => ({ ...replica, bytes: sizes.get(`${replica.topic} ${replica.partition}`) ?? null }))
       .sort(
         (a, b) =>
           (b.bytes ?? 0) - (a.bytes ?? 0) ||

@@ -130,7 +130,7 @@ function withLag(
 ) {
   if (sampled !== undefined) return { ...read, lag: sampled }
   const lag = positions.reduce(
-    (sum, one) => sum + Math.max(0, (ends.get(partitionKey(one)) ?? Number.NaN) - one.offset),
+    (sum, position) => sum + Math.max(0, (ends.get(partitionKey(position)) ?? Number.NaN) - position.offset),
     0,
   )
   return { ...read, lag: Number.isNaN(lag) ? null : lag }

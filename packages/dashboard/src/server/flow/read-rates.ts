@@ -34,13 +34,13 @@ export class ReadRates {
     if (spanMs < minSpanMs) return () => null
     const before = new Map(
       earlier.offsets.groups.flatMap(({ id, committed }) =>
-        committed.map(one => [`${partitionKey(one)} ${id}`, one.offset] as const),
+        committed.map(position => [`${partitionKey(position)} ${id}`, position.offset] as const),
       ),
     )
     return (group, positions) => {
-      const advances = positions.flatMap(one => {
-        const then = before.get(`${partitionKey(one)} ${group}`)
-        return then === undefined ? [] : [Math.max(0, one.offset - then)]
+      const advances = positions.flatMap(position => {
+        const then = before.get(`${partitionKey(position)} ${group}`)
+        return then === undefined ? [] : [Math.max(0, position.offset - then)]
       })
       return advances.length === 0 ? null : (advances.reduce((a, b) => a + b) * 1000) / spanMs
     }

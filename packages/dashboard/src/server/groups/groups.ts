@@ -312,7 +312,9 @@ export class Groups {
       if (members.length > 0) throw hasMembers(id, 'delete its offsets')
       return this.#admin.deleteShareGroupOffsets(id, [topic])
     }
-    const committed = (await this.#admin.listConsumerGroupOffsets(id)).filter(one => one.topic === topic)
+    const committed = (await this.#admin.listConsumerGroupOffsets(id)).filter(
+      position => position.topic === topic,
+    )
     if (committed.length === 0) throw new RequestError(404, `${id} has no committed offsets in ${topic}`)
     await this.#admin.deleteConsumerGroupOffsets(id, committed)
   }

@@ -112,7 +112,7 @@ export function topicSeries(samples: readonly BrokersRecord[], topic: string): T
     produceMs: [],
   }
   const times: number[] = []
-  const find = ({ traffic }: Sampled) => traffic.topics.find(one => one.topic === topic)
+  const find = ({ traffic }: Sampled) => traffic.topics.find(entry => entry.topic === topic)
   let sizeBytes: number | null = null
   let hasTraffic = false
   for (const [before, now] of pairsOf(samples)) {
@@ -128,7 +128,7 @@ export function topicSeries(samples: readonly BrokersRecord[], topic: string): T
     const hasBytes = before.traffic.hasBytes && now.traffic.hasBytes
     sizeBytes =
       counters === undefined ? (isKnown ? (earlier?.sizeBytes ?? sizeBytes) : null) : counters.sizeBytes
-    hasTraffic ||= counters !== undefined || now.traffic.omitted > 0
+    if (counters !== undefined || now.traffic.omitted > 0) hasTraffic = true
     times.push(now.ts)
     values.recordsIn.push(perSecond(rise.records))
     values.bytesIn.push(perSecond(rise.bytesIn, hasBytes))

@@ -230,7 +230,7 @@ export class StoredHistory {
       await offsetsOf(this.#cluster, partitions, to + 1),
     ]
     const ranges = ends.map(({ partition, offset: end }) => {
-      const start = starts.find(one => one.partition === partition)!.offset
+      const start = starts.find(position => position.partition === partition)!.offset
       return { topic, partition, offset: Math.max(start, end - limit), end }
     })
     const found: T[] = []

@@ -184,9 +184,10 @@ export class Moves {
     const sizes = await this.#sizesOf(this.#cluster.brokers.keys(), null)
     const bytesOf = ({ topic, partition, replicas }: (typeof all)[number]) =>
       Math.max(0, ...replicas.map(id => sizes.get(`${id} ${topic} ${partition}`) ?? 0))
-    if (!hasTraffic) return all.map(one => ({ ...one, bytes: bytesOf(one), bytesPerSecond: null }))
+    if (!hasTraffic)
+      return all.map(partition => ({ ...partition, bytes: bytesOf(partition), bytesPerSecond: null }))
     // Nothing has been written to an empty partition, so that its leader need not look.
-    const written = all.filter(one => bytesOf(one) > 0)
+    const written = all.filter(partition => bytesOf(partition) > 0)
     const led = await readable(this.#cluster, written)
     const offsets = async (at: 'earliest' | 'latest' | number) => {
       const found = led.length === 0 ? [] : await offsetsOf(this.#cluster, led, at)
@@ -197,13 +198,13 @@ export class Moves {
       offsets('latest'),
       offsets(this.#clock.wallMs() - trafficMs),
     ])
-    return all.map(one => {
-      const name = `${one.topic} ${one.partition}`
-      const bytes = bytesOf(one)
+    return all.map(partition => {
+      const name = `${partition.topic} ${partition.partition}`
+      const bytes = bytesOf(partition)
       const [start = 0, end = 0] = [starts.get(name), ends.get(name)]
       const records = end - Math.max(start, hourAgo.get(name) ?? end)
       const recordBytes = end > start ? bytes / (end - start) : 0
-      return { ...one, bytes, bytesPerSecond: (records * recordBytes * 1000) / trafficMs }
+      return { ...partition, bytes, bytesPerSecond: (records * recordBytes * 1000) / trafficMs }
     })
   }
 

@@ -66,18 +66,19 @@ export class Browse {
     const { stretches } = this.#scan.ranges
     const { end, search } = this.#query
     const endOf = end === undefined ? null : await offsetsAt(this.#cluster, stretches, end)
-    const middle = (one: OffsetRange) => Math.max(one.offset, Math.min(one.end, endOf?.(one) ?? one.end))
+    const middle = (range: OffsetRange) =>
+      Math.max(range.offset, Math.min(range.end, endOf?.(range) ?? range.end))
     // Records that arrived late lie behind the end of the time range. There are few, so that part is read last.
-    const inTime = stretches.map(one => ({ ...one, end: middle(one) }))
-    const late = stretches.map(one => ({ ...one, offset: middle(one) }))
+    const inTime = stretches.map(range => ({ ...range, end: middle(range) }))
+    const late = stretches.map(range => ({ ...range, offset: middle(range) }))
     let length = search === '' ? this.#room : firstStretch
     for (let left of [inTime, late])
       for (; this.#room > 0; length = Math.min(length * 4, longestStretch)) {
-        left = left.filter(one => one.offset < one.end)
+        left = left.filter(range => range.offset < range.end)
         if (left.length === 0) break
-        const part = left.map(one => ({ ...one, offset: Math.max(one.offset, one.end - length) }))
+        const part = left.map(range => ({ ...range, offset: Math.max(range.offset, range.end - length) }))
         yield* this.#top(part, 'timestamp', true)
-        left = left.map((one, index) => ({ ...one, end: part[index]!.offset }))
+        left = left.map((range, index) => ({ ...range, end: part[index]!.offset }))
       }
   }
 
@@ -97,7 +98,7 @@ export class Browse {
       const last = best[this.#room - 1]
       const better = chunk.records
         .map(record => ({ key: sortKeyOf(field(record)), offset: record.metadata.offset, record }))
-        .filter(one => last === undefined || order(one, last) < 0)
+        .filter(record => last === undefined || order(record, last) < 0)
         .sort(order)
         .slice(0, this.#room)
         .map(({ key, offset, record }) => ({ key, offset, view: this.#view(record) }))
@@ -122,7 +123,7 @@ export class Browse {
 
   *#eventsOf({ damage, ended = [] }: Chunk): Generator<RecordEvent> {
     if (damage !== undefined) yield { error: damage }
-    for (const one of ended) yield { ended: one }
+    for (const transactionEnd of ended) yield { ended: transactionEnd }
     // A live tail may wait long for its next chunk, so its notice cannot wait for that.
     const isDue = this.#query.from === 'live' && this.#notice === null && this.#scan.filter.notice !== null
     if (isDue || performance.now() - this.#reportedMs > progressIntervalMs) yield* this.#report()

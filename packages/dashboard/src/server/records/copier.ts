@@ -125,7 +125,7 @@ export class Copier {
       totalBytes += bytes?.length ?? 0
       return bytes && Buffer.from(bytes)
     }
-    for (const [topic, positions] of Map.groupBy(wanted, one => one.topic)) {
+    for (const [topic, positions] of Map.groupBy(wanted, position => position.topic)) {
       this.#demandOpen(topic)
       for await (const record of this.#options.read(topic, positions)) {
         const { key, value, headers } = storedIn(record)

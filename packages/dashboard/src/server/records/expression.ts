@@ -29,7 +29,7 @@ function matchesRe2(text: string, source: string): boolean {
 }
 
 function timedOut(): boolean {
-  hasTimedOut ||= performance.now() > deadlineMs
+  if (!hasTimedOut && performance.now() > deadlineMs) hasTimedOut = true
   return hasTimedOut
 }
 
@@ -110,7 +110,9 @@ function nonFieldsBelow(node: ASTNode): ASTNode[] {
   if (node.op !== 'rcall') return []
   const [name, receiver, args] = node.args
   if (name === 'of' || name === 'none') return [receiver]
-  return loops.has(name) ? nodesOf(args).filter(one => one.op === 'id' && one.args === args[0]!.args) : []
+  return loops.has(name)
+    ? nodesOf(args).filter(argument => argument.op === 'id' && argument.args === args[0]!.args)
+    : []
 }
 
 function checked(source: string) {

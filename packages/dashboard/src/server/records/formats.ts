@@ -169,7 +169,8 @@ function importable(sources: ReadonlyMap<string, string>): Map<string, string> {
       if (found.has(name) || name.startsWith('google/protobuf/')) continue
       const paths = [...sources.keys()]
       const path =
-        paths.find(one => one.endsWith(`/${name}`)) ?? paths.find(one => basename(one) === basename(name))
+        paths.find(candidate => candidate.endsWith(`/${name}`)) ??
+        paths.find(candidate => basename(candidate) === basename(name))
       if (path !== undefined) found.set(name, sources.get(path)!)
     }
   return found

@@ -29,9 +29,10 @@ export async function rangesOf(
 ): Promise<Ranges> {
   const { from, at, partition: onlyPartition, start } = selection
   const wanted = (await partitionsOf(cluster, topic, selection.also, isOpen)).filter(
-    one => one.topic !== topic || onlyPartition === undefined || one.partition === onlyPartition,
+    partition =>
+      partition.topic !== topic || onlyPartition === undefined || partition.partition === onlyPartition,
   )
-  if (!wanted.some(one => one.topic === topic))
+  if (!wanted.some(partition => partition.topic === topic))
     throw new RequestError(404, `${topic} has no partition ${onlyPartition}`)
   const led = await readable(cluster, wanted)
   const unavailable = [...new Set(wanted).difference(new Set(led))].map(partitionName)
@@ -41,11 +42,12 @@ export async function rangesOf(
     offsetsAt(cluster, led, startMs ?? 'earliest'),
     offsetsAt(cluster, led, 'latest'),
   ])
-  const stretches = led.map(one => {
-    const end = ends(one)
-    if (from === 'live') return { ...one, offset: end, end: Number.POSITIVE_INFINITY }
-    const offset = from === 'offset' && one.topic === topic ? Math.max(at, starts(one)) : starts(one)
-    return { ...one, offset: Math.min(offset, end), end }
+  const stretches = led.map(partition => {
+    const end = ends(partition)
+    if (from === 'live') return { ...partition, offset: end, end: Number.POSITIVE_INFINITY }
+    const offset =
+      from === 'offset' && partition.topic === topic ? Math.max(at, starts(partition)) : starts(partition)
+    return { ...partition, offset: Math.min(offset, end), end }
   })
   return { stretches, problem }
 }
@@ -57,7 +59,7 @@ export async function offsetsAt(
   at: 'earliest' | 'latest' | number,
 ): Promise<(partition: TopicPartition) => number> {
   const found: PartitionOffset[] = partitions.length === 0 ? [] : await offsetsOf(cluster, partitions, at)
-  const byName = new Map(found.map(one => [partitionName(one), one.offset]))
+  const byName = new Map(found.map(position => [partitionName(position), position.offset]))
   return partition => byName.get(partitionName(partition))!
 }
 
@@ -68,12 +70,15 @@ async function partitionsOf(
   isOpen: (topic: string) => boolean,
 ): Promise<TopicPartition[]> {
   const patterns = namesIn(also)
-  const existing = patterns.some(one => one.includes('*')) ? await cluster.refresh(null) : []
+  const existing = patterns.some(pattern => pattern.includes('*')) ? await cluster.refresh(null) : []
   const expanded = (pattern: string) =>
     existing.flatMap(({ name, isInternal }) =>
       !isInternal && isOpen(name) && matchesPattern(pattern, name) ? name : [],
     )
-  const names = new Set([topic, ...patterns.flatMap(one => (one.includes('*') ? expanded(one) : one))])
+  const names = new Set([
+    topic,
+    ...patterns.flatMap(pattern => (pattern.includes('*') ? expanded(pattern) : pattern)),
+  ])
   if (names.size > maxTopics)
     throw new RequestError(
       400,

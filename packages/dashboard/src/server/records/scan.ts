@@ -79,7 +79,10 @@ export class Scan {
     this.#selection = selection
     this.#decoders = new Map(topics.map(name => [name, decoderOf(name)]))
     this.#finder = new WordFinder(this.filter.requiredTexts)
-    this.#only = only === '' ? null : new Set(positionsIn(only).map(one => `${one.partition}:${one.offset}`))
+    this.#only =
+      only === ''
+        ? null
+        : new Set(positionsIn(only).map(position => `${position.partition}:${position.offset}`))
     this.#startMs = Math.max(
       start ?? Number.NEGATIVE_INFINITY,
       from === 'time' ? at : Number.NEGATIVE_INFINITY,
@@ -155,9 +158,9 @@ export class Scan {
     // A live tail cannot look ahead for markers, so the brokers hold records back until these are written.
     const isReadCommitted = isLive && this.#selection.committed === 'true'
     const partitions = new Map(
-      stretches.map(one => [
-        partitionName(one),
-        { end: one.end, transactions: new Transactions(this.#cluster, one) },
+      stretches.map(range => [
+        partitionName(range),
+        { end: range.end, transactions: new Transactions(this.#cluster, range) },
       ]),
     )
     for await (const fetched of readOffsetRanges(this.#cluster, stretches, signal, { isReadCommitted })) {
@@ -166,11 +169,11 @@ export class Scan {
       const markers = transactions.advance(cursor.batch.buffer)
       if (isLive && markers.length > 0) {
         const first = Map.groupBy(markers, ({ producerId }) => producerId)
-        const ended = [...first].map(([producerId, [one]]) => ({
+        const ended = [...first].map(([producerId, [marker]]) => ({
           topic,
           partition,
           producerId,
-          transaction: one!.outcome,
+          transaction: marker!.outcome,
         }))
         yield { records: [], ended }
       }

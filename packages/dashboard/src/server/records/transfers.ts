@@ -99,9 +99,9 @@ export class Transfers {
   async #replay(scan: Scan, requester: Requester, request: ReplayRequest, transfer: Transfer, send: Send) {
     const copier = this.#copier(requester, request, transfer)
     const next = new Map(request.resumeAt.map(({ partition, offset }) => [partition, offset]))
-    const stretches = scan.ranges.stretches.map(one => ({
-      ...one,
-      offset: Math.max(one.offset, next.get(one.partition) ?? 0),
+    const stretches = scan.ranges.stretches.map(range => ({
+      ...range,
+      offset: Math.max(range.offset, next.get(range.partition) ?? 0),
     }))
     const named = positionsIn(request.where.only).filter(
       ({ partition, offset }) => offset >= (next.get(partition) ?? 0),
@@ -135,7 +135,9 @@ export class Transfers {
     const { topic } = requester
     await this.#checkCopying(requester, request.to)
     const found = await this.#records.at(topic, request.messages, requester)
-    const byPosition = new Map(found.map(one => [`${one.metadata.partition}:${one.metadata.offset}`, one]))
+    const byPosition = new Map(
+      found.map(record => [`${record.metadata.partition}:${record.metadata.offset}`, record]),
+    )
     const records = request.messages.map(({ partition, offset }) => {
       const record = byPosition.get(`${partition}:${offset}`)
       if (record === undefined) throw noRecord({ topic, partition, offset })

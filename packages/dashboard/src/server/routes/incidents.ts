@@ -27,7 +27,11 @@ export function incidentRoutes(incidents: Incidents, silences: Silences) {
       )
     if (!isOpen) throw new RequestError(409, 'The incident is over')
     return [
-      ...new Set([alert, ...causes].filter(one => isAlertInScope(user, one.labels)).map(acknowledgementKey)),
+      ...new Set(
+        [alert, ...causes]
+          .filter(candidate => isAlertInScope(user, candidate.labels))
+          .map(acknowledgementKey),
+      ),
     ]
   }
   const options = { checksScope: true }

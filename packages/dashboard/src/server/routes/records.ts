@@ -95,7 +95,9 @@ function recordLines(
       for (let next = await events.next(); !next.done; next = await events.next()) {
         const event = next.value
         if ('messages' in event)
-          return out.enqueue(Buffer.from(event.messages.map(one => `${JSON.stringify(one)}\n`).join('')))
+          return out.enqueue(
+            Buffer.from(event.messages.map(record => `${JSON.stringify(record)}\n`).join('')),
+          )
         if (!('error' in event)) continue
         await events.return(undefined)
         throw new Error(event.error)

@@ -64,7 +64,7 @@ export function encodeFromJson(type: DescMessage, json: unknown, registry: Regis
     const message = reflect(desc)
     for (const [name, value] of entriesOf(packed(desc, given), path)) {
       const place = path === '' ? name : `${path}.${name}`
-      const field = desc.fields.find(one => one.name === name)
+      const field = desc.fields.find(candidate => candidate.name === name)
       if (field === undefined) throw new Error(`the schema has no field ${place}`)
       if (value === null) continue
       if (field.oneof !== undefined && message.oneofCase(field.oneof) !== undefined)

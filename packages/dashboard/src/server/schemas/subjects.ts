@@ -68,16 +68,16 @@ export class Subjects {
       this.#readersOf(subject.replace(/-(key|value)$/, '')),
     ])
     const conflicts = await Promise.all(
-      versions.map(async (one): Promise<SchemaConflict> => {
-        const before = await this.#parse(one)
+      versions.map(async (earlier): Promise<SchemaConflict> => {
+        const before = await this.#parse(earlier)
         if (before.type !== schema.type) {
           const reason = `it is of the type ${before.type}`
-          return { version: one.version!, newReader: [reason], oldReader: [reason] }
+          return { version: earlier.version!, newReader: [reason], oldReader: [reason] }
         }
         const reasons = (reader: ParsedSchema, writer: ParsedSchema) =>
           reader.whyUnreadable(writer).map(({ description }) => description)
         return {
-          version: one.version!,
+          version: earlier.version!,
           newReader: reasons(schema, before),
           oldReader: reasons(before, schema),
         }

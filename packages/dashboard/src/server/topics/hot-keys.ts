@@ -30,10 +30,10 @@ export async function findHotKeys(
     offsetsByKey(cluster, led, 'latest'),
   ])
   const filled = led
-    .map(one => ({
-      ...one,
-      end: ends.get(partitionKey(one))!,
-      size: ends.get(partitionKey(one))! - starts.get(partitionKey(one))!,
+    .map(partition => ({
+      ...partition,
+      end: ends.get(partitionKey(partition))!,
+      size: ends.get(partitionKey(partition))! - starts.get(partitionKey(partition))!,
     }))
     .filter(({ size }) => size > 0)
     .sort((a, b) => b.size - a.size)
@@ -48,7 +48,8 @@ export async function findHotKeys(
         const records = await readAt(cluster, { topic, partition, offset }, bytesPerRead)
         while (records.next() && records.offset < end) {
           counts.add(records.key, partition)
-          isMasked ||= masks.length > 0 && maskFor(masks, ...originTopicsIn(records.headers)) !== null
+          if (!isMasked && masks.length > 0 && maskFor(masks, ...originTopicsIn(records.headers)) !== null)
+            isMasked = true
         }
         offset = records.nextOffset
       }

@@ -11,5 +11,5 @@ export async function offsetsByKey(
   at: 'earliest' | 'latest' | number,
 ): Promise<Map<string, number>> {
   const found = partitions.length === 0 ? [] : await offsetsOf(cluster, partitions, at)
-  return new Map(found.map(one => [partitionKey(one), one.offset]))
+  return new Map(found.map(position => [partitionKey(position), position.offset]))
 }

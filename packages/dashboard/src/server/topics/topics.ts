@@ -122,7 +122,7 @@ export class Topics {
     )
     const remote = hasRemote ? await remoteOffsets(this.#cluster, led) : []
     const partitions = topic.partitions.map((info, partition) => {
-      const tiered = remote.find(one => one.partition === partition)
+      const tiered = remote.find(candidate => candidate.partition === partition)
       const key = `${name} ${partition}`
       return {
         partition,

@@ -54,7 +54,7 @@ export class TopicUsage {
       this.#offsets.get(),
     ])
     const consumed = new Set(groups.flatMap(({ committed }) => committed.map(({ topic }) => topic)))
-    const written = led.filter(one => ends.get(partitionKey(one))! > 0)
+    const written = led.filter(partition => ends.get(partitionKey(partition))! > 0)
     const unconsumed = written.filter(({ topic }) => !consumed.has(topic))
     const [starts, firstRecent] = await Promise.all([
       offsetsByKey(cluster, written, 'earliest'),

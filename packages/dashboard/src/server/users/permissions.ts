@@ -140,7 +140,7 @@ function hiddenFrom(user: User, action: string, values: Readonly<Record<string, 
     const text = shown(values[field!])
     // Some requests take a comma-separated list of topics. Group and subject names may contain commas, so
     // they are not split.
-    for (const name of kind === 'topic' ? text.split(',').map(one => one.trim()) : [text])
+    for (const name of kind === 'topic' ? text.split(',').map(part => part.trim()) : [text])
       if (isName(name) && !mayUse(user, kind, name)) return `the ${kind} ${name} is not open to them`
   }
   return null

@@ -91,7 +91,9 @@ export class Znodes {
     paths.reverse()
     for (let from = 0; from < paths.length; from += deletedTogether)
       await Promise.all(
-        paths.slice(from, from + deletedTogether).map(one => client.delete(one).catch(ignoreMissing)),
+        paths
+          .slice(from, from + deletedTogether)
+          .map(znodePath => client.delete(znodePath).catch(ignoreMissing)),
       )
     return paths.length
   }
@@ -168,7 +170,7 @@ export class Znodes {
       const next: string[] = []
       for (let from = 0; from < level.length; from += countedChildren) {
         const some = level.slice(from, from + countedChildren)
-        const answers = await Promise.all(some.map(one => client.getChildren(one).catch(skipped)))
+        const answers = await Promise.all(some.map(znodePath => client.getChildren(znodePath).catch(skipped)))
         for (const [index, answer] of answers.entries())
           for (const name of answer?.children ?? []) next.push(join(some[index]!, name))
       }

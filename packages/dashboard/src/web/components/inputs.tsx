@@ -34,8 +34,8 @@ export function Select<Value extends string>(props: Choice<Value> & { label?: st
   const { label, value, options, onChange } = props
   return (
     <select aria-label={label} value={value} onChange={event => onChange(event.currentTarget.value as Value)}>
-      {options.map(([one, text]) => (
-        <option key={one} value={one}>
+      {options.map(([optionValue, text]) => (
+        <option key={optionValue} value={optionValue}>
           {text}
         </option>
       ))}

@@ -41,7 +41,9 @@ export function FoldingJson({ pretty }: { pretty: string }) {
             aria-label={`${isFolded ? 'Unfold' : 'Fold'} line ${start + 1}`}
             aria-expanded={!isFolded}
             onClick={() =>
-              setFolded(new Set(isFolded ? [...folded].filter(one => one !== start) : [...folded, start]))
+              setFolded(
+                new Set(isFolded ? [...folded].filter(lineIndex => lineIndex !== start) : [...folded, start]),
+              )
             }
           />
         )}

@@ -237,7 +237,7 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
       : []),
     { key: alert.fingerprint, text: 'This alert alone' },
     { key: alert.rule, text: `Every alert of ${alert.rule}` },
-  ].filter(one => one.key === alert.fingerprint || !isRestricted(me.value))
+  ].filter(option => option.key === alert.fingerprint || !isRestricted(me.value))
   const [key, setKey] = useState(keys.at(isMany ? -1 : 0)!.key)
   const [minutes, setMinutes] = useState('60')
   const [note, setNote] = useState('')
@@ -253,7 +253,7 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
       <SelectField
         label="What"
         value={key}
-        options={keys.map(one => [one.key, one.text])}
+        options={keys.map(option => [option.key, option.text])}
         onChange={setKey}
       />
       <SelectField label="Duration" value={minutes} options={durations} onChange={setMinutes} />
@@ -278,7 +278,12 @@ function PlanMaintenance() {
         return `Alerts that follow from maintenance on ${name} are silenced`
       }}
     >
-      <SelectField label="On" value={name} options={names.map(one => [one, one])} onChange={setName} />
+      <SelectField
+        label="On"
+        value={name}
+        options={names.map(option => [option, option])}
+        onChange={setName}
+      />
       <SelectField label="Duration" value={minutes} options={durations} onChange={setMinutes} />
       <TextField label="Note" value={note} onInput={setNote} />
       <p>

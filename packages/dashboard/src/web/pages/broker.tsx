@@ -18,7 +18,7 @@ export function Broker({ name, view }: { name: string; view: string }) {
     () => ask(api.brokers[':id'].$get({ param: { id } })),
     5_000,
   )
-  const status = live.value?.brokers?.brokers.find(one => String(one.id) === id)
+  const status = live.value?.brokers?.brokers.find(broker => String(broker.id) === id)
   const answer = status === undefined ? null : answerOf(status)
   const facts = [
     ...(status?.address == null ? [] : [status.address]),

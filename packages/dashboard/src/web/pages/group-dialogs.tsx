@@ -23,7 +23,9 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
   const [partition, setPartition] = useState('')
   const [to, setTo] = useState<OffsetReset['to']>('earliest')
   const [typed, setTyped] = useState('')
-  const numbers = group.partitions.flatMap(one => (one.topic === topic ? String(one.partition) : []))
+  const numbers = group.partitions.flatMap(position =>
+    position.topic === topic ? String(position.partition) : [],
+  )
   const needsNumber = to !== 'earliest' && to !== 'latest'
   const at = needsNumber ? numberIn(typed, to) : 0
   const move = (isPreview: boolean) =>
@@ -74,7 +76,7 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
       <SelectField
         label="Partition"
         value={partition}
-        options={[['', 'All partitions'], ...numbers.map(one => [one, one] as const)]}
+        options={[['', 'All partitions'], ...numbers.map(partitionId => [partitionId, partitionId] as const)]}
         onChange={setPartition}
       />
       <SelectField

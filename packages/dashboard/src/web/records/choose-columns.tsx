@@ -32,7 +32,7 @@ export function ChooseColumns({ records }: { records: readonly RecordView[] }) {
             key={name}
             label={name}
             checked={chosen.includes(name)}
-            onChange={is => choose(is ? [...chosen, name] : chosen.filter(one => one !== name))}
+            onChange={is => choose(is ? [...chosen, name] : chosen.filter(column => column !== name))}
           />
         ))}
       </div>

@@ -59,7 +59,9 @@ export function ProduceRecord({ topic, copy }: { topic: string; copy?: RecordVie
       schema={schemas?.[part] ?? null}
       isUsed={withSchema.includes(part)}
       onChange={isUsed =>
-        setPlain(isUsed ? plain.filter(one => one !== part) : [...plain.filter(one => one !== part), part])
+        setPlain(
+          isUsed ? plain.filter(other => other !== part) : [...plain.filter(other => other !== part), part],
+        )
       }
     />
   )

@@ -106,7 +106,7 @@ export class RecordStream {
       record.partition === partition &&
       (record.topic ?? this.#topic) === topic
     const updated = (list: readonly RecordView[]) =>
-      list.map(one => (isIn(one) ? { ...one, transaction } : one))
+      list.map(record => (isIn(record) ? { ...record, transaction } : record))
     const { records, held } = this.reading.value
     if (records.some(isIn) || held.some(isIn)) this.#set({ records: updated(records), held: updated(held) })
   }

@@ -12,7 +12,7 @@ const storageKey = (topic: string) => `filters of ${topic}`
 export function SavedFilters({ topic }: { topic: string }) {
   const [saved, setSaved] = useState<Saved>(() => JSON.parse(localStorage.getItem(storageKey(topic)) ?? '[]'))
   const [name, setName] = useState('')
-  const without = (unwanted: string) => saved.filter(([one]) => one !== unwanted)
+  const without = (unwanted: string) => saved.filter(([filterName]) => filterName !== unwanted)
   const store = (list: Saved) => {
     localStorage.setItem(storageKey(topic), JSON.stringify(list))
     setSaved(list)
@@ -23,23 +23,25 @@ export function SavedFilters({ topic }: { topic: string }) {
       action="Save"
       isReady={name.trim() !== ''}
       run={async () => {
-        const params = savedNames.flatMap(one => (param(one) === '' ? [] : [[one, param(one)]]))
+        const params = savedNames.flatMap(paramName =>
+          param(paramName) === '' ? [] : [[paramName, param(paramName)]],
+        )
         store([...without(name.trim()), [name.trim(), Object.fromEntries(params)]])
         return `Saved the filter ${name.trim()}`
       }}
     >
       {saved.length === 0 ? null : (
         <ul class="saved-filters">
-          {saved.map(([one, params]) => (
-            <li key={one}>
+          {saved.map(([filterName, params]) => (
+            <li key={filterName}>
               <a href={href(['topics', topic], params)} onClick={closeDialog}>
-                {one}
+                {filterName}
               </a>
               <button
                 type="button"
                 class="quiet"
-                aria-label={`Delete ${one}`}
-                onClick={() => store(without(one))}
+                aria-label={`Delete ${filterName}`}
+                onClick={() => store(without(filterName))}
               >
                 Delete
               </button>

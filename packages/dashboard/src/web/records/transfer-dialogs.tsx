@@ -68,7 +68,7 @@ export function ReplayRecords(props: {
   const { topic, records, selected, areDeadLetters } = props
   const { title, where } = sourceOf(selected)
   const { also: _, ...own } = where
-  const origins = originsOf(records.filter(one => selected.size === 0 || selected.has(positionOf(one))))
+  const origins = originsOf(records.filter(record => selected.size === 0 || selected.has(positionOf(record))))
   const [to, setTo] = useState('')
   const [withoutErrors, setWithoutErrors] = useState(areDeadLetters)
   const [withUncommitted, setWithUncommitted] = useState(false)

@@ -96,5 +96,7 @@ export async function readOffsets(
   const answers = await Promise.all(
     byLeader.values().map(led => offsetsOf(cluster, led, at).catch(nullIfUnavailable)),
   )
-  return new Map(answers.flatMap(found => found ?? []).map(one => [partitionKey(one), one.offset]))
+  return new Map(
+    answers.flatMap(found => found ?? []).map(position => [partitionKey(position), position.offset]),
+  )
 }

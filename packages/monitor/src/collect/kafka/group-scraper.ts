@@ -89,7 +89,9 @@ export class GroupScraper {
     ])
     // A partly unknown lag would look smaller than it is.
     const complete = groups.flatMap(group => {
-      const existing = this.#positionsOf(group, ends).filter(one => partitions.has(partitionKey(one)))
+      const existing = this.#positionsOf(group, ends).filter(position =>
+        partitions.has(partitionKey(position)),
+      )
       const unsubscribed = this.#unsubscribed(group, existing)
       const positions = existing.filter(({ topic }) => !unsubscribed.includes(topic))
       const isKnown = positions.map(partitionKey).every(key => starts.has(key) && ends.has(key))
@@ -100,9 +102,11 @@ export class GroupScraper {
       return positions
         .map(position => ({ ...position, end: ends.get(partitionKey(position))!, isFirst: before === null }))
         .filter(
-          one =>
-            one.offset < one.end &&
-            (one.isFirst || one.end - one.offset === 1 || before!.get(partitionKey(one)) === one.offset),
+          position =>
+            position.offset < position.end &&
+            (position.isFirst ||
+              position.end - position.offset === 1 ||
+              before!.get(partitionKey(position)) === position.offset),
         )
     })
     const [earlier] = await Promise.all([
@@ -110,7 +114,9 @@ export class GroupScraper {
         resting.filter(({ isFirst }) => isFirst),
         { ts, nowMs },
       ),
-      this.#readable.examine(resting.filter(one => one.offset >= starts.get(partitionKey(one))!)),
+      this.#readable.examine(
+        resting.filter(position => position.offset >= starts.get(partitionKey(position))!),
+      ),
     ])
     const records = complete.map(({ group, positions, unsubscribed }) => {
       const record = this.#judge(group, positions, { starts, ends }, earlier, { ts, nowMs })
@@ -142,7 +148,7 @@ export class GroupScraper {
     return new Map(
       partitions
         .filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
-        .map(one => [partitionKey(one), one]),
+        .map(position => [partitionKey(position), position]),
     )
   }
 
@@ -192,11 +198,11 @@ export class GroupScraper {
     })
     const stuckKeys = new Set(watched.history.stuck.slice(0, maxStuckNamed))
     const stuck = positions
-      .filter(one => stuckKeys.has(partitionKey(one)))
+      .filter(position => stuckKeys.has(partitionKey(position)))
       .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
     const written = [...partitions.values()].reduce((sum, { end }) => sum + end, 0)
     const stalledMs = members.length === 0 ? 0 : watched.history.stalledMs(assignments)
-    const behind = positions.filter(one => one.offset < partitions.get(partitionKey(one))!.end)
+    const behind = positions.filter(position => position.offset < partitions.get(partitionKey(position))!.end)
     const lagging = [...new Set([...stuck, ...behind].map(({ topic }) => topic))].slice(0, maxLaggingNamed)
     const { trend } = watched.history
     return {

@@ -103,12 +103,12 @@ export class LogFollower {
    * The inode, size and modification time of the current file when the follower last caught up. Polls skip
    * reading until these values change.
    */
-  #restingAt: string | null = null
+  #caughtUpVersion: string | null = null
   /**
    * Inode, size and modification time of the current file when a search last found no file newer than the
    * open file.
    */
-  #searchedAt: string | null = null
+  #searchedVersion: string | null = null
   /** Whether the last attempt to open the log found no file. */
   isMissing = false
 
@@ -129,11 +129,11 @@ export class LogFollower {
     this.#tracked ??= files.track?.(path) ?? null
     const stat = files.stat?.(path)
     const version = stat == null ? null : `${stat.inode} ${stat.sizeBytes} ${stat.modifiedMs}`
-    if (version !== null && version === this.#restingAt) {
+    if (version !== null && version === this.#caughtUpVersion) {
       this.#wasAtEnd = files.problem == null
       return pollLater
     }
-    this.#restingAt = null
+    this.#caughtUpVersion = null
     const file = this.#file
     if (file === null) return this.#own === null ? this.#start(version) : this.#moveOn(version)
     const { position } = this.#assembler
@@ -151,7 +151,7 @@ export class LogFollower {
     if (currentInode === file.inode) return this.#wait(version)
     // The open file has been renamed, and can grow while the current file stays unchanged. So later polls
     // must not be skipped.
-    return version !== null && version === this.#searchedAt ? this.#wait(null) : this.#moveOn(version)
+    return version !== null && version === this.#searchedVersion ? this.#wait(null) : this.#moveOn(version)
   }
 
   /**
@@ -163,7 +163,7 @@ export class LogFollower {
     this.#assembler = this.#assemblerAt(offset)
     this.#wasAtEnd = isAtEnd
     this.#quietPolls = 0
-    this.#restingAt = null
+    this.#caughtUpVersion = null
     return true
   }
 
@@ -204,7 +204,7 @@ export class LogFollower {
   #wait(version: string | null): Polled {
     this.#wasAtEnd = this.#options.files.problem == null
     if (++this.#quietPolls < quietPollsToFinish) return pollLater
-    this.#restingAt = version
+    this.#caughtUpVersion = version
     return { batch: this.#batch(this.#assembler.finish()), isCaughtUp: true }
   }
 
@@ -246,16 +246,16 @@ export class LogFollower {
     if (place === null) return pollLater
     const { current, own, later } = place
     this.isMissing = current === null
-    this.#isAmongCopies ||= !files.isSpool && this.#showsTruncation(place)
+    if (!this.#isAmongCopies && !files.isSpool && this.#showsTruncation(place)) this.#isAmongCopies = true
     this.#seenCurrent = current
-    if (own === null) return this.#giveUp(place, version)
+    if (own === null) return this.#skipVanishedFile(place, version)
     const isOpen = own.inode === this.#file?.inode
     // Resume only if the file reaches our offset. It can be shorter after a power loss, or if it is an older
     // copy.
     if (!isOpen && own.sizeBytes >= wanted.offset) return this.#resume(own)
     const [next] = later
     if (next === undefined) {
-      this.#searchedAt = version
+      this.#searchedVersion = version
       return this.#wait(isOpen ? null : version)
     }
     // The writer has switched to a newer file, but may have appended to this file since our last read.
@@ -280,14 +280,14 @@ export class LogFollower {
   }
 
   /** Continues with another file after the file that was being read has vanished. */
-  async #giveUp({ current, later }: Place, version: string | null): Promise<Polled> {
+  async #skipVanishedFile({ current, later }: Place, version: string | null): Promise<Polled> {
     const { files, path, onGap } = this.#options
     // A spool deletes its oldest file first, so all remaining files are newer than the vanished file. In an
     // ordinary log they may be older, so continue with the current file.
     const next = files.isSpool ? later[0] : later.find(seen => seen === current)
     // If there is no file at all, the source may just be unreachable, so keep waiting.
     if (next === undefined) {
-      this.#restingAt = version
+      this.#caughtUpVersion = version
       return { batch: this.#batch(this.#assembler.finish()), isCaughtUp: true }
     }
     const isMerelyTruncated = this.#isAmongCopies && this.#wasAtEnd
@@ -360,7 +360,7 @@ export class LogFollower {
   async #closeFile(): Promise<void> {
     const file = this.#file
     this.#file = null
-    this.#searchedAt = null
+    this.#searchedVersion = null
     await file?.close()
   }
 }

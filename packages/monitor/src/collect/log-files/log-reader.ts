@@ -195,7 +195,7 @@ export class LogReader {
     for (const entry of entries) {
       const { fields, offset } = entry
       if (entry.isGc && this.#hasParsed) continue
-      this.#hasParsed ||= fields !== null
+      if (fields !== null) this.#hasParsed = true
       if (isLive && fields?.isZoned === false) zone.learn(fields.writtenMs, wallMs)
       const record = recordOf(entry, { name, cluster, source: { kind: 'file', file, offset }, zone, wallMs })
       const ageMs =

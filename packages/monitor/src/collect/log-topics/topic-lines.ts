@@ -294,7 +294,7 @@ export class TopicLines {
   #moveInto(head: Held, more: readonly Held[]): void {
     for (const line of more) {
       this.#release(line)
-      head.isTruncated ||= line.isTruncated || head.length + line.length > maxEntryBytes
+      if (line.isTruncated || head.length + line.length > maxEntryBytes) head.isTruncated = true
       if (head.isTruncated) continue
       head.more.push(line.text)
       head.length += line.length + 1
@@ -321,7 +321,7 @@ export class TopicLines {
     // A stack trace line whose entry is missing does not count towards reporting an unsupported layout.
     if (head.role === 'stack' && 'reason' in record) record.reason = strayReason
     else stream.unparsed = fields === null ? stream.unparsed + 1 : 0
-    stream.hasParsed ||= fields !== null
+    if (fields !== null) stream.hasParsed = true
     return { log, partition, ageMs: Math.max(0, wallMs - shippedMs, behindMs), record }
   }
 }

@@ -36,7 +36,8 @@ export function ownershipOf(
   // Skip the `source` check for records without a file name, which Fluent Bit sends by default. Otherwise
   // every line would be dropped.
   const matching = possible.filter(
-    ({ source }) => source === undefined || sources.length === 0 || sources.some(one => one.includes(source)),
+    ({ source }) =>
+      source === undefined || sources.length === 0 || sources.some(reported => reported.includes(source)),
   )
   if (matching.length === 0) return { neighbours: possible }
   if (matching.length === 1 || (onHost.length > 0 && sources.length > 0)) return { owner: matching[0]! }
@@ -48,7 +49,7 @@ export function ownershipOf(
 }
 
 /** Whether two names refer to the same host. A short host name matches its fully qualified name. */
-export function isSameHost(one: string, other: string): boolean {
-  const [a, b] = [`${one.toLowerCase()}.`, `${other.toLowerCase()}.`]
+export function isSameHost(host: string, other: string): boolean {
+  const [a, b] = [`${host.toLowerCase()}.`, `${other.toLowerCase()}.`]
   return a.startsWith(b) || b.startsWith(a)
 }

@@ -21,7 +21,7 @@ export function parseResponses({
   // Fall back to `srvr`, the only command that Apache ZooKeeper allows by default.
   const values = notAllowed.test(mntr) ? readSrvr(srvr) : readMntr(mntr)
   const mode = /^Mode: (\S+)/m.exec(srvr)?.[1] ?? /^zk_server_state\t(\S+)$/m.exec(mntr)?.[1]
-  const role = servingRoles.find(one => one === mode)
+  const role = servingRoles.find(candidate => candidate === mode)
   if (/^0x[0-9a-f]{1,16}$/i.test(zxid)) {
     values.zxid_epoch = Number(BigInt(zxid) >> 32n)
     values.zxid_counter = Number(BigInt(zxid) & 0xffffffffn)
