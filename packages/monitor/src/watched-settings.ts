@@ -65,9 +65,9 @@ export function checkCluster({ value, issues }: z.core.ParsePayload<ClusterSetti
   const refuse = (key: string, message: string) =>
     issues.push({ code: 'custom', input: value, path: [key], message })
   if (servers.length === 0)
-    refuse('bootstrapServers', 'it is missing, and so is servers; give one of them or both')
+    refuse('bootstrapServers', 'no cluster is configured; set bootstrapServers, servers, or both')
   else if (store === undefined)
-    refuse('bootstrapServers', 'it is missing, and so is store; the topics need brokers')
+    refuse('bootstrapServers', 'the monitor needs brokers for its topics; set bootstrapServers or store')
   else if (servers.some(({ logTopic }) => logTopic))
     refuse('bootstrapServers', 'it is missing, but logTopic needs it')
 }

@@ -51,8 +51,11 @@ test('the error for an invalid monitor.json names the key', async () => {
       { servers: [{ name: 'zk1', address: 'a:0' }] },
       /servers\.0\.address is invalid: "a:0" .* is not host:port/,
     ],
-    [{ servers: [], bootstrapServers: [] }, /bootstrapServers is invalid: .* give one of them or both/],
-    [{ bootstrapServers: [] }, /bootstrapServers is invalid: .* and so is store/],
+    [
+      { servers: [], bootstrapServers: [] },
+      /bootstrapServers is invalid: .* set bootstrapServers, servers, or both/,
+    ],
+    [{ bootstrapServers: [] }, /bootstrapServers is invalid: .* set bootstrapServers or store/],
     [
       { servers: [{ name: 'zk', address: 'a:2181,b:2181' }] },
       /servers\.0\.address .* names several servers; give each its own entry/,

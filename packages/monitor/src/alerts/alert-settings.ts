@@ -83,7 +83,8 @@ export function alertSettingsReader(path: string, disk: Disk, restartSeconds?: n
     if (seen === last) return null
     last = seen
     if (problem === null) return parseAlertSettings(text, path, restartSeconds)
-    const fix = 'make it a file that the monitor can read; docs/guides/alerting.md has an example'
+    const fix =
+      'make sure that the path names a file that the monitor can read; docs/guides/alerting.md has an example'
     throw new ConfigError({ key: path, problem: `cannot be read: ${problem}`, fix })
   }
 }

@@ -173,8 +173,9 @@ export class LogSources {
     const shipped = { ...log, rawTopic, source, hosts: host === undefined ? own : [host] }
     const twin = this.#shipped.find(other => canBeMistaken(other, shipped))
     if (twin !== undefined) {
-      const problem = `cannot be told from that of ${twin.name}`
-      const fix = 'give both a `source` that is part of their file or unit, or different values of `host`'
+      const problem = `cannot be distinguished from the log of ${twin.name}`
+      const fix =
+        'set `source` for each log to a distinct part of its file path or unit name, or set different values of `host`'
       throw new ConfigError({ key: `The logTopic of ${name}`, problem, fix })
     }
     this.#shipped.push(shipped)

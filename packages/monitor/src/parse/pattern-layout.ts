@@ -98,7 +98,7 @@ export class PatternLayout {
     if (messageAt < 0) throw new PatternError('has no %m before its first %n, so its lines have no message')
     if (!steps.some(step => step.kind === 'field' && step.name === 'level'))
       throw new PatternError(
-        'has no %p, so errors cannot be told from other entries; add it to the pattern of the server',
+        'has no %p, so errors cannot be distinguished from other entries; add %p to the log pattern of the server',
       )
     this.#header = steps.slice(0, messageAt)
     this.#trailer = steps.slice(messageAt + 1)

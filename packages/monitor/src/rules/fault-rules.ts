@@ -31,7 +31,7 @@ export const faultRules: readonly Rule[] = [
       // transaction again.
       keepSeconds: 60,
       advice:
-        'Consumers with read_committed are blocked behind it. A broker has lost records, so the transaction may be committed in other partitions. Save its records with a read_uncommitted consumer, run the command in the summary, and produce them again if the application had committed them; see docs/concepts/exactly-once.md.',
+        'Consumers with read_committed are blocked by this transaction. A broker has lost records, so the transaction may be committed in other partitions. Save its records with a read_uncommitted consumer, run the command in the summary, and produce them again if the application had committed them; see docs/concepts/exactly-once.md.',
     },
     ({ topic = '', partition = '', producer_id: producer = '', start_offset: offset }) => ({
       labels: { topic, partition, producer },
@@ -58,11 +58,11 @@ export const faultRules: readonly Rule[] = [
     'disk-full',
     {
       name: 'DiskReserveReached',
-      when: 'a log directory has no free space but its reserve, so that it refuses producers',
+      when: 'a log directory has only its reserved space left, so that the broker rejects writes to it',
       severity: 'critical',
       forSeconds: 0,
       advice:
-        'Lower retention.ms or retention.bytes of large topics, delete a topic, or enlarge the disk. Consumers go on meanwhile, and writes resume without a restart.',
+        'Lower retention.ms or retention.bytes of large topics, delete a topic, or enlarge the disk. Consumers keep working in the meantime, and writes resume without a restart.',
     },
     ({ path = '' }, broker) => ({
       labels: { broker, path },
@@ -107,7 +107,7 @@ export const faultRules: readonly Rule[] = [
       severity: 'critical',
       forSeconds: 0,
       advice:
-        'Consumers wait before these offsets. Start any replica that is down, because it may have them. Otherwise run the command in the summary, which gives the records up.',
+        'Consumers are blocked at these offsets. Start any replica that is down, because it may have intact copies of the records. Otherwise run the command in the summary, which skips the records permanently.',
     },
     ({ topic = '', partition = '', offsets = '' }, broker) => ({
       labels: { broker, topic, partition, offsets },

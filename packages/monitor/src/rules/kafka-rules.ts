@@ -128,7 +128,7 @@ export const kafkaRules: readonly Rule[] = [
     family: 'failing writes',
     summarize: ['does not acknowledge writes with acks=all', 'do not acknowledge writes with acks=all'],
     advice:
-      'A follower that still counts as in sync has stopped fetching. Check the network between the brokers, and the controller, without which the leader cannot shrink the ISR.',
+      'A follower that still counts as in sync has stopped fetching. Check the network between the brokers. Also check the controller, because the leader cannot shrink the ISR without it.',
   }),
   partitionsIn('underReplicated', {
     name: 'UnderReplicated',
@@ -159,7 +159,7 @@ export const kafkaRules: readonly Rule[] = [
     read: ({ disk }) => (disk === null ? 0 : 1 - disk.freeBytes / disk.totalBytes),
     summarize: ratio => `has filled ${percent(ratio)} of its disk`,
     advice:
-      'A broker refuses producers when its disk is full, and Apache’s stops. Lower retention.ms of large topics, or enlarge the disk.',
+      'When its disk is full, a Vivarium broker rejects writes, and an Apache Kafka broker stops. Lower retention.ms of large topics, or enlarge the disk.',
   }),
   brokersThat({
     name: 'RecordsLost',
@@ -195,14 +195,14 @@ export const kafkaRules: readonly Rule[] = [
   }),
   brokersThat({
     name: 'CanarySlow',
-    when: 'with `canary`, a record takes more than `above` milliseconds from its write to its read through a broker',
+    when: '`canary` is enabled, and the end-to-end latency through a broker exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 60,
     threshold: 1_000,
     read: ({ canaryMs }) => canaryMs ?? 0,
     summarize: ms => `takes ${Math.round(ms)} ms from a write to its read`,
     advice:
-      'Clients of this broker wait as long. Look for a busy disk or network, on this broker and on its followers.',
+      'Clients of this broker see the same latency. Look for a busy disk or network, on this broker and on its followers.',
   }),
   brokersThat({
     name: 'SlowReads',
@@ -217,7 +217,7 @@ export const kafkaRules: readonly Rule[] = [
   }),
   groupsThat('stuck', {
     name: 'ConsumerStuck',
-    when: 'a group with a lag of more than `records` records has a member without a commit for 5 minutes, or a partition without one for 10, and for 3 times their usual gap; until 3 gaps are known, for at least 6 minutes',
+    when: 'a group with a lag of more than `records` records has a member that has not committed for 5 minutes, or a partition that has had no commit for 10 minutes. The pause must also be 3 times the usual interval between commits. Until 3 intervals have been observed, the pause must last at least 6 minutes',
     severity: 'critical',
     forSeconds: 30,
     summarize: ({ lag, members, stuck: [first] = [] }) =>
@@ -268,7 +268,8 @@ export const kafkaRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 300,
     summarize: ({ lag }) => `has no members and a lag of ${lag}`,
-    advice: 'Start its consumers. If nobody needs the group any more, delete it on the Groups page.',
+    advice:
+      'Start the consumers of the group. If nobody needs the group any more, delete it on the Groups page.',
   }),
   rule({
     name: 'OffsetRewound',

@@ -31,7 +31,7 @@ export const logSourceRules: readonly Rule[] = [
   }),
   rule({
     name: 'LogSilent',
-    when: 'a running server or broker has written nothing to its log file about its last start or election, or for `fileSeconds` seconds unless that is 0; or no line has arrived in its `logTopic` for `seconds` seconds, or none about its last start',
+    when: 'the log of a running server or broker is silent. A log file is silent if it has no line about the last start or election, or no new line for `fileSeconds` seconds (0 disables this check). A `logTopic` is silent if it has no line about the last start, or no new line for `seconds` seconds',
     severity: 'warning',
     thresholds: { seconds: 900, fileSeconds: 0 },
     advice:
@@ -49,7 +49,7 @@ export const logSourceRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 60,
     advice:
-      'Log rules cannot fire for them, and a crash is harder to tell from a restart. Give each a `logAddress`, `logFile` or `logTopic`; docs/guides/logs.md shows how. To monitor without logs, disable this rule in alerts.json.',
+      'Log rules cannot fire for these processes, and a crash is harder to distinguish from a restart. Give each process a `logAddress`, `logFile` or `logTopic`; docs/guides/logs.md shows how. To monitor without logs, disable this rule in alerts.json.',
     find: view => {
       const names = withoutLogs(view)
       const listed = names.length > 10 ? [...names.slice(0, 10), `and ${names.length - 10} more`] : names

@@ -20,11 +20,11 @@ export const monitorRules: readonly Rule[] = [
   ...logSourceRules,
   rule({
     name: 'StandbyUnavailable',
-    when: 'the other monitor of a `pair` does not respond, or could not do the whole job',
+    when: 'the other monitor of a `pair` does not respond, or would be unable to take over',
     severity: 'warning',
     forSeconds: 60,
     advice:
-      'This monitor has no backup. If the other one runs, both send every alert: check `pair` in monitor.json, the network between them, and VIVARIUM_MONITOR_SECRET.',
+      'This monitor has no working standby. If the other monitor is running but unreachable, both monitors send every alert: check `pair` in monitor.json, the network between them, and VIVARIUM_MONITOR_SECRET.',
     find: ({ own: { standby } }) =>
       standby == null ? [] : [{ summary: `The other monitor cannot take over: ${standby}` }],
   }),

@@ -13,7 +13,7 @@ function votersOf({ brokers }: View) {
 export const quorumRules: readonly Rule[] = [
   rule({
     name: 'ControllerQuorumLost',
-    when: 'brokers of a KRaft cluster are up, but reach no leader of the controller quorum',
+    when: 'brokers of a KRaft cluster are up, but cannot reach a leader of the controller quorum',
     severity: 'critical',
     // Wait before firing, because a normal controller election takes a few seconds.
     forSeconds: 10,
@@ -47,7 +47,7 @@ export const quorumRules: readonly Rule[] = [
     forSeconds: 60,
     thresholds: { records: 1_000 },
     advice:
-      'It cannot become the leader, and does not help to commit metadata. Check its disk and its network.',
+      'This controller cannot become the leader, and does not help to commit metadata. Check its disk and its network.',
     find: (view, { records }) =>
       votersOf(view)
         .filter(({ lag, silentMs }) => (lag ?? 0) > records && silentMs < 10_000)
