@@ -7,7 +7,12 @@ import type { KafkaConfig, Logger } from './types/client.ts'
 import type { Consumer, ConsumerConfig } from './types/consumer.ts'
 import type { Producer, ProducerConfig } from './types/producer.ts'
 
-/** Creates producers, consumers and admin clients, each with connections of its own. */
+/**
+ * Creates producers, consumers and admin clients with the API of kafkajs. Each client has its own
+ * connections.
+ *
+ * @example const kafka = new Kafka({ clientId: 'shop', brokers: ['kafka1:9092', 'kafka2:9092'] })
+ */
 export class Kafka {
   readonly #context: Context
 
@@ -15,14 +20,37 @@ export class Kafka {
     this.#context = new Context(config)
   }
 
+  /**
+   * Creates a producer. Call its `connect` method before sending.
+   *
+   * @throws {KafkaJSNonRetriableError} If `idempotent` is set and retries are disabled.
+   * @example
+   * const producer = kafka.producer({ idempotent: true })
+   * await producer.connect()
+   */
   producer(config: ProducerConfig = {}): Producer {
     return createProducer(this.#context, config)
   }
 
+  /**
+   * Creates a consumer, which joins its group when `run` is called.
+   *
+   * @throws {KafkaJSNonRetriableError} If `groupId` is missing.
+   * @example
+   * const consumer = kafka.consumer({ groupId: 'billing' })
+   * await consumer.connect()
+   */
   consumer(config: ConsumerConfig): Consumer {
     return createConsumer(this.#context, { ...config })
   }
 
+  /**
+   * Creates an admin client.
+   *
+   * @example
+   * const admin = kafka.admin()
+   * await admin.connect()
+   */
   admin(config: AdminConfig = {}): Admin {
     return createAdmin(this.#context, config)
   }

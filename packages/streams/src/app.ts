@@ -30,14 +30,21 @@ export class App {
     })
   }
 
-  /** Reads topics as a stream. Several topics must have the same types. */
+  /**
+   * Reads one or more topics as a stream. All topics must have the same key and value types.
+   *
+   * @example const orders = shop.stream(topic('orders', { value: json<Order>() }))
+   */
   stream<K, V>(topic: Topic<K, V>, ...more: readonly Topic<K, V>[]): Stream<K, V> {
     for (const one of [topic, ...more]) checkArguments('stream', { topic: one })
     return new Stream(this.#read(topic, readingOf([topic, ...more])))
   }
 
   /**
-   * Reads all topics whose names match a pattern, including topics that are created later, except those that are read by name.
+   * Reads all topics whose names match a pattern, including topics that are created later. Topics that the
+   * application already reads by name are excluded.
+   *
+   * @example const orders = shop.streamMatching(/^orders-/, { value: json<Order>() })
    */
   streamMatching<V>(pattern: RegExp, options: TopicOptions<string, V>): Stream<string, V>
   streamMatching<K, V>(pattern: RegExp, options: TopicOptions<K, V> & { key: Format<K> }): Stream<K, V>
@@ -50,9 +57,14 @@ export class App {
   }
 
   /**
-   * Reads a topic as a table: the latest value of each key. The topic itself serves as the changelog. With `history`, the
-   * table is versioned: it keeps old rows for that long, each record of a stream joins with the row as of its timestamp, and
-   * the table has its own changelog.
+   * Reads a topic as a table, which holds the latest value of each key. The topic itself serves as the
+   * changelog.
+   *
+   * With `history`, the table is versioned and has its own changelog. It keeps old rows for that duration,
+   * and a stream record joins with the row that was current at the record's timestamp.
+   *
+   * @throws {TypeError} If the topic has `startAt: 'latest'` and `history` is not set.
+   * @example const customers = shop.table(topic('customers', { value: json<Customer>() }))
    */
   table<K, V>(topic: Topic<K, V>, { history }: TableOptions = {}): Table<K, V> {
     checkArguments('table', { topic })
@@ -61,7 +73,12 @@ export class App {
     return new Table(flow, spec)
   }
 
-  /** Reads a topic as a global table, of which every instance holds all rows. */
+  /**
+   * Reads a topic as a global table. Every instance of the application holds a full copy.
+   *
+   * @throws {TypeError} If the topic has `startAt: 'latest'`, because a table needs all records.
+   * @example const prices = shop.globalTable(topic('prices', { value: float64 }))
+   */
   globalTable<K, V>(topic: Topic<K, V>): GlobalTable<K, V> {
     checkArguments('globalTable', { topic })
     const { flow, spec } = this.#readTable(topic, true)
@@ -69,8 +86,11 @@ export class App {
   }
 
   /**
-   * Declares a state store that several processors share; pass it to each with `stores: { stock }`. All records of a key are
-   * processed by the same task.
+   * Declares a state store that several processors can share. Pass the result in each processor's `stores`
+   * option. All records of a key are processed by the same task.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example const stock = shop.store('stock', store(text, int64))
    */
   store<F extends AnyStores[string]>(name: string, formats: F): F & { readonly spec: StoreSpec } {
     checkArguments('store', { name, options: formats })
@@ -84,7 +104,15 @@ export class App {
     return new Topology(this.id, this.#builder.nodes)
   }
 
-  /** Runs the application on a cluster. Instances with the same id share the work. */
+  /**
+   * Runs the application on a cluster. Instances with the same id share the work. An error that stops the
+   * application later rejects the `done` promise of the result.
+   *
+   * @throws {TypeError} If the topology is invalid, for example because it reads a topic twice.
+   * @example
+   * await using running = await shop.start({ bootstrapServers: 'kafka:9092', guarantee: 'exactly-once' })
+   * await running.done
+   */
   async start(options: StartOptions): Promise<Running> {
     if (simulatedProcess() !== undefined) {
       // A simulated process has no files, threads or HTTP servers, so keep the state in memory and ignore the
@@ -100,7 +128,13 @@ export class App {
     return start(this.topology, options)
   }
 
-  /** Queries the tables of the running application from another program (interactive queries). */
+  /**
+   * Queries the tables of the running application from another program (interactive queries).
+   *
+   * @example
+   * await using reading = await shop.connect({ bootstrapServers: 'kafka:9092' })
+   * const anna = await reading.table(customers).get('anna')
+   */
   async connect(options: ConnectOptions): Promise<Reading> {
     const { Reading } = await import('./start/reading.ts')
     return new Reading(this.topology, options)
@@ -139,7 +173,13 @@ function readingOf<K, V>(topics: readonly Topic<K, V>[]): SourceReading {
   return { topics: names, timeOf: name => times.get(name), startsAtLatest: name => latest.has(name) }
 }
 
-/** Creates an application. Its id (`application.id`) names its consumer group and prefixes its internal topics. */
+/**
+ * Creates an application. Its id (`application.id`) names its consumer group and prefixes its internal
+ * topics.
+ *
+ * @throws {TypeError} If `id` is not valid as part of a topic name.
+ * @example const shop = app('shop')
+ */
 export function app(id: string): App {
   return new App(id)
 }

@@ -18,7 +18,11 @@ export interface DescribedTopology {
   }[]
 }
 
-/** A topology as plain data. */
+/**
+ * Converts a topology to plain data, which `asText` and `asMermaid` can format.
+ *
+ * @example const { subTopologies } = describe(shop.topology)
+ */
 export function describe(topology: Topology): DescribedTopology {
   const describeAll = (nodes: readonly Node[]) => nodes.map(node => describeStep(node, topology.nodes))
   const { globalNodes, subTopologies, applicationId } = topology
@@ -42,7 +46,11 @@ function describeStep(node: Node, all: readonly Node[]): DescribedStep {
   }
 }
 
-/** Formats a topology as text, one line per step. */
+/**
+ * Formats a topology as text, one line per step.
+ *
+ * @example console.log(asText(describe(shop.topology)))
+ */
 export function asText({ application, subTopologies }: DescribedTopology): string {
   const lines = [application]
   for (const { id, steps } of subTopologies) {
@@ -62,7 +70,11 @@ export function asText({ application, subTopologies }: DescribedTopology): strin
   return `${lines.join('\n')}\n`
 }
 
-/** Formats a topology as a Mermaid flowchart, which GitHub and many editors draw. */
+/**
+ * Formats a topology as a Mermaid flowchart, which GitHub and many editors draw.
+ *
+ * @example console.log(asMermaid(describe(shop.topology)))
+ */
 export function asMermaid({ subTopologies }: DescribedTopology): string {
   const lines = ['flowchart TD']
   const idOf = (kind: string, name: string) => `${kind}_${name.replace(/\W/g, '_')}`

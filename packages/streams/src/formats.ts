@@ -23,8 +23,10 @@ export interface Windowed<K> {
 }
 
 /**
- * The serde for keys of time windows, compatible with Kafka Streams: the key and the window's start; a reader must know the
- * size. All windows of a key are in one partition.
+ * The serde for the keys of time windows, compatible with Kafka Streams. Only the key and the window's start
+ * are stored, so readers must pass the window `size`. All windows of a key go to the same partition.
+ *
+ * @example topic('hourly-counts', { key: windowed(text, '1h'), value: int64 })
  */
 export function windowed<K>(key: Format<K>, size: Duration): Format<Windowed<K>> {
   const sizeMs = typeof size === 'number' ? size : toMs(size)
@@ -39,7 +41,12 @@ export function windowed<K>(key: Format<K>, size: Duration): Format<Windowed<K>>
   }
 }
 
-/** The serde for keys of session windows, compatible with Kafka Streams: the key, and the session's end and start. */
+/**
+ * The serde for the keys of session windows, compatible with Kafka Streams. It stores the key, followed by
+ * the session's end and start.
+ *
+ * @example topic('visits', { key: sessionKey(text), value: int64 })
+ */
 export function sessionKey<K>(key: Format<K>): Format<Windowed<K>> {
   return {
     name: `session ${key.name}`,

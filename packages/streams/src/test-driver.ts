@@ -90,7 +90,13 @@ export class TestDriver {
     return this.#readerOf(topic.name) !== undefined
   }
 
-  /** Writes a record to a topic that the application reads. Its time is the driver's clock unless `atMs` is given. */
+  /**
+   * Writes a record to an input topic, and processes the record. The timestamp is `atMs`, which defaults to
+   * the driver's clock.
+   *
+   * @throws {TypeError} If the application does not read the topic.
+   * @example driver.send(topic('words', { value: text }), 'anna', 'tea', Date.parse('2026-01-01'))
+   */
   send<K, V>(
     topic: Topic<K, V>,
     key: K | null,
@@ -143,7 +149,11 @@ export class TestDriver {
     return [...this.#written.keys()].sort()
   }
 
-  /** Advances the clock, and runs the timers that become due. */
+  /**
+   * Advances the clock, and runs the timers that become due.
+   *
+   * @example driver.advance('5m')
+   */
   advance(duration: Duration): void {
     this.#nowMs += toMs(duration)
     for (const { task } of this.#tasks) task.tick()
@@ -151,8 +161,10 @@ export class TestDriver {
   }
 
   /**
-   * Restarts all tasks with the state in their changelogs, as after a crash that lost the disk. This must not change an
-   * application's results.
+   * Restarts all tasks with the state in their changelogs, as after a crash that lost the disk. This must not
+   * change an application's results.
+   *
+   * @throws {Error} If asynchronous calls are pending. Await `settle` first.
    */
   restart(): void {
     if (this.#waiting !== undefined)
@@ -171,7 +183,12 @@ export class TestDriver {
     })
   }
 
-  /** Reads the state of a table. */
+  /**
+   * Reads the state of a table.
+   *
+   * @throws {TypeError} If the table is not materialized.
+   * @example const total = driver.table(totals).get('anna')
+   */
   table<K, V>(table: Table<K, V, null> | Table<K, V, never>): TableReader<K, V> {
     const { store } = table
     const task = this.#tasks.find(one => store !== null && one.task.stores.has(store.name))?.task
@@ -214,7 +231,18 @@ export function rawRecord({ key, value, timestampMs, headers }: Sent, offset: nu
   }
 }
 
-/** Creates a driver that tests an application without brokers. */
+/**
+ * Creates a driver that tests an application without brokers.
+ *
+ * @example
+ * const words = topic('words', { value: text })
+ * const loud = topic('loud', { value: text })
+ * const shouter = app('shouter')
+ * shouter.stream(words).mapValues(word => word.toUpperCase()).to(loud)
+ * const driver = testDriver(shouter)
+ * driver.send(words, 'anna', 'tea')
+ * console.log(driver.read(loud)[0]?.value) // TEA
+ */
 export function testDriver(application: App, options: { startMs?: number } = {}): TestDriver {
   return new TestDriver(application, options)
 }

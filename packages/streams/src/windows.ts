@@ -33,12 +33,23 @@ export type SessionSpec = WindowSpec & { readonly type: 'session' }
 /** Windows whose bounds do not depend on other records. */
 export type FixedWindowSpec = WindowSpec & { readonly type: 'tumbling' | 'hopping' | 'sliding' }
 
-/** Tumbling windows: fixed-size and non-overlapping, so each record is in exactly one. */
+/**
+ * Tumbling windows have a fixed size and do not overlap, so each record belongs to exactly one window.
+ *
+ * @throws {RangeError} If a duration is invalid, `size` is 0, or `idle` is set without `emit: 'close'`.
+ * @example orders.groupByKey().window(tumbling('1h', { grace: '5m', emit: 'close' })).count('hourly')
+ */
 export function tumbling(size: Duration, options: WindowOptions = {}): FixedWindowSpec {
   return spec('tumbling', toMs(size), toMs(size), options)
 }
 
-/** Hopping windows of `size` that start every `advance`; a record can be in several. */
+/**
+ * Hopping windows have a fixed `size`, and a new window starts every `advance`. A record can belong to
+ * several windows.
+ *
+ * @throws {RangeError} If a duration is invalid, or `advance` is 0 or greater than `size`.
+ * @example orders.groupByKey().window(hopping('1h', '10m')).count('last-hour')
+ */
 export function hopping(size: Duration, advance: Duration, options: WindowOptions = {}): FixedWindowSpec {
   const [sizeMs, advanceMs] = [toMs(size), toMs(advance)]
   if (advanceMs <= 0 || advanceMs > sizeMs)
@@ -48,12 +59,24 @@ export function hopping(size: Duration, advance: Duration, options: WindowOption
   return spec('hopping', sizeMs, advanceMs, options)
 }
 
-/** Sliding windows: one for each set of records that are at most `difference` apart (KIP-450). Both ends are inclusive. */
+/**
+ * Sliding windows (KIP-450): there is one window for each distinct set of records that are at most
+ * `difference` apart. Both window bounds are inclusive.
+ *
+ * @throws {RangeError} If a duration is invalid.
+ * @example orders.groupByKey().window(sliding('5m')).count('bursts')
+ */
 export function sliding(difference: Duration, options: WindowOptions = {}): FixedWindowSpec {
   return spec('sliding', toMs(difference), 1, options)
 }
 
-/** Session windows: one for each run of a key's records that are at most `gap` apart. Both ends are inclusive. */
+/**
+ * Session windows group the records of a key until there is a pause longer than `gap`. Both window bounds are
+ * inclusive.
+ *
+ * @throws {RangeError} If a duration is invalid, or `gap` is 0.
+ * @example orders.groupByKey().window(session('30m')).count('visits')
+ */
 export function session(gap: Duration, options: WindowOptions = {}): SessionSpec {
   return spec('session', toMs(gap), 1, options)
 }

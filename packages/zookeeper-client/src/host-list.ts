@@ -11,7 +11,12 @@ export interface ConnectString {
   chroot: string
 }
 
-/** Parses `h1:2181,h2,[::1]:2183/chroot`. Throws an Error that names the invalid part. */
+/**
+ * Splits a connect string into its server addresses and its chroot.
+ *
+ * @throws {Error} If the string contains no server, an invalid address or an invalid chroot.
+ * @example const { hosts, chroot } = parseConnectString('zk1:2181,zk2,[::1]:2183/kafka')
+ */
 export function parseConnectString(text: string): ConnectString {
   const slash = text.indexOf('/')
   const chroot = slash === -1 ? '' : text.slice(slash).replace(/^\/$/, '')

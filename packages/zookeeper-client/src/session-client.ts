@@ -134,7 +134,7 @@ export abstract class SessionClient implements AsyncDisposable {
   /**
    * Calls `listener` with every new state, until the returned function is called.
    *
-   *     const stop = zk.onState(state => console.log(state))
+   * @example const stop = zk.onState(state => console.log(state))
    */
   onState(listener: (state: State) => void): () => void {
     checkListener(listener, 'the listener of onState')
@@ -143,9 +143,11 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the client is connected. Rejects if it takes longer than `timeoutMs` or the session has ended.
+   * Resolves when the client is connected.
    *
-   *     await zk.connected(5_000)
+   * @throws {ZooKeeperError} CONNECTIONLOSS after `timeoutMs`, SESSIONEXPIRED if the session has ended for
+   *   good, or AUTHFAILED if the server has rejected the credentials.
+   * @example await zk.connected(5_000)
    */
   async connected(timeoutMs?: number): Promise<void> {
     if (Number.isNaN(Number(timeoutMs ?? 0)))
@@ -181,10 +183,10 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * Ends the session, which deletes its ephemeral znodes. Resolves when the server has confirmed it or is unreachable.
-   * `await using` calls it for you.
+   * Ends the session, which deletes its ephemeral znodes. Resolves when the server has confirmed the request
+   * or is unreachable. `await using` calls this method automatically.
    *
-   *     await zk.close()
+   * @example await zk.close()
    */
   close(): Promise<void> {
     this.#isClosed = true
@@ -205,9 +207,11 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * Adds credentials. If the server rejects them, the client stops in state `auth-failed`.
+   * Adds credentials to the session. The client sends them again after each reconnect.
    *
-   *     await zk.addAuth('digest', 'alice:secret')
+   * @throws {ZooKeeperError} AUTHFAILED if the server rejects the credentials. The client then stops in the
+   *   state `auth-failed`.
+   * @example await zk.addAuth('digest', 'alice:secret')
    */
   async addAuth(scheme: string, auth: string | Buffer): Promise<void> {
     const identity = identityOf(scheme, auth)
@@ -291,10 +295,12 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * Retries work that fails because the connection was lost, for at most `forMs` (default: a minute). The first attempt may have
-   * been applied without a reply, so the work must be idempotent: `setData` without a version is, a sequential `create` is not.
+   * Runs `work`, and retries after temporary errors such as a lost connection, for at most `forMs` (default:
+   * one minute). A failed attempt may still have been applied, so `work` must be idempotent. For example,
+   * `setData` without a version is safe to retry, but a sequential `create` is not.
    *
-   *     await zk.retry(() => zk.setData('/state', 'ready'))
+   * @throws The error from `work`, if that error is permanent or the time is up.
+   * @example await zk.retry(() => zk.setData('/state', 'ready'))
    */
   async retry<T>(work: () => Promise<T>, forMs = 60_000): Promise<T> {
     checkListener(work, 'the work to retry')

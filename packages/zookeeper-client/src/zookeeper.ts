@@ -83,9 +83,10 @@ export class ZooKeeper extends SessionClient {
   #lacksCreate2 = false
 
   /**
-   * Creates a client and waits until it is connected. Rejects if that takes longer than `timeoutMs` (default: 10 s).
+   * Creates a client and waits until it is connected.
    *
-   *     await using zk = await ZooKeeper.connect('host1:2181,host2:2181,host3:2181')
+   * @throws {ZooKeeperError} CONNECTIONLOSS after `timeoutMs`, or AUTHFAILED if SASL authentication fails.
+   * @example await using zk = await ZooKeeper.connect('host1:2181,host2:2181,host3:2181')
    */
   static async connect(
     connect: string,
@@ -110,9 +111,10 @@ export class ZooKeeper extends SessionClient {
   // ---- znodes --------------------------------------------------------------------------------------------------------
 
   /**
-   * Creates a znode. The returned path includes the sequence number, if there is one.
+   * Creates a znode. For a sequential znode, the returned path includes the sequence number.
    *
-   *     const { path } = await zk.create('/workers/w-', 'idle', { mode: 'ephemeral-sequential', parents: true })
+   * @throws {ZooKeeperError} NODEEXISTS if the znode exists, or NONODE if its parent is missing.
+   * @example await zk.create('/workers/w-', 'idle', { mode: 'ephemeral-sequential', parents: true })
    */
   async create(
     path: string,
@@ -151,18 +153,19 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Creates a persistent znode and its missing parents, which stay empty. Does nothing if it exists.
+   * Creates a persistent znode, and any missing parents as empty znodes. Does nothing if the znode exists.
    *
-   *     await zk.createRecursive('/app/config/colour', 'blue')
+   * @example await zk.createRecursive('/app/config/colour', 'blue')
    */
   async createRecursive(path: string, data: Data = null, acl?: readonly Acl[]): Promise<void> {
     await this.create(path, data, { acl, parents: true }).catch(ignore(errorCode.NODEEXISTS))
   }
 
   /**
-   * Deletes a znode if it has this `version`; −1 matches any. Rejects with NOTEMPTY if it has children.
+   * Deletes a znode. If `version` is given and is not −1, the znode must have that version.
    *
-   *     await zk.delete('/workers/a')
+   * @throws {ZooKeeperError} NONODE, BADVERSION, or NOTEMPTY if the znode has children.
+   * @example await zk.delete('/workers/a')
    */
   async delete(path: string, version = -1): Promise<void> {
     checkPath(path)
@@ -172,9 +175,9 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Deletes a znode and all its descendants. Does nothing if it is missing. It is not atomic, but safe to retry.
+   * Deletes a znode, if it exists, and all its descendants. The deletion is not atomic, but is safe to retry.
    *
-   *     await zk.deleteRecursive('/app/jobs')
+   * @example await zk.deleteRecursive('/app/jobs')
    */
   async deleteRecursive(path: string): Promise<void> {
     checkPath(path)
@@ -184,9 +187,11 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Returns data and stat. The data is null if the znode was created without any. The caller may keep the buffer.
+   * Returns the data and the stat of a znode. The data is null if the znode was created without data. The
+   * returned buffer is a copy, which the caller may keep.
    *
-   *     const { data, stat } = await zk.getData('/app/config/colour')
+   * @throws {ZooKeeperError} NONODE if the znode does not exist. No watch is set in that case.
+   * @example const { data, stat } = await zk.getData('/app/config/colour')
    */
   async getData(
     path: string,
@@ -205,7 +210,7 @@ export class ZooKeeper extends SessionClient {
   /**
    * Returns the stat, or null if the znode does not exist. The watch is set in both cases.
    *
-   *     const isThere = (await zk.exists('/workers/a')) !== null
+   * @example const isThere = (await zk.exists('/workers/a')) !== null
    */
   async exists(path: string, options: { watch?: WatchListener | undefined } = {}): Promise<Stat | null> {
     checkPath(path)
@@ -226,7 +231,8 @@ export class ZooKeeper extends SessionClient {
   /**
    * Returns the names of the children, in no particular order.
    *
-   *     const { children } = await zk.getChildren('/workers', { watch: event => console.log(event.type) })
+   * @throws {ZooKeeperError} NONODE if the znode does not exist. No watch is set in that case.
+   * @example const { children } = await zk.getChildren('/workers', { watch: console.log })
    */
   async getChildren(
     path: string,
@@ -243,9 +249,10 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Replaces the data if it has this `version`; −1 matches any.
+   * Replaces the data of a znode. If `version` is given and is not −1, the znode must have that version.
    *
-   *     await zk.setData('/app/config/colour', 'green', stat.version)
+   * @throws {ZooKeeperError} NONODE if the znode does not exist, or BADVERSION if its version differs.
+   * @example await zk.setData('/app/config/colour', 'green', stat.version)
    */
   async setData(path: string, data: Data, version = -1): Promise<Stat> {
     checkPath(path)
@@ -257,7 +264,7 @@ export class ZooKeeper extends SessionClient {
   /**
    * Returns the ACL of a znode.
    *
-   *     const { acl } = await zk.getAcl('/app')
+   * @example const { acl } = await zk.getAcl('/app')
    */
   async getAcl(path: string): Promise<{ acl: Acl[]; stat: Stat }> {
     checkPath(path)
@@ -268,7 +275,8 @@ export class ZooKeeper extends SessionClient {
   /**
    * Replaces the ACL. `aversion` is the version of the ACL, not of the data.
    *
-   *     await zk.setAcl('/app', [{ perms: 31, id: { scheme: 'auth', id: '' } }]) // all permissions, but only for me
+   * @throws {ZooKeeperError} NONODE, BADVERSION, INVALIDACL, or NOAUTH without the ADMIN permission.
+   * @example await zk.setAcl('/app', [{ perms: 31, id: { scheme: 'auth', id: '' } }]) // only this user
    */
   async setAcl(path: string, acl: readonly Acl[], aversion = -1): Promise<Stat> {
     checkPath(path)
@@ -279,12 +287,14 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Applies all operations atomically. If one fails, none is applied, and it rejects with a MultiError.
+   * Applies all operations in one transaction. If any operation fails, no operation is applied.
    *
-   *     await zk.multi([
-   *       { op: 'check', path: '/leader', version: 3 },
-   *       { op: 'setData', path: '/state', data: 'done' },
-   *     ])
+   * @throws {MultiError} If an operation fails. `failedIndex` identifies that operation.
+   * @example
+   * await zk.multi([
+   *   { op: 'check', path: '/leader', version: 3 },
+   *   { op: 'setData', path: '/state', data: 'done' },
+   * ])
    */
   async multi(operations: readonly Operation[]): Promise<OperationResult[]> {
     checkOperations(this.runtime.log, operations)
@@ -296,7 +306,7 @@ export class ZooKeeper extends SessionClient {
   /**
    * Waits until the server has caught up with the leader. Later reads see all writes made before this call.
    *
-   *     await zk.sync()
+   * @example await zk.sync()
    */
   async sync(path = '/'): Promise<void> {
     checkPath(path)
@@ -308,7 +318,7 @@ export class ZooKeeper extends SessionClient {
   /**
    * Returns the ephemeral znodes of this session whose paths begin with `prefix`.
    *
-   *     const mine = await zk.getEphemerals('/workers')
+   * @example const mine = await zk.getEphemerals('/workers')
    */
   async getEphemerals(prefix = '/'): Promise<string[]> {
     checkPath(prefix)
@@ -320,9 +330,9 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Returns the number of znodes below this one, at any depth.
+   * Returns the number of descendants of a znode, at any depth.
    *
-   *     const count = await zk.getAllChildrenNumber('/app')
+   * @example const count = await zk.getAllChildrenNumber('/app')
    */
   async getAllChildrenNumber(path: string): Promise<number> {
     checkPath(path)
@@ -332,9 +342,9 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Returns the identities that the server has for this client.
+   * Returns the identities with which this client is authenticated.
    *
-   *     const [identity] = await zk.whoAmI()
+   * @example const [identity] = await zk.whoAmI()
    */
   async whoAmI(): Promise<ClientInfo[]> {
     const read = (reader: ByteReader) => whoAmIResponse.read(reader)
@@ -344,7 +354,7 @@ export class ZooKeeper extends SessionClient {
   /**
    * Reconfigures the ensemble, and returns the new configuration.
    *
-   *     await zk.reconfig({ joining: 'server.4=10.0.0.4:2888:3888;2181', leaving: '1' })
+   * @example await zk.reconfig({ joining: 'server.4=10.0.0.4:2888:3888;2181', leaving: '1' })
    */
   async reconfig(change: {
     joining?: string | null
@@ -365,10 +375,10 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Yields the names of all children in pages, so that even a million of them need little memory. Without `hasExtensions`, the
-   * server sends all names at once.
+   * Yields the names of a znode's children in pages, so that a very large list needs little memory. Without
+   * the client option `hasExtensions`, the server still sends the whole list in one reply.
    *
-   *     for await (const names of zk.childrenPages('/jobs', 500)) await work(names)
+   * @example for await (const names of zk.childrenPages('/jobs', 500)) console.log(names)
    */
   async *childrenPages(path: string, size = 1_000): AsyncGenerator<string[], void, void> {
     checkPath(path)
@@ -399,13 +409,13 @@ export class ZooKeeper extends SessionClient {
   // ---- watches -------------------------------------------------------------------------------------------------------
 
   /**
-   * Adds a watch that stays until it is removed. `persistent` reports changes of the znode and its list of children,
-   * `persistent-recursive` those of the whole subtree.
+   * Adds a watch that stays until it is removed. The mode `persistent` reports changes to the znode and its
+   * list of children. The mode `persistent-recursive` reports changes anywhere in the subtree.
    *
-   * Changes while the client is disconnected are not reported later, unlike for one-shot watches. Read again whenever the state
-   * becomes `connected`.
+   * Unlike a one-shot watch, a persistent watch misses changes that happen while the client is disconnected.
+   * Read the znodes again whenever the client's state becomes `connected`.
    *
-   *     await zk.addWatch('/app', 'persistent-recursive', event => console.log(event.type, event.path))
+   * @example await zk.addWatch('/app', 'persistent-recursive', event => console.log(event.type, event.path))
    */
   async addWatch(
     path: string,
@@ -424,10 +434,11 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Removes the watches of one listener, or of all, from a path. The listeners get an event about it. Rejects with NOWATCHER
-   * if there is no such watch. With `isLocal`, removes them even without a connection.
+   * Removes the watches on a path, either for one listener or for all listeners. Each affected listener
+   * receives a removal event. With `isLocal`, the watches are removed even if no server is reachable.
    *
-   *     await zk.removeWatches('/app', 'any')
+   * @throws {ZooKeeperError} NOWATCHER if there is no such watch.
+   * @example await zk.removeWatches('/app', 'any')
    */
   async removeWatches(
     path: string,
@@ -455,10 +466,10 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Yields the data of a znode, and again whenever it has changed; null while the znode does not exist. Changes that arrive faster
-   * than you read them are coalesced. Ends when the client is closed or `signal` aborts.
+   * Yields the data of a znode now and after each change, or null while the znode does not exist. Rapid
+   * changes may be coalesced. The iteration ends when the client is closed or `signal` aborts.
    *
-   *     for await (const value of zk.followData('/motd')) console.log(value?.data?.toString())
+   * @example for await (const value of zk.followData('/motd')) console.log(value?.data?.toString())
    */
   followData(
     path: string,
@@ -473,10 +484,9 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Yields the names of a znode's children, and again whenever one has been created or deleted; null while the znode does not
-   * exist.
+   * Yields the names of a znode's children now and after each change, or null while the znode does not exist.
    *
-   *     for await (const names of zk.followChildren('/workers')) console.log(`${names?.length ?? 0} workers`)
+   * @example for await (const names of zk.followChildren('/workers')) console.log(names)
    */
   followChildren(
     path: string,

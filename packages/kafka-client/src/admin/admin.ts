@@ -40,10 +40,13 @@ async function describeEach<Ids extends readonly string[], Result>(
 }
 
 /**
- * Administers a cluster. The methods are named after those of Java's `Admin`. They retry temporary errors, and reject with a
- * `ServerError`; if brokers refuse only some partitions, it is a `PartitionsError`, and the other partitions are done.
+ * Administers a cluster. The methods have the same names as in Java's `Admin`, and retry temporary errors. An
+ * `Admin` uses the connections of its `Cluster`, so it does not need to be closed.
  *
- * It uses the connections of its `Cluster`, so there is nothing to close.
+ * @throws {ServerError} From any method, if a broker rejects the request.
+ * @throws {PartitionsError} If the request fails for only some partitions. The other partitions succeed.
+ * @throws {ConnectionError} If the brokers stay unreachable.
+ * @example const topicNames = await new Admin(cluster).listTopics()
  */
 export class Admin {
   readonly #cluster: Cluster
@@ -82,12 +85,22 @@ export class Admin {
     return found.flatMap(({ name, isInternal }) => (isInternal && !listInternal ? [] : [name])).sort()
   }
 
-  /** Returns the leaders, replicas and ISR of some topics, or of all. Rejects if one does not exist. */
+  /**
+   * Returns the leaders, replicas and ISR of the named topics, or of all topics by default.
+   *
+   * @throws {ServerError} UNKNOWN_TOPIC_OR_PARTITION if a topic does not exist.
+   */
   describeTopics(names: readonly string[] | null = null): Promise<TopicInfo[]> {
     return topics.describeTopics(this.#cluster, names)
   }
 
-  /** Creates topics and waits until their partitions have leaders. Existing topics are left as they are, unless `mustBeNew`. */
+  /**
+   * Creates topics and waits until their partitions have leaders. Existing topics are left unchanged.
+   *
+   * @throws {ServerError} TOPIC_ALREADY_EXISTS if a topic exists and `mustBeNew` is set, or
+   *   INVALID_REPLICATION_FACTOR if the cluster has too few brokers.
+   * @example await admin.createTopics([{ name: 'orders', partitions: 6, replicationFactor: 3 }])
+   */
   createTopics(newTopics: readonly topics.NewTopicInput[], options?: topics.CreateOptions): Promise<void> {
     return topics.createTopics(this.#cluster, newTopics, options)
   }
@@ -97,7 +110,13 @@ export class Admin {
     return topics.deleteTopics(this.#cluster, names)
   }
 
-  /** Raises the number of partitions to `totalCount`. Keys may then map to other partitions. `replicas` places the new ones. */
+  /**
+   * Raises a topic's number of partitions to `totalCount`. Existing keys may then map to different
+   * partitions. `replicas` lists the brokers for each new partition.
+   *
+   * @throws {ServerError} INVALID_PARTITIONS if the topic already has at least `totalCount` partitions.
+   * @example await admin.createPartitions('orders', 12)
+   */
   createPartitions(
     topic: string,
     totalCount: number,
@@ -106,7 +125,12 @@ export class Admin {
     return topics.addPartitions(this.#cluster, topic, totalCount, options)
   }
 
-  /** Looks up an offset in each partition. Omits partitions that have none, such as those without records since a timestamp. */
+  /**
+   * Looks up an offset in each partition, such as 'earliest', 'latest', or the first offset at or after a
+   * timestamp. Partitions without a matching offset are omitted.
+   *
+   * @example await admin.listOffsets([{ topic: 'orders', partition: 0 }], Date.now() - 3_600_000)
+   */
   listOffsets(
     partitions: readonly TopicPartition[],
     at: OffsetSpec,
@@ -115,14 +139,23 @@ export class Admin {
     return listOffsets(this.#cluster, partitions, at, options)
   }
 
-  /** Deletes all records before these offsets; −1 stands for the end. Returns the new log start offsets. */
+  /**
+   * Deletes the records before each offset, or all records for −1. Returns the new log start offsets.
+   *
+   * @example await admin.deleteRecords([{ topic: 'orders', partition: 0, offset: 1_000 }])
+   */
   deleteRecords(before: readonly PartitionOffset[]): Promise<PartitionOffset[]> {
     return deleteRecordsBefore(this.#cluster, before)
   }
 
   // Configuration
 
-  /** Returns the configuration of a topic, broker, broker logger or group: all entries, or those with these names. */
+  /**
+   * Returns the configuration of a topic, broker, broker logger or group, optionally filtered by key.
+   *
+   * @example
+   * const [retention] = await admin.describeConfigs({ type: 'topic', name: 'orders' }, ['retention.ms'])
+   */
   describeConfigs(
     resource: configs.ConfigResource,
     names: readonly string[] | null = null,
@@ -139,8 +172,11 @@ export class Admin {
   }
 
   /**
-   * Changes only the given entries, like Java's `incrementalAlterConfigs`; null restores the default. Waits until the brokers report
-   * the new values, unless `awaitsBrokers` is false.
+   * Changes only the given entries, like Java's `incrementalAlterConfigs`; null restores the default. Waits
+   * until the brokers report the new values, unless `awaitsBrokers` is false.
+   *
+   * @throws {ServerError} INVALID_CONFIG if the brokers reject a key or a value.
+   * @example await admin.alterConfigs({ type: 'topic', name: 'orders' }, { 'retention.ms': '86400000' })
    */
   alterConfigs(
     resource: configs.ConfigResource,
@@ -163,14 +199,22 @@ export class Admin {
     return groups.findGroups(this.#cluster, filter)
   }
 
-  /** Describes groups of any type, with their members. A group that does not exist has the state `Dead`. */
+  /**
+   * Describes groups of any type, with their members. A group that does not exist has the state `Dead`.
+   *
+   * @example const [{ state, members }] = await admin.describeConsumerGroups(['billing'])
+   */
   describeConsumerGroups<const Ids extends readonly string[]>(
     groupIds: Ids,
   ): Promise<OneEach<Ids, groups.GroupInfo>> {
     return describeEach(groupIds, id => groups.describeGroup(this.#cluster, id))
   }
 
-  /** Deletes groups of any type, with their offsets. They must have no members. */
+  /**
+   * Deletes groups of any type, together with their committed offsets.
+   *
+   * @throws {ServerError} NON_EMPTY_GROUP if a group has members, or GROUP_ID_NOT_FOUND if it does not exist.
+   */
   async deleteConsumerGroups(groupIds: readonly string[]): Promise<void> {
     checkNames(groupIds, 'group ids')
     for (const id of groupIds) await groups.deleteGroup(this.#cluster, id)
@@ -199,12 +243,20 @@ export class Admin {
     })
   }
 
-  /** Resets the offsets of a group that has no members. */
+  /**
+   * Resets the offsets of a group that has no members.
+   *
+   * @example await admin.alterConsumerGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0 }])
+   */
   alterConsumerGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void> {
     return commitOffsets(this.#cluster, offsets, { groupId })
   }
 
-  /** Deletes committed offsets. No member may be subscribed to their topics. */
+  /**
+   * Deletes a group's committed offsets for the given partitions.
+   *
+   * @throws {PartitionsError} GROUP_SUBSCRIBED_TO_TOPIC if a member is still subscribed to a topic.
+   */
   deleteConsumerGroupOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<void> {
     return groups.deleteOffsets(this.#cluster, groupId, partitions)
   }
@@ -234,7 +286,13 @@ export class Admin {
 
   // Replicas
 
-  /** Starts or cancels reassignments. `listPartitionReassignments` shows those that are still running. */
+  /**
+   * Starts reassignments, without waiting for them to finish. `replicas: null` cancels a reassignment. Use
+   * `listPartitionReassignments` to follow the progress.
+   *
+   * @example
+   * await admin.alterPartitionReassignments([{ topic: 'orders', partition: 0, replicas: [2, 3, 4] }])
+   */
   alterPartitionReassignments(changes: readonly reassignments.PartitionReassignment[]): Promise<void> {
     return reassignments.reassignPartitions(this.#cluster, changes)
   }
@@ -244,8 +302,10 @@ export class Admin {
   }
 
   /**
-   * Elects the preferred leaders of some partitions, or of all, and returns the result for each. With `isUnclean`, elects any replica
-   * where there is no leader; records that it lacks are lost.
+   * Elects the preferred leaders of the given partitions, or of all partitions for null. With `isUnclean`, a
+   * leaderless partition may get an out-of-sync leader, which can lose records.
+   *
+   * @example const failed = (await admin.electLeaders(null)).filter(({ error }) => error !== null)
    */
   electLeaders(
     partitions: readonly TopicPartition[] | null,
@@ -270,6 +330,16 @@ export class Admin {
 
   // Security
 
+  /**
+   * Creates ACLs.
+   *
+   * @throws {ServerError} SECURITY_DISABLED if the brokers have no authorizer.
+   * @example
+   * const resource = { resourceType: 'TOPIC', resourceName: 'orders', patternType: 'LITERAL' } as const
+   * await admin.createAcls([
+   *   { ...resource, principal: 'User:anna', host: '*', operation: 'READ', permissionType: 'ALLOW' },
+   * ])
+   */
   createAcls(bindings: readonly acls.Acl[]): Promise<void> {
     return acls.createAcls(this.#cluster, bindings)
   }
@@ -278,7 +348,11 @@ export class Admin {
     return acls.listAcls(this.#cluster, filter)
   }
 
-  /** Deletes all ACLs that match, and returns them. */
+  /**
+   * Deletes and returns all ACLs that match the filter. An omitted field matches any value.
+   *
+   * @example await admin.deleteAcls({ principal: 'User:anna' })
+   */
   deleteAcls(filter: acls.AclFilter): Promise<acls.Acl[]> {
     return acls.deleteAcls(this.#cluster, filter)
   }
@@ -288,7 +362,11 @@ export class Admin {
     return quotas.listQuotas(this.#cluster, entity)
   }
 
-  /** Sets limits such as `producer_byte_rate`; null removes one. */
+  /**
+   * Sets the quotas of a user, client id or IP address. A null value removes that quota.
+   *
+   * @example await admin.alterClientQuotas({ user: 'anna' }, { producer_byte_rate: 1_000_000 })
+   */
   alterClientQuotas(
     entity: quotas.QuotaEntity,
     limits: Readonly<Record<string, number | null>>,
@@ -362,7 +440,14 @@ export class Admin {
     return transactions.describeProducers(this.#cluster, partitions, options)
   }
 
-  /** Aborts a hanging transaction in one partition, without its coordinator. `describeProducers` shows the producer. */
+  /**
+   * Aborts a hanging transaction in one partition, bypassing the transaction coordinator.
+   *
+   * @example
+   * const producers = await admin.describeProducers([{ topic: 'orders', partition: 0 }])
+   * const hanging = producers.find(({ producerId }) => producerId === 4711)
+   * if (hanging) await admin.abortTransaction({ topic: 'orders', partition: 0 }, hanging)
+   */
   abortTransaction(
     partition: TopicPartition,
     producer: Pick<transactions.ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>,

@@ -43,8 +43,11 @@ const autoCreationMs = 10_000
 const recheckMs = 100
 
 /**
- * A client's view of a cluster. Finds leaders, coordinators and the controller, reconnects when connections break, and retries
- * requests that fail with a temporary error. All other classes of this package use it.
+ * A client's view of a cluster. Finds leaders, coordinators and the controller, reconnects when connections
+ * break, and retries temporary errors. Producers, consumers and admin clients share its connections.
+ *
+ * @throws {KafkaError} From the constructor, if an option is invalid. Connections are opened on first use.
+ * @example await using cluster = new Cluster({ bootstrapServers: 'kafka1:9092,kafka2:9092' })
  */
 export class Cluster implements AsyncDisposable {
   readonly clientId: string
@@ -209,8 +212,11 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Returns a topic with at least one partition. Looks it up if it is not known, or was last described too long ago. Throws ServerError
-   * if it does not exist. With `allowAutoTopicCreation`, brokers that have `auto.create.topics.enable` create it.
+   * Returns a topic's metadata, from the cache if that is recent enough. With `allowAutoTopicCreation`, a
+   * missing topic is created, provided that the brokers have `auto.create.topics.enable` set.
+   *
+   * @throws {ServerError} UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist.
+   * @example const { partitions } = await cluster.topic('orders')
    */
   async topic(name: string, { allowAutoTopicCreation = false } = {}): Promise<TopicInfo> {
     const known = this.#topics.get(name)

@@ -38,11 +38,14 @@ const iterationPollMs = 10_000
 const calling = new AsyncLocalStorage<RecordLoop>()
 
 /**
- * Reads topics as a member of a consumer group. `eachRecord` and `eachBatch` call a function with the records, retry the call
- * when it fails, and commit the processed records.
+ * Reads topics as a member of a consumer group. `eachRecord` and `eachBatch` pass the records to a handler,
+ * retry when the handler fails, and commit the offsets of processed records.
  *
- * With `poll`, the program contains the loop. Calling `poll` again means that the records of the last call are processed. Their
- * offsets are then committed, at intervals and before partitions go to another member.
+ * Alternatively, the application calls `poll` in its own loop. Each call marks the records of the previous
+ * call as processed. Their offsets are committed periodically, and before partitions are revoked.
+ *
+ * @throws {KafkaError} From the constructor, if an option is invalid.
+ * @example await using consumer = new GroupConsumer(cluster, { groupId: 'billing', topics: ['orders'] })
  */
 export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #context: ConsumerContext
@@ -101,11 +104,12 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Calls a function for each record, until `close`. Records of one partition are processed in order, one after another;
-   * several partitions are processed at the same time.
+   * Calls a handler for each record, until the consumer is closed. The records of one partition are processed
+   * in order, and different partitions are processed concurrently.
    *
-   * If the function keeps failing with a record, and there is no topic for dead letters, this rejects with the error. All
-   * records before it are committed, and the consumer has left the group.
+   * @throws {KafkaError} If a record exhausts its retries and `deadLetters` is not set. The handler's error
+   *   is the `cause`. The consumer commits the earlier records and leaves the group.
+   * @example await consumer.eachRecord(({ value }) => save(value), { retries: 3, deadLetters: 'orders-dlq' })
    */
   eachRecord(
     process: (record: ReceivedRecord<K, V>, attempt: Attempt) => unknown,
@@ -115,8 +119,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Like `eachRecord`, but calls the function with all fetched records of a partition, at most `maxRecords`. If it keeps
-   * failing with them, it gets them one by one, so that one bad record does not block the others.
+   * Like `eachRecord`, but passes up to `maxRecords` records of one partition to the handler. If a batch
+   * keeps failing, its records are retried one at a time, so that one bad record does not block the others.
+   *
+   * @example await consumer.eachBatch(records => save(records.map(({ value }) => value)))
    */
   eachBatch(
     process: (records: ReceivedRecord<K, V>[], attempt: BatchAttempt) => unknown,
@@ -168,8 +174,12 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Resolves to the next records, or to an empty array after `timeoutMs`. Rejects with a DamagedRecordsError when it reaches a record
-   * that cannot be read or decoded; `seek` skips it.
+   * Resolves to the next records, or to an empty array after `timeoutMs`.
+   *
+   * @throws {DamagedRecordsError} If a record cannot be read or decoded. To skip the record, `seek` to the
+   *   error's `nextOffset`.
+   * @throws {KafkaError} If `eachRecord`, `eachBatch` or a `for await` loop is using this consumer.
+   * @example for (const { value } of await consumer.poll(1_000)) await save(value)
    */
   async poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]> {
     this.#checkNotIterating()
@@ -189,10 +199,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Yields one record after another, until `close`. A record counts as processed when the loop asks for the next
-   * record. If an error, `break` or `close` comes first, the group reads that record again.
+   * Yields records one at a time, until the consumer is closed. A record counts as processed when the loop
+   * asks for the next record. If the loop ends before that, the record will be delivered again.
    *
-   * @example for await (const { key, value } of consumer) await store(key, value)
+   * @example for await (const { value } of consumer) await save(value)
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<ReceivedRecord<K, V>, void, void> {
     if (this.#loop !== null) throw new KafkaError('this consumer already gives its records to a function')
@@ -285,8 +295,13 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Commits `offsets`, each being that of the next record to read; by default, those of all processed records. The records of the last
-   * `poll` count as processed only with `commits: false`, where this call is the way to say so.
+   * Commits the given offsets, or by default the offsets of all processed records. A committed offset is the
+   * offset of the next record to read. The default includes the records of the latest `poll` only if
+   * automatic commits are disabled (`commits: false`).
+   *
+   * @throws {ServerError} ILLEGAL_GENERATION if a partition now belongs to another member.
+   * @throws {KafkaError} If a partition was never assigned to this consumer, or the consumer is closed.
+   * @example await consumer.commit([{ topic: 'orders', partition: 0, offset: record.offset + 1 }])
    */
   async commit(offsets?: readonly PartitionOffset[]): Promise<void> {
     // Programs pass this method to timers and promises, which add arguments of their own.
@@ -311,7 +326,13 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     return this.#fetcher.lag
   }
 
-  /** Returns records of the last `poll` that were not processed, so that the group reads them again. */
+  /**
+   * Marks records from the latest `poll` as unprocessed, so that they are delivered again.
+   *
+   * @example
+   * const records = await consumer.poll(1_000)
+   * await save(records).catch(() => consumer.giveBack(records))
+   */
   giveBack(records: readonly ReceivedRecord<unknown, unknown>[]): void {
     for (const [, list] of Map.groupBy(records, ({ topic, partition }) => `${topic} ${partition}`)) {
       const { topic, partition } = list[0]!
@@ -326,11 +347,18 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     return this.#context.positions.owned.map(nameOf)
   }
 
-  /** Hands out no more records of these partitions until `resume`; by default of all, including those assigned later. */
+  /**
+   * Stops delivering records from these partitions until `resume` is called. Without an argument, pauses all
+   * partitions, including partitions that are assigned later.
+   *
+   * @throws {KafkaError} If a partition is not assigned to this consumer.
+   * @example consumer.pause([{ topic: 'orders', partition: 0 }])
+   */
   pause(partitions?: readonly TopicPartition[]): void {
     this.#setPaused(partitions, true)
   }
 
+  /** Resumes these partitions after `pause`. Without an argument, resumes all partitions. */
   resume(partitions?: readonly TopicPartition[]): void {
     this.#setPaused(partitions, false)
   }
@@ -341,7 +369,12 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#fetcher.setPaused(partitions?.map(one => positions.assigned(one)) ?? positions.all, isPaused)
   }
 
-  /** Continues at another offset of a partition. `Admin.listOffsets` finds the offset for a time. */
+  /**
+   * Continues reading a partition at the given offset. `Admin.listOffsets` finds the offset for a timestamp.
+   *
+   * @throws {KafkaError} If the partition is not assigned to this consumer.
+   * @example consumer.seek({ topic: 'orders', partition: 0, offset: 42 })
+   */
   seek(position: PartitionOffset): void {
     checkOffset('seek', position)
     this.#fetcher.seek(this.#context.positions.assigned(position), position.offset)

@@ -41,8 +41,14 @@ const readOptionNames: OptionNames<ReadOptions> = {
 const readFromNames: OptionNames<ReadFrom> = { topic: true, last: true, offsets: true }
 
 /**
- * Reads all partitions of some topics without a consumer group, and yields records as they arrive. Survives broker failures, and
- * notices partitions that are added. A record of a typed topic that cannot be decoded ends the loop with a DamagedRecordsError.
+ * Reads all partitions of the given topics without a consumer group, and yields batches of records as they
+ * arrive. The reader survives broker failures, and picks up partitions that are added later.
+ *
+ * @throws {ServerError} UNKNOWN_TOPIC_OR_PARTITION if a topic does not exist when reading starts.
+ * @throws {DamagedRecordsError} If a record cannot be read or decoded.
+ * @example
+ * for await (const records of readTopics(cluster, [{ topic: 'orders', last: 10 }], { untilEnd: true }))
+ *   console.log(records)
  */
 export async function* readTopics<K = Buffer, V = Buffer>(
   cluster: Cluster,

@@ -110,8 +110,14 @@ export interface Schema<T> {
 }
 
 /**
- * JSON, checked by a schema if one is given: `json(z.object({ id: z.string() }))`. Without one, give the type: `json<Order>()`.
- * Equal keys must have equal bytes, so prefer `text` for them.
+ * A format that stores values as JSON. If a schema is given, values are validated when they are read. Prefer
+ * `text` for keys, because equal keys must serialize to equal bytes.
+ *
+ * Deserializing throws a SyntaxError for invalid JSON, and a TypeError if the schema rejects the value.
+ *
+ * @example
+ * const unchecked = json<{ id: string }>()
+ * const validated = json(z.object({ id: z.string() }))
  */
 export function json<T>(schema?: Schema<T>): Format<T> {
   const parse = (buffer: Buffer, start: number, end: number) =>

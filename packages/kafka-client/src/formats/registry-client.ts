@@ -20,7 +20,13 @@ export interface StoredSchema extends SchemaWithReferences {
 
 const timeoutMs = 5_000
 
-/** Asks a registry asynchronously. Formats take `schemaRegistry` instead. */
+/**
+ * An asynchronous client for browsing and changing a schema registry. To serialize records, use
+ * `schemaRegistry` instead.
+ *
+ * @throws {KafkaError} From any method, with `isRetriable` set, if the registry is unavailable.
+ * @example const latest = await new RegistryClient('http://localhost:8081').version('orders-value', 'latest')
+ */
 export class RegistryClient {
   readonly #requests: RegistryRequests
 
@@ -56,14 +62,24 @@ export class RegistryClient {
     return (await this.#ask<{ compatibilityLevel: string }>(path)).compatibilityLevel
   }
 
-  /** Returns the reasons why a schema cannot be the next version of a subject. Empty: it can. */
+  /**
+   * Checks whether a schema can become the next version of a subject. Returns the incompatibilities, or an
+   * empty array if the schema is compatible.
+   *
+   * @example const problems = await registryClient.check('names-value', { schema: '"string"' })
+   */
   async check(subject: string, schema: SchemaWithReferences): Promise<readonly string[]> {
     const path = `/compatibility${versionsOf(subject)}?verbose=true`
     const answer = await this.#ask<{ is_compatible: boolean; messages?: readonly string[] }>(path, schema)
     return answer.is_compatible ? [] : (answer.messages ?? ['it is incompatible'])
   }
 
-  /** Returns the id of a schema of this subject, which is added if it is new. */
+  /**
+   * Registers a schema under a subject, unless it is already registered, and returns the schema's id. Rejects
+   * if the schema is invalid or incompatible.
+   *
+   * @example const id = await registryClient.register('names-value', { schema: '"string"' })
+   */
   async register(subject: string, schema: SchemaWithReferences): Promise<number> {
     return (await this.#ask<{ id: number }>(versionsOf(subject), schema)).id
   }

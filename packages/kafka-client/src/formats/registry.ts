@@ -23,8 +23,11 @@ export interface SchemaRegistry {
 const sessions = new WeakMap<SchemaRegistry, RegistrySession>()
 
 /**
- * A registry with Confluent's HTTP interface, which Vivarium, Karapace, Apicurio and Redpanda offer. `url` may contain a user and a password,
- * and name several instances, separated by commas. Each schema is requested once.
+ * Connects formats to a schema registry with Confluent's HTTP API, such as Vivarium, Karapace, Apicurio or
+ * Redpanda. `url` may include credentials, and may list several instances, separated by commas. Schemas are
+ * cached after the first request.
+ *
+ * @example const registry = schemaRegistry('http://registry1:8081,http://registry2:8081')
  */
 export function schemaRegistry(url: string, options: RegistryOptions = {}): SchemaRegistry {
   const session = new HttpSession(new RegistryRequests(url, options))
@@ -64,7 +67,11 @@ function* done<T>(value: T): Steps<T> {
   return value
 }
 
-/** A registry for tests, which keeps schemas until the process ends. */
+/**
+ * Creates an in-memory schema registry for tests.
+ *
+ * @example const format = avro(schemasInMemory(), 'names-value', 'string')
+ */
 export function schemasInMemory(): SchemaRegistry {
   const schemas: { subject: string; schema: string }[] = []
   return {

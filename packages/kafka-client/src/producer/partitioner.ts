@@ -6,7 +6,11 @@ import { describe } from '../common/checks.ts'
 import { KafkaError } from '../common/errors.ts'
 import type { OutgoingRecord } from '../common/records.ts'
 
-/** The partition for a key, the same as that of Apache's clients. */
+/**
+ * Returns the partition that the default partitioner of Apache's Java client chooses for a key.
+ *
+ * @example const partition = partitionOf(Buffer.from('anna'), 6)
+ */
 export function partitionOf(key: Uint8Array, partitionCount: number): number {
   return (murmur2(key) & 0x7fff_ffff) % partitionCount
 }

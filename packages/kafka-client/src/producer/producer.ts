@@ -65,8 +65,11 @@ class SingleRecords implements Terms {
 }
 
 /**
- * Writes records in batches. Records that are added while a request is unanswered are sent together in the next one. Keeps the
- * order within each partition.
+ * Writes records in batches, and preserves their order within each partition. Records that are added while a
+ * request is in flight are sent together in the next request.
+ *
+ * @throws {KafkaError} From the constructor, if an option is invalid.
+ * @example await using producer = new Producer(cluster, { compression: 'zstd' })
  */
 export class Producer implements AsyncDisposable {
   protected readonly cluster: Cluster
@@ -96,12 +99,27 @@ export class Producer implements AsyncDisposable {
     return this.sender.buffer.bytes
   }
 
-  /** Waits until there is room below `maxBufferedBytes`. A `send` that follows at once is then accepted. */
+  /**
+   * Waits until the producer buffers less than `maxBufferedBytes`. A call to `send` directly afterwards does
+   * not fail with a BufferFullError.
+   *
+   * @example
+   * await producer.ready()
+   * producer.send({ topic: 'orders', value: 'tea' }).catch(console.error)
+   */
   ready(): Promise<void> {
     return this.sender.buffer.ready()
   }
 
-  /** Adds a record to the next batch of its partition. Await `flush` to be sure that it was written. */
+  /**
+   * Adds a record to the next batch of a partition, without creating a promise. Await `flush` to find out
+   * whether the record was written.
+   *
+   * @throws {BufferFullError} If the producer already buffers `maxBufferedBytes`.
+   * @example
+   * producer.add('orders', 0, 'anna', 'tea', Date.now())
+   * await producer.flush()
+   */
   add(
     topic: string,
     partition: number,
@@ -120,10 +138,16 @@ export class Producer implements AsyncDisposable {
   protected accepted = 0
 
   /**
-   * Writes one record or an array of records, and resolves when all are acknowledged. The key chooses the partition, as in Apache's clients. If one of them is
-   * invalid, none is written. The program may change the array, the records and their bytes as soon as this returns; typed
-   * values whose schema must be loaded first, only when it has resolved.
+   * Writes one record or an array of records, and resolves when all records are acknowledged. The key
+   * determines the partition, as in Apache's clients. If any record is invalid, no record is written.
    *
+   * The caller may reuse the array, the records and their buffers as soon as this method returns. Values that
+   * need a schema from a registry must stay unchanged until the promise resolves.
+   *
+   * @throws {BufferFullError} If the producer already buffers `maxBufferedBytes`.
+   * @throws {ServerError} If the brokers reject a record, for example because the topic does not exist.
+   * @throws {KafkaError} If the producer is closed, or `deliveryTimeoutMs` expires. After a timeout, the
+   *   records may still have been written.
    * @example await producer.send({ topic: 'orders', key: 'anna', value: 'tea', headers: { source: 'shop' } })
    */
   send(records: OneOrMany<RecordInput<OutgoingRecord>>): Promise<void>
@@ -133,14 +157,23 @@ export class Producer implements AsyncDisposable {
     return this.#submit(records, new Delivery(records?.length, null))
   }
 
-  /** Like `send`, but resolves to the partition and offset of each record, in their order. */
+  /**
+   * Like `send`, but resolves to the partition and offset of each record, in input order.
+   *
+   * @example const [written] = await producer.produce({ topic: 'orders', value: 'tea' })
+   */
   produce<K = never, V = never>(records: RecordsInput<K, V>): Promise<RecordMetadata[]> {
     const list = normalizeRecords(records as RecordsInput<unknown, unknown>)
     const metadata: RecordMetadata[] = []
     return this.#submit(list, new Delivery(list?.length, metadata)).then(() => metadata)
   }
 
-  /** Like `send`, but resolves to one result for each partition. `compression` replaces that of the producer for these records. */
+  /**
+   * Like `send`, but resolves to one result per partition. `compression` overrides the producer's compression
+   * for these records.
+   *
+   * @example await producer.sendBatch([{ topic: 'orders', value: 'tea' }], { compression: 'gzip' })
+   */
   async sendBatch(
     records: readonly RecordInput<OutgoingRecord>[],
     { compression }: { compression?: Compression } = {},
@@ -320,8 +353,10 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Resolves when all records added so far are acknowledged, including those of calls of `send` that are not awaited. Rejects
-   * with their first error, or with that of a record that `add` has added since the last call.
+   * Resolves when all records that were passed to `send` or `add` so far have been acknowledged.
+   *
+   * @throws {KafkaError} If a pending record fails, or a record from `add` has failed since the previous
+   *   flush.
    */
   async flush(): Promise<void> {
     const problem = await this.placed()
@@ -335,7 +370,13 @@ export class Producer implements AsyncDisposable {
     return results.find(result => result.status === 'rejected')?.reason ?? null
   }
 
-  /** Sends the remaining records, then stops. After `timeoutMs`, it rejects, as do the calls of `send` that are left. */
+  /**
+   * Sends the remaining records, and then stops the producer.
+   *
+   * @throws {KafkaError} If a record fails, or if records are still unacknowledged after `timeoutMs`. Pending
+   *   calls to `send` then reject too.
+   * @example await producer.close({ timeoutMs: 10_000 })
+   */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
     try {

@@ -52,11 +52,17 @@ export function transactionStateOf(producer: TransactionalProducer): Transaction
 }
 
 /**
- * A producer with transactions: consumers see either all of a transaction's records and offsets, or none. Use `transaction`, or
- * end each transaction yourself: it starts with the first record or offset, and ends with `commit` or `abort`. If a record or offset
- * fails, its transaction can only be aborted.
+ * A producer with transactions: `read_committed` consumers see either all of a transaction's records and
+ * offsets, or none.
  *
- * Another producer that starts with the same transactional id takes over. This one is then fenced: all its calls reject.
+ * The simplest way to use it is the `transaction` method. Otherwise, a transaction starts with the first
+ * record or offset, and ends with `commit` or `abort`. If a record or offset fails, the transaction can only
+ * be aborted.
+ *
+ * When another producer starts with the same transactional id, this producer is fenced, and all its calls
+ * reject.
+ *
+ * @example await using transactional = new TransactionalProducer(cluster, { transactionalId: 'billing-1' })
  */
 export class TransactionalProducer extends Producer {
   readonly #transaction: TransactionState
@@ -98,9 +104,17 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Runs `work` in a transaction of its own: commits when it returns, aborts when it throws. Calls wait for each other, so that
-   * concurrent requests can share a producer. A lost response to the commit is resolved; if the brokers stay down, it rejects, and the
-   * transaction may have been committed.
+   * Runs `work` in a new transaction. Commits if `work` returns, and aborts if it throws. Concurrent calls
+   * run one after another, so they can share a producer.
+   *
+   * @throws The error from `work`, after aborting the transaction.
+   * @throws {KafkaError} If calls are nested, or the commit fails. If the commit's response is lost and the
+   *   brokers stay down, the transaction may have been committed despite the error.
+   * @example
+   * await transactional.transaction(async transaction => {
+   *   await transaction.send({ topic: 'debits', key: 'anna', value: '10' })
+   *   await transaction.send({ topic: 'credits', key: 'ben', value: '10' })
+   * })
    */
   async transaction<T>(work: (transaction: Transaction) => T | PromiseLike<T>): Promise<T> {
     if (this.#isInOwnScope) throw new KafkaError('transactions cannot be nested; use the one that is running')
@@ -217,7 +231,15 @@ export class TransactionalProducer extends Producer {
     return sent
   }
 
-  /** Adds consumed offsets to the transaction. With a consumer's `groupMetadata`, brokers refuse them after a rebalance. */
+  /**
+   * Adds consumed offsets to the transaction. Pass the consumer's `groupMetadata` as `member`, so that the
+   * brokers reject the offsets if the group has rebalanced.
+   *
+   * @example
+   * const member = consumer.groupMetadata
+   * if (member === null) throw new Error('the group is rebalancing')
+   * await transactional.sendOffsets([{ topic: 'orders', partition: 0, offset: 42 }], member)
+   */
   sendOffsets(offsets: readonly PartitionOffset[], member: Membership | { groupId: string }): Promise<void> {
     const trespass = this.#trespass()
     if (trespass !== null) return Promise.reject(trespass)
@@ -245,8 +267,10 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Commits the transaction, with the records of all calls of `send` until now, including those that are not awaited. If this
-   * rejects, call `abort`.
+   * Commits the transaction. The transaction includes all records sent so far, even if their `send` calls
+   * have not been awaited.
+   *
+   * @throws {KafkaError} If a record or the commit fails. Call `abort` before starting the next transaction.
    */
   async commit(): Promise<void> {
     this.#refuseInScope('commit')
@@ -298,9 +322,13 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Aborts the transaction and continues with a new producer epoch, so that late records of it are refused. Rejects if the
-   * transaction was in fact committed, because only the answer to `commit` was lost; the next transaction can begin in this
-   * case, too.
+   * Aborts the transaction. The producer continues with a new epoch, so that the brokers reject any delayed
+   * records of the aborted transaction.
+   *
+   * @throws {KafkaError} If the transaction was in fact committed, and only the response to `commit` was
+   *   lost. The producer can still start the next transaction.
+   * @throws {ServerError} PRODUCER_FENCED or INVALID_PRODUCER_EPOCH if another producer has taken over the
+   *   transactional id.
    */
   async abort(): Promise<void> {
     this.#refuseInScope('abort')

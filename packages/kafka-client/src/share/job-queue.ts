@@ -48,12 +48,15 @@ const leaveGraceMs = 2_000
 const calling = new AsyncLocalStorage<object>()
 
 /**
- * Shares the records of topics with other programs, as jobs: each is given to one free worker at a time, whatever its partition, until
- * one accepts it. Failed jobs are given out again, as often as the brokers' `group.share.delivery.count.limit` (5) allows.
+ * A work queue on top of a share group (KIP-932), which needs Kafka 4.2 or newer.
  *
- * A program takes part while one of its loops runs. Its jobs stay locked for it as long as it works on them.
+ * Each record is a job, and is delivered to one worker at a time, regardless of its partition. A failed job
+ * is redelivered until it reaches the brokers' `group.share.delivery.count.limit` (default: 5).
  *
- * Needs Kafka 4.2 or newer, where queues are called share groups (KIP-932).
+ * The application is a group member while `eachJob` or a `for await` loop is running. A job stays locked for
+ * as long as the application works on it.
+ *
+ * @example await using queue = new JobQueue(cluster, { groupId: 'mailers', topics: ['mails'] })
  */
 export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #cluster: Cluster
@@ -89,8 +92,13 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Calls a function for each job, until `close`. A job is accepted when the function returns or its promise resolves, and given out
-   * again, to any worker, when it fails. A NonRetriableError rejects it.
+   * Calls a handler for each job, until the queue is closed. If the handler succeeds, the job is accepted. If
+   * the handler throws, the job is redelivered to any worker, except that a NonRetriableError rejects the job
+   * for good.
+   *
+   * @throws {RangeError} If `concurrency` is not a positive integer.
+   * @throws {KafkaError} If the queue is already closed, or the brokers do not support share groups.
+   * @example await queue.eachJob(job => save(job.value), { concurrency: 20, deadLetters: 'mails-dlq' })
    */
   async eachJob(process: (job: Job<K, V>) => unknown, options: JobOptions = {}): Promise<void> {
     checkOptionNames(this.#cluster, 'eachJob', options, jobOptionNames)
@@ -140,8 +148,11 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Gives out one job after another. Asking for the next one accepts the last, unless the loop has called its `release` or `reject`.
-   * When an error, `break` or `return` ends the loop, its last job is released. Several loops at the same time are several workers.
+   * Yields jobs one at a time. Asking for the next job accepts the previous job, unless the loop has released
+   * or rejected it. If the loop ends early, its current job is released. Run several loops to process jobs
+   * concurrently.
+   *
+   * @example for await (const job of queue) await save(job.value).catch(() => job.release())
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<Job<K, V>, void, void> {
     const source = this.#enter()

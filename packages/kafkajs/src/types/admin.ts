@@ -31,42 +31,130 @@ export interface Admin extends Instrumented<AdminEvents> {
   }>
 
   listTopics(): Promise<string[]>
-  /** Resolves to false if one of the topics exists. The others are still created. */
+  /**
+   * Creates topics. Resolves to false if any topic already exists; the remaining topics are still created.
+   *
+   * @throws {KafkaJSAggregateError} If the brokers reject a topic for any other reason.
+   * @example await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 6 }] })
+   */
   createTopics(
     options: { topics: ITopicConfig[]; validateOnly?: boolean; waitForLeaders?: boolean } & Timeout,
   ): Promise<boolean>
+  /**
+   * Deletes topics. Rejects if any topic does not exist; the remaining topics are still deleted.
+   *
+   * @example await admin.deleteTopics({ topics: ['orders'] })
+   */
   deleteTopics(options: { topics: string[] } & Timeout): Promise<void>
-  /** Resolves to undefined, although kafkajs declares a boolean. */
+  /**
+   * Raises the total number of partitions to `count`. Resolves to undefined, although kafkajs declares a
+   * boolean.
+   *
+   * @example await admin.createPartitions({ topicPartitions: [{ topic: 'orders', count: 12 }] })
+   */
   createPartitions(
     options: { topicPartitions: ITopicPartitionConfig[]; validateOnly?: boolean } & Timeout,
   ): Promise<boolean>
   fetchTopicMetadata(options?: { topics: string[] }): Promise<{ topics: ITopicMetadata[] }>
   fetchTopicOffsets(topic: string): Promise<(SeekEntry & { high: string; low: string })[]>
+  /**
+   * Returns each partition's first offset at or after a timestamp.
+   *
+   * @example const partitions = await admin.fetchTopicOffsetsByTimestamp('orders', Date.now() - 3_600_000)
+   */
   fetchTopicOffsetsByTimestamp(topic: string, timestamp?: number): Promise<SeekEntry[]>
+  /**
+   * Deletes the messages before the given offsets.
+   *
+   * @example
+   * await admin.deleteTopicRecords({ topic: 'orders', partitions: [{ partition: 0, offset: '42' }] })
+   */
   deleteTopicRecords(options: { topic: string; partitions: SeekEntry[] }): Promise<void>
 
   listGroups(): Promise<{ groups: GroupOverview[] }>
   describeGroups(groupIds: string[]): Promise<GroupDescriptions>
+  /**
+   * Deletes groups, together with their committed offsets.
+   *
+   * @throws {KafkaJSDeleteGroupsError} If a group cannot be deleted, for example because it has members.
+   */
   deleteGroups(groupIds: string[]): Promise<DeleteGroupsResult[]>
+  /**
+   * Returns a group's committed offsets. With `resolveOffsets`, the placeholders `'-1'` (latest) and `'-2'`
+   * (earliest) are replaced with real offsets, which are also committed.
+   *
+   * @throws {KafkaJSNonRetriableError} If resolved offsets must be committed while the group has members.
+   * @example const offsets = await admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] })
+   */
   fetchOffsets(options: {
     groupId: string
     topics?: string[]
     resolveOffsets?: boolean
   }): Promise<{ topic: string; partitions: FetchOffsetsPartition[] }[]>
+  /**
+   * Sets a group's committed offsets for one topic.
+   *
+   * @throws {KafkaJSNonRetriableError} If the group has running members.
+   * @example
+   * const partitions = [{ partition: 0, offset: '42' }]
+   * await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions })
+   */
   setOffsets(options: { groupId: string; topic: string; partitions: SeekEntry[] }): Promise<void>
+  /**
+   * Resets a group's offsets for one topic to the latest offsets, or to the earliest offsets if `earliest` is
+   * set.
+   *
+   * @throws {KafkaJSNonRetriableError} If the group has running members.
+   * @example await admin.resetOffsets({ groupId: 'billing', topic: 'orders', earliest: true })
+   */
   resetOffsets(options: { groupId: string; topic: string; earliest?: boolean }): Promise<void>
 
+  /**
+   * Returns the configuration of topics or brokers.
+   *
+   * @example
+   * await admin.describeConfigs({ resources: [{ type: ConfigResourceTypes.TOPIC, name: 'orders' }] })
+   */
   describeConfigs(options: {
     resources: ResourceConfigQuery[]
     includeSynonyms?: boolean
   }): Promise<DescribeConfigResponse>
-  /** Replaces the whole configuration of each resource: entries that are left out return to their defaults. */
+  /**
+   * Replaces the whole configuration of each resource: entries that are left out return to their defaults.
+   *
+   * @example
+   * const orders = { type: ConfigResourceTypes.TOPIC, name: 'orders' }
+   * const configEntries = [{ name: 'retention.ms', value: '86400000' }]
+   * await admin.alterConfigs({ resources: [{ ...orders, configEntries }] })
+   */
   alterConfigs(options: { resources: IResourceConfig[]; validateOnly?: boolean }): Promise<Untyped>
 
+  /**
+   * Creates ACLs.
+   *
+   * @example
+   * const entry = {
+   *   resourceType: AclResourceTypes.TOPIC,
+   *   resourceName: 'orders',
+   *   resourcePatternType: ResourcePatternTypes.LITERAL,
+   *   principal: 'User:anna',
+   *   host: '*',
+   *   operation: AclOperationTypes.READ,
+   *   permissionType: AclPermissionTypes.ALLOW,
+   * }
+   * await admin.createAcls({ acl: [entry] })
+   */
   createAcls(options: { acl: AclEntry[] }): Promise<boolean>
   describeAcls(filter: AclFilter): Promise<DescribeAclResponse>
   deleteAcls(options: { filters: AclFilter[] }): Promise<DeleteAclResponse>
 
+  /**
+   * Starts partition reassignments, without waiting for them to finish.
+   *
+   * @example
+   * const partitionAssignment = [{ partition: 0, replicas: [2, 3, 4] }]
+   * await admin.alterPartitionReassignments({ topics: [{ topic: 'orders', partitionAssignment }] })
+   */
   alterPartitionReassignments(options: { topics: PartitionReassignment[] } & Timeout): Promise<void>
   listPartitionReassignments(
     options: { topics?: TopicPartitions[] } & Timeout,

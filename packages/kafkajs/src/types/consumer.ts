@@ -37,15 +37,51 @@ export interface ConsumerConfig {
 export interface Consumer extends Instrumented<ConsumerEvents> {
   connect(): Promise<void>
   disconnect(): Promise<void>
-  /** Call it before `run`. A pattern matches the topics that exist now. */
+  /**
+   * Subscribes to topics. A pattern matches only the topics that exist at the time of this call.
+   *
+   * @throws {KafkaJSNonRetriableError} If the consumer is already running.
+   * @example await consumer.subscribe({ topics: ['orders', /^returns-/], fromBeginning: true })
+   */
   subscribe(subscription: ConsumerSubscribeTopics | ConsumerSubscribeTopic): Promise<void>
-  /** Resolves when the consumer has joined its group. Failures arrive as the event `CRASH`. */
+  /**
+   * Starts consuming, and resolves when the consumer has joined its group. Failures are reported through the
+   * `CRASH` event.
+   *
+   * @example
+   * consumer.on(consumer.events.CRASH, ({ payload }) => console.error(payload.error))
+   * await consumer.run({ eachMessage: async ({ message }) => console.log(message.value?.toString()) })
+   */
   run(config?: ConsumerRunConfig): Promise<void>
   stop(): Promise<void>
+  /**
+   * Commits offsets manually. Each offset is the offset of the next message to read.
+   *
+   * @throws {KafkaJSNonRetriableError} If an argument is invalid, or the consumer is not running.
+   * @example await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '42' }])
+   */
   commitOffsets(offsets: TopicPartitionOffsetAndMetadata[]): Promise<void>
-  /** The offset `-1` is the latest, and `-2` the earliest. */
+  /**
+   * Continues reading a partition at the given offset. `'-1'` means the latest offset, and `'-2'` means the
+   * earliest offset.
+   *
+   * @throws {KafkaJSNonRetriableError} If an argument is invalid, or the consumer is not running.
+   * @example consumer.seek({ topic: 'orders', partition: 0, offset: '42' })
+   */
   seek(position: TopicPartitionOffset): void
+  /**
+   * Pauses the given partitions. An entry without `partitions` pauses the whole topic.
+   *
+   * @throws {KafkaJSNonRetriableError} If an argument is invalid, or the consumer is not running.
+   * @example consumer.pause([{ topic: 'orders', partitions: [0, 1] }])
+   */
   pause(topics: PausedTopic[]): void
+  /**
+   * Resumes paused topics or partitions.
+   *
+   * @throws {KafkaJSNonRetriableError} If an argument is invalid, or the consumer is not running.
+   * @example consumer.resume([{ topic: 'orders' }])
+   */
   resume(topics: PausedTopic[]): void
   paused(): TopicPartitions[]
   describeGroup(): Promise<GroupDescription>

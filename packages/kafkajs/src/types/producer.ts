@@ -51,7 +51,18 @@ export type RecordMetadata = { topicName: string; partition: number; errorCode: 
 >
 
 export interface Sender {
+  /**
+   * Sends messages to one topic, and resolves to one result per partition.
+   *
+   * @throws {KafkaJSError} If the producer is disconnected, a message is invalid, or the write fails.
+   * @example await producer.send({ topic: 'orders', messages: [{ key: 'anna', value: 'tea' }] })
+   */
   send(record: ProducerRecord): Promise<RecordMetadata[]>
+  /**
+   * Like `send`, but can write to several topics in one call.
+   *
+   * @example await producer.sendBatch({ topicMessages: [{ topic: 'orders', messages: [{ value: 'tea' }] }] })
+   */
   sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]>
 }
 
@@ -59,14 +70,46 @@ export interface Producer extends Sender, Instrumented<ProducerEvents> {
   connect(): Promise<void>
   /** Waits for sends that are under way, at most for `requestTimeout`. */
   disconnect(): Promise<void>
+  /**
+   * Begins a transaction.
+   *
+   * @throws {KafkaJSNonRetriableError} If the producer has no `transactionalId`, or its previous transaction
+   *   is still open.
+   * @example
+   * const transaction = await producer.transaction()
+   * try {
+   *   await transaction.send({ topic: 'orders', messages: [{ value: 'tea' }] })
+   *   await transaction.commit()
+   * } catch (error) {
+   *   await transaction.abort()
+   *   throw error
+   * }
+   */
   transaction(): Promise<Transaction>
   isIdempotent(): boolean
   logger(): Logger
 }
 
 export interface Transaction extends Sender {
+  /**
+   * Adds a group's offsets to the transaction. Each offset is the offset of the next message to read.
+   *
+   * @example
+   * const topics = [{ topic: 'orders', partitions: [{ partition: 0, offset: '42' }] }]
+   * await transaction.sendOffsets({ consumerGroupId: 'billing', topics })
+   */
   sendOffsets(offsets: Offsets & { consumerGroupId: string }): Promise<void>
+  /**
+   * Commits the transaction. If the commit fails, call `abort` before beginning the next transaction.
+   *
+   * @throws {KafkaJSNonRetriableError} If the transaction has already ended.
+   */
   commit(): Promise<void>
+  /**
+   * Aborts the transaction.
+   *
+   * @throws {KafkaJSNonRetriableError} If the transaction has already ended.
+   */
   abort(): Promise<void>
   isActive(): boolean
 }

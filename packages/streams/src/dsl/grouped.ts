@@ -40,30 +40,60 @@ export class Grouped<K, V> {
     this.flow = flow
   }
 
-  /** Counts the records of each key. */
+  /**
+   * Counts the records of each key.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example orders.groupByKey().count('order-counts')
+   */
   count(name: string): Table<K, number, never> {
     checkArguments('count', { name })
     return this.#aggregate(name, counting, int64)
   }
 
-  /** Combines each new record of a key with the aggregate so far. `combine` must not mutate its arguments. */
+  /**
+   * Combines each new record of a key with the aggregate so far. `combine` must not mutate its arguments.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example orders.groupByKey().reduce('largest', (a, b) => (b.amount > a.amount ? b : a))
+   */
   reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<K, V, never> {
     checkArguments('reduce', { name, combine })
     return this.#aggregate(name, reducing(combine), valueFormat(this.flow) as Format<V>)
   }
 
+  /**
+   * Folds the records of each key into an aggregate, which may have a different type than the records.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example
+   * orders.groupByKey().aggregate('totals', { start: () => 0, add: (sum, order) => sum + order.amount })
+   */
   aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<K, R, never> {
     checkArguments('aggregate', { name }, requiredOf(aggregation))
     return this.#aggregate(name, folding(aggregation), aggregation.value)
   }
 
-  /** Starts an aggregate to which other streams can contribute. */
+  /**
+   * Starts an aggregate to which other streams can contribute.
+   *
+   * @example
+   * orders
+   *   .groupByKey()
+   *   .cogroup({ start: () => 0, add: (balance, order) => balance - order.amount })
+   *   .with(payments.groupByKey(), (balance, payment) => balance + payment.amount)
+   *   .aggregate('balances')
+   */
   cogroup<R>(aggregation: Aggregation<K, V, R>): Cogrouped<K, R> {
     checkArguments('cogroup', {}, requiredOf(aggregation))
     return new Cogrouped([{ flow: this.flow, add: aggregation.add }], aggregation)
   }
 
-  /** Aggregates per key and window instead of per key. */
+  /**
+   * Aggregates per key and window instead of per key.
+   *
+   * @example orders.groupByKey().window(tumbling('1h')).count('hourly')
+   */
   window(spec: SessionSpec): SessionGrouped<K, V>
   window(spec: FixedWindowSpec): WindowGrouped<K, V>
   window(spec: SessionSpec | FixedWindowSpec): WindowGrouped<K, V> | SessionGrouped<K, V> {
@@ -86,16 +116,19 @@ export class WindowGrouped<K, V> {
     this.#windows = windows
   }
 
+  /** Counts the records of each key in each window. */
   count(name: string): Table<Windowed<K>, number, never> {
     checkArguments('count', { name })
     return this.#aggregate(name, counting, int64)
   }
 
+  /** Like `Grouped.reduce`, but with a separate result for each window. */
   reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V, never> {
     checkArguments('reduce', { name, combine })
     return this.#aggregate(name, reducing(combine), valueFormat(this.#flow) as Format<V>)
   }
 
+  /** Like `Grouped.aggregate`, but with a separate aggregate for each window. */
   aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<Windowed<K>, R, never> {
     checkArguments('aggregate', { name }, requiredOf(aggregation))
     return this.#aggregate(name, folding(aggregation), aggregation.value)
@@ -116,17 +149,31 @@ export class SessionGrouped<K, V> {
     this.#windows = windows
   }
 
+  /** Counts the records of each key in each session. */
   count(name: string): Table<Windowed<K>, number> {
     checkArguments('count', { name })
     return this.#aggregate(name, { ...counting, merge: (a, b) => (a as number) + (b as number) }, int64)
   }
 
+  /** Like `Grouped.reduce`, but per session. `combine` also combines the results of sessions that merge. */
   reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V> {
     checkArguments('reduce', { name, combine })
     const how = reducing(combine)
     return this.#aggregate(name, { ...how, merge: how.add }, valueFormat(this.#flow) as Format<V>)
   }
 
+  /**
+   * Folds the records of each session into an aggregate. When a record connects two sessions, `merge`
+   * combines their aggregates.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example
+   * orders.groupByKey().window(session('30m')).aggregate('visit-totals', {
+   *   start: () => 0,
+   *   add: (sum, order) => sum + order.amount,
+   *   merge: (a, b) => a + b,
+   * })
+   */
   aggregate<R>(name: string, aggregation: SessionAggregation<K, V, R>): Table<Windowed<K>, R> {
     checkArguments('aggregate', { name }, { ...requiredOf(aggregation), merge: aggregation?.merge })
     const merge = aggregation.merge as Folding['merge'] & {}
@@ -146,17 +193,39 @@ export class GroupedTable<K, V> {
     this.#flow = flow
   }
 
+  /** Counts the rows in each group. The count decreases when a row is deleted or moves to another group. */
   count(name: string): Table<K, number, never> {
     checkArguments('count', { name })
     return this.#aggregate(name, { ...counting, subtract: result => (result as number) - 1 }, int64)
   }
 
+  /**
+   * Aggregates the rows of each group. When a row changes, `subtract` removes its old value from the
+   * aggregate, and `add` adds its new value.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example
+   * customers.groupBy(row => [row.country, row.credit]).aggregate('credit', {
+   *   start: () => 0,
+   *   add: (sum, credit) => sum + credit,
+   *   subtract: (sum, credit) => sum - credit,
+   * })
+   */
   aggregate<R>(name: string, aggregation: TableAggregation<K, V, R>): Table<K, R, never> {
     checkArguments('aggregate', { name }, { ...requiredOf(aggregation), subtract: aggregation?.subtract })
     const subtract = aggregation.subtract as Folding['subtract'] & {}
     return this.#aggregate(name, { ...folding(aggregation), subtract }, aggregation.value)
   }
 
+  /**
+   * Like `aggregate`, but starts with the value of the group's first row.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example
+   * customers
+   *   .groupBy(row => [row.country, row.credit])
+   *   .reduce('credit', { add: (sum, credit) => sum + credit, subtract: (sum, credit) => sum - credit })
+   */
   reduce(
     name: string,
     combine: { add: (result: V, value: V, key: K) => V; subtract: (result: V, value: V, key: K) => V },

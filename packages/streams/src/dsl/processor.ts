@@ -21,12 +21,20 @@ export interface ProcessorOptions<K, V, K2, W, S extends AnyStores> {
   key?: Format<K2>
 }
 
-/** Declares a key-value store for processors. */
+/**
+ * Declares a key-value store for processors.
+ *
+ * @example const stores = { counts: store(text, int64) }
+ */
 export function store<K, V>(key: Format<K>, value: Format<V>): StoreFormats<K, V> {
   return { key, value }
 }
 
-/** Declares a window store for processors, which keeps timestamped values per key for a retention period. */
+/**
+ * Declares a window store for processors, which keeps timestamped values per key for a retention period.
+ *
+ * @example const stores = { recent: windowStore(text, json<Order>(), { keep: '1h' }) }
+ */
 export function windowStore<K, V>(
   key: Format<K>,
   value: Format<V>,

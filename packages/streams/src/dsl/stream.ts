@@ -26,8 +26,11 @@ export interface Within {
 }
 
 /**
- * A join window for records at most `difference` apart. With `before` and `after`, it runs from `before` earlier than the
- * left record to `after` later.
+ * A join window for records whose timestamps are at most `difference` apart. `before` and `after` set
+ * separate limits for how much earlier or later than the left record the right record may be.
+ *
+ * @throws {RangeError} If a duration is invalid.
+ * @example const followingHour = within('1h', { before: 0, grace: '1m' })
  */
 export function within(
   difference: Duration,
@@ -43,7 +46,12 @@ type Test<K, V> = (value: V, key: K, record: RecordInfo) => boolean
 // biome-ignore lint/suspicious/noExplicitAny: the test takes more than its value.
 type Passing<T, V> = T extends (value: any, ...rest: any[]) => value is infer W ? W : V
 
-/** A sequence of records, each an independent event. */
+/**
+ * A sequence of records, each of which is an independent event.
+ *
+ * @throws {TypeError} From any method, if an argument is missing or has the wrong type. A step's `name` must
+ *   be unique in the application, and valid as part of a topic name.
+ */
 export class Stream<K, V> {
   /** For use by downstream steps. */
   readonly flow: Flow
@@ -53,6 +61,11 @@ export class Stream<K, V> {
     this.flow = flow
   }
 
+  /**
+   * Keeps the records for which `test` returns true.
+   *
+   * @example orders.filter(order => order.amount > 100)
+   */
   filter<W extends V>(test: (value: V, key: K, record: RecordInfo) => value is W): Stream<K, W>
   filter(test: Test<K, V>): Stream<K, V>
   filter(test: Test<K, V>): Stream<K, V> {
@@ -60,14 +73,22 @@ export class Stream<K, V> {
     return this.#then(steps.filter(test))
   }
 
+  /**
+   * Transforms the value of each record, and keeps its key.
+   *
+   * @example orders.mapValues(order => order.amount)
+   */
   mapValues<W>(change: (value: V, key: K, record: RecordInfo) => W): Stream<K, W> {
     checkArguments('mapValues', { change })
     return this.#then(steps.mapValues(change), { value: null })
   }
 
   /**
-   * Replaces each value with the result of an asynchronous call, for example to a database. Calls with the same key run
-   * sequentially, others concurrently, and results are forwarded in record order. After a failure a call may be repeated.
+   * Replaces each value with the result of an asynchronous call, for example to a database. Calls for the
+   * same key run sequentially, and calls for different keys run concurrently. Results are forwarded in record
+   * order. A call may be repeated after a failure.
+   *
+   * @example orders.mapValuesAsync(order => lookUpPrice(order.product), { concurrency: 20, timeout: '5s' })
    */
   mapValuesAsync<W>(
     change: (value: V, key: K, record: CalledRecord) => Promise<W>,
@@ -77,12 +98,22 @@ export class Stream<K, V> {
     return this.#then(mapValuesAsync(change, limitsOf(options)), { value: null })
   }
 
+  /**
+   * Replaces each record with zero or more records that have the same key.
+   *
+   * @example orders.flatMapValues(order => order.tags)
+   */
   flatMapValues<W>(change: (value: V, key: K, record: RecordInfo) => Iterable<W>): Stream<K, W> {
     checkArguments('flatMapValues', { change })
     return this.#then(steps.flatMapValues(change), { value: null })
   }
 
-  /** Gives each record a new key and value. Keys that are not strings need a `format` before records are grouped by them. */
+  /**
+   * Gives each record a new key and value. Keys that are not strings need a `format` before records are
+   * grouped by them.
+   *
+   * @example orders.map(order => [order.product, order.amount])
+   */
   map<K2, W>(
     change: (value: V, key: K, record: RecordInfo) => readonly [K2, W],
     format?: Format<K2>,
@@ -91,6 +122,11 @@ export class Stream<K, V> {
     return this.#then(steps.map(change), { value: null, ...rekeyed(format) })
   }
 
+  /**
+   * Replaces each record with zero or more records, given as `[key, value]` pairs.
+   *
+   * @example orders.flatMap(order => order.tags.map(tag => [tag, order.amount] as const))
+   */
   flatMap<K2, W>(
     change: (value: V, key: K, record: RecordInfo) => Iterable<readonly [K2, W]>,
     format?: Format<K2>,
@@ -99,6 +135,11 @@ export class Stream<K, V> {
     return this.#then(steps.flatMap(change), { value: null, ...rekeyed(format) })
   }
 
+  /**
+   * Gives each record a new key. Keys that are not strings need a `format`.
+   *
+   * @example orders.keyBy(order => order.product)
+   */
   keyBy(select: (value: V, key: K, record: RecordInfo) => string): Stream<string, V>
   keyBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format: Format<K2>): Stream<K2, V>
   keyBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format?: Format<K2>): Stream<K2, V> {
@@ -107,14 +148,22 @@ export class Stream<K, V> {
   }
 
   /**
-   * Calls a function for each record. After a failure, it may be called again for the same records. If it is asynchronous, later steps
-   * do not wait for it, but the commit does. After a minute, the record counts as failed.
+   * Calls `action` for each record, possibly more than once after a failure. If `action` returns a promise,
+   * later steps continue immediately, but the commit waits for the promise. The record counts as failed if
+   * the promise takes more than a minute.
+   *
+   * @example orders.peek((order, key) => console.log(key, order))
    */
   peek(action: (value: V, key: K, record: RecordInfo) => void): Stream<K, V> {
     checkArguments('peek', { action })
     return this.#then(peek(action))
   }
 
+  /**
+   * Combines the records of this stream and other streams into one stream.
+   *
+   * @example const events = orders.merge(payments)
+   */
   merge<W>(...others: readonly Stream<K, W>[]): Stream<K, V | W> {
     for (const stream of others) checkArguments('merge', { stream })
     const { builder, value } = this.flow
@@ -133,8 +182,11 @@ export class Stream<K, V> {
   }
 
   /**
-   * Splits the stream into one branch per predicate. A record goes to the first branch that matches, and is dropped if none
-   * does.
+   * Splits the stream into one branch per predicate. A record goes to the first branch that matches, and is
+   * dropped if none does.
+   *
+   * @example
+   * const { large, small } = orders.branch({ large: order => order.amount > 100, small: () => true })
    */
   branch<T extends Readonly<Record<string, Test<K, V>>>>(
     tests: T,
@@ -156,8 +208,11 @@ export class Stream<K, V> {
   }
 
   /**
-   * Writes to a topic, which must exist. In a compacted topic, a null value deletes the key. By default, records keep the
-   * timestamp and headers of the input record and go to the partition of their key; `options` can change that.
+   * Writes to a topic, which must exist. In a compacted topic, a null value deletes the key. By default,
+   * records keep the timestamp and headers of the input record and go to the partition of their key;
+   * `options` can change that.
+   *
+   * @example orders.mapValues(order => order.amount).to(topic('amounts', { value: float64 }))
    */
   to(topic: WritableTopic<K, Exclude<V, null>>, options: steps.SinkOptions<K, V> = {}): void {
     checkArguments('to', { topic })
@@ -166,7 +221,11 @@ export class Stream<K, V> {
     this.flow.builder.add(operator, [this.flow.node], { sink: topic.name })
   }
 
-  /** Writes each record to the topic that `choose` returns. All topics have the same formats. */
+  /**
+   * Writes each record to the topic that `choose` returns. All topics have the same formats.
+   *
+   * @example orders.toChosen(order => `sales-${order.product}`, { key: text, value: json<Order>() })
+   */
   toChosen(
     choose: (value: V, key: K, record: RecordInfo) => string,
     formats: { key: WriteFormat<K>; value: WriteFormat<Exclude<V, null>> },
@@ -176,7 +235,12 @@ export class Stream<K, V> {
     this.flow.builder.add(steps.sink(choose, key, value), [this.flow.node], { sink: null })
   }
 
-  /** Turns the stream into a table, in which each record is the new value of its key. `history`: as for `App.table`. */
+  /**
+   * Turns the stream into a table, in which each record replaces the value of its key. The `history` option
+   * makes the table versioned, as in `App.table`.
+   *
+   * @example const latestOrders = orders.toTable('latest-orders')
+   */
   toTable(name: string, { history }: TableOptions = {}): Table<K, Exclude<V, null>> {
     checkArguments('toTable', { name })
     const { builder } = this.flow
@@ -191,11 +255,20 @@ export class Stream<K, V> {
     return new Table({ ...flow, node, value: spec.value }, spec)
   }
 
+  /**
+   * Groups the records by their current key, for an aggregation.
+   *
+   * @example orders.groupByKey().count('orders-per-customer')
+   */
   groupByKey(): Grouped<K, V> {
     return new Grouped(this.flow)
   }
 
-  /** Groups by a new key. Keys that are not strings need a format. */
+  /**
+   * Groups by a new key. Keys that are not strings need a format.
+   *
+   * @example orders.groupBy(order => order.product).count('orders-per-product')
+   */
   groupBy(select: (value: V, key: K, record: RecordInfo) => string): Grouped<string, V>
   groupBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format: Format<K2>): Grouped<K2, V>
   groupBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format?: Format<K2>): Grouped<K2, V> {
@@ -204,8 +277,10 @@ export class Stream<K, V> {
   }
 
   /**
-   * Repartitions the records by key through an internal topic, to get more partitions or to share one repartition topic
-   * between several groupings.
+   * Repartitions the records by key through an internal topic, to get more partitions or to share one
+   * repartition topic between several groupings.
+   *
+   * @example orders.keyBy(order => order.product).repartition('by-product', { partitions: 12 })
    */
   repartition(name: string, options: { partitions?: number } = {}): Stream<K, V> {
     checkArguments('repartition', { name })
@@ -216,8 +291,13 @@ export class Stream<K, V> {
   }
 
   /**
-   * Inner join: joins each record with the current row of a table or global table, or with the records of another stream within
-   * a join window.
+   * Inner join: joins each record with the current row of a table or global table, or with the records of
+   * another stream within a join window.
+   *
+   * @example
+   * orders.join('with-customer', customers, (order, customer) => ({ order, customer }))
+   * orders.join('with-price', prices, order => order.product, (order, price) => order.amount * price)
+   * orders.join('with-payment', payments, within('1h'), (order, payment) => ({ order, payment }))
    */
   join<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W, key: K) => R): Stream<K, R>
   join<F, W, R>(
@@ -236,7 +316,11 @@ export class Stream<K, V> {
     return this.#join('inner', name, other, how)
   }
 
-  /** Left join: like `join`, but also emits records without a match, with null for the other side. */
+  /**
+   * Left join: like `join`, but also emits records without a match, with null for the other side.
+   *
+   * @example orders.leftJoin('with-name', customers, (order, customer) => ({ order, name: customer?.name }))
+   */
   leftJoin<W, R>(
     name: string,
     table: Table<K, W>,
@@ -258,7 +342,12 @@ export class Stream<K, V> {
     return this.#join('left', name, other, how)
   }
 
-  /** Outer join: emits the records of both streams, with null for the other side if no match arrives within the window. */
+  /**
+   * Outer join: emits the records of both streams, with null for the other side if no match arrives within
+   * the window.
+   *
+   * @example orders.outerJoin('matched', payments, within('1h'), (order, payment) => ({ order, payment }))
+   */
   outerJoin<W, R>(
     name: string,
     other: Stream<K, W>,
@@ -269,8 +358,18 @@ export class Stream<K, V> {
   }
 
   /**
-   * Adds a custom processor (the Processor API), with state stores and timers. All records of a key are processed by the
-   * same task.
+   * Adds a custom processor (the Processor API), with state stores and timers. All records of a key are
+   * processed by the same task.
+   *
+   * @example
+   * orders.process('first-orders', {
+   *   stores: { seen: store(text, int32) },
+   *   process(order, key, { stores }) {
+   *     if (stores.seen.get(key) !== null) return []
+   *     stores.seen.put(key, 1)
+   *     return [[key, order] as const]
+   *   },
+   * })
    */
   process<K2, W, S extends AnyStores = Record<never, never>>(
     name: string,

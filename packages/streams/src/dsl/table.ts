@@ -51,7 +51,11 @@ export class Table<K, V, Deleted extends null = null> {
     this.store = store
   }
 
-  /** Keeps the rows that satisfy `test`. */
+  /**
+   * Keeps the rows that satisfy `test`.
+   *
+   * @example customers.filter(customer => customer.country === 'FR')
+   */
   filter<W extends V>(test: (value: V, key: K) => value is W): Table<K, W>
   filter(test: (value: V, key: K) => boolean): Table<K, V>
   filter(test: (value: V, key: K) => boolean): Table<K, V> {
@@ -62,12 +66,21 @@ export class Table<K, V, Deleted extends null = null> {
     return filtered
   }
 
+  /**
+   * Transforms the value of each row, and keeps its key.
+   *
+   * @example customers.mapValues(customer => customer.name, text)
+   */
   mapValues<W>(change: (value: V, key: K) => W, format?: Format<W>): Table<K, W, Deleted> {
     checkArguments('mapValues', { change })
     return this.#derive(tableMap(change), (format ?? null) as Format<unknown> | null)
   }
 
-  /** Returns the table's changes as a stream; null for a deleted row. */
+  /**
+   * Returns the table's changes as a stream. A deleted row becomes a record with a null value.
+   *
+   * @example totals.toStream().to(topic('totals', { value: float64 }))
+   */
   toStream(): Stream<K, V | Deleted> {
     return this.flow.builder.create.stream({
       ...this.flow,
@@ -76,9 +89,13 @@ export class Table<K, V, Deleted extends null = null> {
   }
 
   /**
-   * Buffers a row's updates until `limit` has passed in stream time since the first, then emits only the latest. `maxRows`:
-   * when more rows than this are buffered, the oldest are emitted early. `idle`: when input stops for this long, time advances
-   * with the wall clock. For one result per window, use `emit: 'close'` instead.
+   * Limits the rate of updates. After a row changes, its updates are buffered for `limit` of stream time, and
+   * then only the latest value is emitted. For one result per window, use `emit: 'close'` instead.
+   * - `maxRows`: if more rows than this are buffered, the oldest rows are emitted early.
+   * - `idle`: if no input arrives for this long, time advances with the wall clock.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example totals.suppress('throttled-totals', '30s', { maxRows: 10_000 })
    */
   suppress(
     name: string,
@@ -95,7 +112,12 @@ export class Table<K, V, Deleted extends null = null> {
     return new Table({ ...this.flow, node: builder.add(suppress(spec, limits), [node], { name }) }, null)
   }
 
-  /** Groups rows by new keys, to aggregate them. */
+  /**
+   * Groups the rows by a new key, for an aggregation. `select` returns the new key and the value to
+   * aggregate.
+   *
+   * @example customers.groupBy(customer => [customer.country, customer.name]).count('per-country')
+   */
   groupBy<W>(select: (value: V, key: K) => readonly [string, W]): GroupedTable<string, W>
   groupBy<K2, W>(
     select: (value: V, key: K) => readonly [K2, W],
@@ -113,22 +135,40 @@ export class Table<K, V, Deleted extends null = null> {
     return new GroupedTable({ builder: this.flow.builder, node, key, value, isScattered: true })
   }
 
-  /** Inner join: joins the keys that both tables have. */
+  /**
+   * Inner join: joins the keys that both tables have.
+   *
+   * @example customers.join(totals, (customer, total) => ({ ...customer, total }))
+   */
   join<W, R>(other: Table<K, W>, combine: (value: V, other: W, key: K) => R): Table<K, R> {
     return this.#join('inner', other, combine as never)
   }
 
-  /** Left join: joins all rows of this table, with null where the other has no match. */
+  /**
+   * Left join: joins all rows of this table, with null where the other table has no match.
+   *
+   * @example customers.leftJoin(totals, (customer, total) => ({ ...customer, total: total ?? 0 }))
+   */
   leftJoin<W, R>(other: Table<K, W>, combine: (value: V, other: W | null, key: K) => R): Table<K, R> {
     return this.#join('left', other, combine as never)
   }
 
-  /** Outer join: joins all rows of either table, with null for the missing side. */
+  /**
+   * Outer join: joins all rows of either table, with null for the missing side.
+   *
+   * @example customers.outerJoin(totals, (customer, total) => ({ name: customer?.name, total }))
+   */
   outerJoin<W, R>(other: Table<K, W>, combine: (value: V | null, other: W | null, key: K) => R): Table<K, R> {
     return this.#join('outer', other, combine as never)
   }
 
-  /** Foreign-key join: joins each row with the row of another table whose key it contains. */
+  /**
+   * Foreign-key join: `select` extracts a key from each row, and the row is joined with the row of `other`
+   * that has this key.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example customers.foreignJoin('taxed', taxRates, row => row.country, (row, rate) => ({ ...row, rate }))
+   */
   foreignJoin<F, W, R>(
     name: string,
     other: Table<F, W>,
@@ -138,6 +178,12 @@ export class Table<K, V, Deleted extends null = null> {
     return this.#foreignJoin('inner', name, other, select, combine as never)
   }
 
+  /**
+   * Like `foreignJoin`, but also keeps rows without a match, with null for the other side.
+   *
+   * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
+   * @example customers.leftForeignJoin('rates', taxRates, row => row.country, (_row, rate) => rate ?? 0)
+   */
   leftForeignJoin<F, W, R>(
     name: string,
     other: Table<F, W>,

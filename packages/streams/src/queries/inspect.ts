@@ -27,8 +27,11 @@ export interface ApplicationDetails extends ApplicationState {
 const maxAnswerBytes = 4 * 1024 * 1024
 
 /**
- * Describes an application in detail. Brokers know its tasks, their owners, the lag and the dropped records; instances that were started with
- * `queries` report the rest. Returns null for groups that do not belong to an application of this library.
+ * Describes an application in detail. The tasks, their owners, the lag and the dropped records come from the
+ * brokers. Further details come from the instances that were started with `queries`. Returns null if the
+ * group does not belong to an application of this library.
+ *
+ * @example const tasks = (await inspectApplication(cluster, 'shop'))?.tasks
  */
 export async function inspectApplication(
   cluster: Cluster,

@@ -25,8 +25,10 @@ export interface ApplicationState {
 }
 
 /**
- * Asks the brokers for the instances of an application. Returns null for groups that do not belong to an application of this
- * library.
+ * Asks the brokers for the instances of an application. Returns null for groups that do not belong to an
+ * application of this library.
+ *
+ * @example const instances = (await describeApplication(cluster, 'shop'))?.instances
  */
 export async function describeApplication(cluster: Cluster, id: string): Promise<ApplicationState | null> {
   return (await describeGroupOf(cluster, id))?.state ?? null

@@ -28,12 +28,26 @@ export interface Entry<K, V> {
 /** Reads a table of a running application from all its instances. */
 export interface RemoteTable<K, V> {
   /**
-   * Returns the current value. In a windowed table, this is the value of the newest window, or of the one that contains `atMs`.
+   * Returns the current value of a key, or null. For a windowed table, returns the value of the newest
+   * window, or of the window that contains `atMs`.
+   *
+   * @throws {KafkaError} If the instance that owns the key has no query server, or stays unavailable.
+   * @example const total = await running.table(totals).get('anna')
    */
   get(key: PlainKey<K>, options?: { atMs?: number }): Promise<V | null>
-  /** All entries, or those of one key, which can have several in windowed tables. */
+  /**
+   * Returns the entries of one key, or of all keys. In a windowed table, a key has one entry per window.
+   *
+   * @throws {KafkaError} If a queried instance has no query server, or stays unavailable.
+   * @example const entries = await running.table(totals).entries(undefined, { limit: 100 })
+   */
   entries(key?: PlainKey<K>, range?: ReadRange): Promise<Entry<K, V>[]>
-  /** Yields every change from now on, with null for deleted entries. Changes of one key between two commits are combined. */
+  /**
+   * Yields every change from now on, with null for deleted entries. Changes of one key between two commits
+   * are combined.
+   *
+   * @example for await (const { key, value } of running.table(totals).changes()) console.log(key, value)
+   */
   changes(signal?: AbortSignal): AsyncIterable<Entry<K, V | null>>
 }
 

@@ -18,7 +18,13 @@ export interface Running extends AsyncDisposable {
   readonly status: TaskStatus
   /** Address of this process's query server; null without `queries`. */
   readonly address: string | null
-  /** Reads a table of the application from all instances. All must have been started with `queries`. */
+  /**
+   * Returns a handle that queries a table across all instances. Every instance must have been started with
+   * the `queries` option.
+   *
+   * @throws {TypeError} If the table is not materialized.
+   * @example const total = await running.table(totals).get('anna')
+   */
   table<K, V>(table: Table<K, V>): RemoteTable<K, V>
   /** Stops processing in this process until `resume` is called. It keeps its tasks and their state. */
   pause(): void

@@ -8,17 +8,22 @@ import { catchUp, ensure } from './znodes.ts'
 /**
  * Makes clients wait at `awaitBarrier` until `removeBarrier` is called.
  *
- *     await setBarrier(zk, '/barriers/migration')
- *     await migrate()
- *     await removeBarrier(zk, '/barriers/migration')
- *
  * Compatible with Curator's `DistributedBarrier`.
+ *
+ * @example
+ * await setBarrier(zk, '/barriers/migration')
+ * await migrate()
+ * await removeBarrier(zk, '/barriers/migration')
  */
 export function setBarrier(zk: ZooKeeper, path: string): Promise<void> {
   return ensure(zk, path, 'persistent')
 }
 
-/** Lets the waiting clients pass. Does nothing if there is no barrier. */
+/**
+ * Removes a barrier, which lets the waiting clients pass. Does nothing if the barrier is not set.
+ *
+ * @example await removeBarrier(zk, '/barriers/migration')
+ */
 export async function removeBarrier(zk: ZooKeeper, path: string): Promise<void> {
   let czxid: bigint | undefined
   await persist(zk, async () => {
@@ -32,9 +37,11 @@ export async function removeBarrier(zk: ZooKeeper, path: string): Promise<void> 
 }
 
 /**
- * Returns when there is no barrier. Rejects if the client is closed first.
+ * Waits until the barrier is removed. Returns immediately if the barrier is not set.
  *
- *     await awaitBarrier(zk, '/barriers/migration', { timeoutMs: 60_000 })
+ * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
+ * @throws {ZooKeeperError} SESSIONEXPIRED if the client is closed during the wait.
+ * @example await awaitBarrier(zk, '/barriers/migration', { timeoutMs: 60_000 })
  */
 export function awaitBarrier(zk: ZooKeeper, path: string, options: Deadline = {}): Promise<void> {
   return waitAtBarrier(zk, 'awaitBarrier', path, options, async signal => {

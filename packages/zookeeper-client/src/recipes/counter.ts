@@ -8,13 +8,15 @@ import { inTurnFor } from './turns.ts'
 import { ensureParent } from './znodes.ts'
 
 /**
- * Adds to a counter, exactly once even through a failover, and returns the new value. The counter starts at 0. Rejects
- * with an UnknownOutcomeError, whose code is CONNECTIONLOSS, if the connection breaks during the write and the client is
- * not back within its session timeout.
- *
- *     const invoiceNumber = await addToCounter(zk, '/counters/invoices', 1n)
+ * Adds `amount` to a counter, and returns the new value. A new counter starts at 0. The addition is applied
+ * exactly once, even across a failover.
  *
  * Compatible with Curator's `DistributedAtomicLong`.
+ *
+ * @throws {UnknownOutcomeError} If the connection breaks during the write, and the client cannot find out
+ *   within the session timeout whether the write was applied. The error code is CONNECTIONLOSS.
+ * @throws {TypeError} If `amount` is not a bigint.
+ * @example const invoiceNumber = await addToCounter(zk, '/counters/invoices', 1n)
  */
 export async function addToCounter(zk: ZooKeeper, path: string, amount: bigint): Promise<bigint> {
   if (typeof amount !== 'bigint')
@@ -45,9 +47,10 @@ async function add(zk: ZooKeeper, path: string, amount: bigint): Promise<bigint>
 }
 
 /**
- * Returns the current value.
+ * Returns the current value of a counter, or 0 if the counter does not exist.
  *
- *     console.log(await readCounter(zk, '/counters/invoices'))
+ * @throws {Error} If the znode holds data that is not an 8-byte counter.
+ * @example console.log(await readCounter(zk, '/counters/invoices'))
  */
 export async function readCounter(zk: ZooKeeper, path: string): Promise<bigint> {
   return decode(path, (await read(zk, path))?.data ?? null)

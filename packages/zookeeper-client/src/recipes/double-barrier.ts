@@ -29,16 +29,21 @@ import { catchUp, ensure, namesBelow, untilChanged } from './znodes.ts'
 const readyName = 'ready'
 
 /**
- * Returns when `count` clients have called it, so that they start together. Each client needs a name of its own.
+ * Waits until `count` clients have entered the barrier, so that they all start together. Each client needs a
+ * unique name.
  *
- *     await enterDoubleBarrier(zk, '/barriers/benchmark', 'client-7', 10)
- *     await measure()
- *     await leaveDoubleBarrier(zk, '/barriers/benchmark', 'client-7')
- *
- * A client that stops waiting still counts until it calls `leaveDoubleBarrier`, or its session ends. Rejects with
- * SESSIONEXPIRED if the session has expired and the others may have entered and left meanwhile.
+ * A client that stops waiting still counts as entered until it calls `leaveDoubleBarrier` or its session
+ * ends.
  *
  * Compatible with Curator's `DistributedDoubleBarrier`.
+ *
+ * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
+ * @throws {ZooKeeperError} SESSIONEXPIRED if the session expired during the wait, and the other clients may
+ *   have entered and left in the meantime.
+ * @example
+ * await enterDoubleBarrier(zk, '/barriers/benchmark', 'client-7', 10)
+ * await measure()
+ * await leaveDoubleBarrier(zk, '/barriers/benchmark', 'client-7')
  */
 export async function enterDoubleBarrier(
   zk: ZooKeeper,
@@ -168,10 +173,11 @@ function deletionsBelow({ cversion, numChildren }: Stat): number {
 }
 
 /**
- * Returns when all members have called it, or their sessions have ended. The barrier can then be used again. If the
- * barrier has not opened yet, it only withdraws this member.
+ * Waits until every member has left the barrier or lost its session. The barrier can then be reused. If the
+ * barrier has not opened yet, this function only withdraws the member.
  *
- *     await leaveDoubleBarrier(zk, '/barriers/benchmark', 'client-7')
+ * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
+ * @example await leaveDoubleBarrier(zk, '/barriers/benchmark', 'client-7')
  */
 export async function leaveDoubleBarrier(
   zk: ZooKeeper,

@@ -6,13 +6,14 @@ import { Presence } from './presence.ts'
 import { followChildTexts } from './watched-children.ts'
 
 /**
- * Makes this program a member of a group until it closes the returned `Presence` or its process exits. If
- * another process has this name, as in a rolling update, this process replaces it.
- *
- *     await using membership = await joinGroup(zk, '/groups/workers', 'worker-7', 'idle')
- *     await membership.update('busy')
+ * Makes this process a member of a group until the returned `Presence` is closed or the process exits. If
+ * another process already uses the name, as in a rolling update, this process takes the name over.
  *
  * Compatible with Curator's `GroupMember`.
+ *
+ * @example
+ * await using membership = await joinGroup(zk, '/groups/workers', 'worker-7', 'idle')
+ * await membership.update('busy')
  */
 export async function joinGroup(zk: ZooKeeper, path: string, name: string, data = ''): Promise<Presence> {
   // An empty path is accepted, and means the root znode.
@@ -22,9 +23,9 @@ export async function joinGroup(zk: ZooKeeper, path: string, name: string, data 
 }
 
 /**
- * Yields the members of a group with their data, and again whenever something has changed.
+ * Yields a map from each member's name to its data, now and after each change to the group.
  *
- *     for await (const members of membersOf(zk, '/groups/workers')) console.log([...members.keys()])
+ * @example for await (const members of membersOf(zk, '/groups/workers')) console.log([...members.keys()])
  */
 export function membersOf(
   zk: ZooKeeper,

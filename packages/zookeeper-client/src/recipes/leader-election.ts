@@ -15,12 +15,14 @@ const kind = 'latch-'
 export type Term = Held
 
 /**
- * Takes part in a leader election, and yields a term whenever this candidate wins. Leaving the loop lets the next candidate lead.
- *
- *     for await (const term of leadershipOf(zk, '/elections/billing', 'billing-1'))
- *       while (!term.earlySignal.aborted) await bill({ fencingToken: term.token })
+ * Takes part in a leader election, and yields a term whenever this candidate wins. Leaving the loop lets the
+ * next candidate lead.
  *
  * Compatible with Curator's `LeaderLatch`.
+ *
+ * @example
+ * for await (const term of leadershipOf(zk, '/elections/billing', 'billing-1'))
+ *   while (!term.earlySignal.aborted) await bill({ fencingToken: term.token })
  */
 export async function* leadershipOf(
   zk: ZooKeeper,
@@ -46,9 +48,9 @@ export async function* leadershipOf(
 }
 
 /**
- * The names of all candidates, the leader first.
+ * Returns the names of all candidates in an election, starting with the leader.
  *
- *     const [leader] = await candidatesOf(zk, '/elections/billing')
+ * @example const [leader] = await candidatesOf(zk, '/elections/billing')
  */
 export async function candidatesOf(zk: ZooKeeper, path: string): Promise<string[]> {
   const candidates = await Promise.all(

@@ -5,14 +5,14 @@ import { predecessor } from './queue-nodes.ts'
 const kind = 'lock-'
 
 /**
- * Acquires a distributed exclusive lock. Clients get it in the order of their requests.
- *
- *     {
- *       await using lock = await acquireLock(zk, '/locks/report')
- *       await writeReport({ fencingToken: lock.token, signal: lock.signal })
- *     }
+ * Acquires a distributed exclusive lock. Clients get the lock in the order of their requests.
  *
  * Compatible with Curator's `InterProcessMutex`.
+ *
+ * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
+ * @example
+ * await using lock = await acquireLock(zk, '/locks/report')
+ * await writeReport({ fencingToken: lock.token, signal: lock.signal })
  */
 export function acquireLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
   return acquire(zk, path, kind, options, predecessor(kind))

@@ -10,13 +10,14 @@ import { ensure } from './znodes.ts'
 const itemPrefix = 'qn-'
 
 /**
- * Puts an item at the end of a queue, exactly once even through a failover. Use it for hundreds of items; a Kafka topic is
- * made for millions. Rejects with CONNECTIONLOSS if no server is reachable for a session timeout. If that error is an
- * UnknownOutcomeError, the item may or may not be in the queue.
- *
- *     await addToQueue(zk, '/queues/mails', 'hello')
+ * Appends an item to a queue, exactly once even across a failover. A ZooKeeper queue suits hundreds of items;
+ * use a Kafka topic for larger volumes.
  *
  * Compatible with Curator's `SimpleDistributedQueue`.
+ *
+ * @throws {ZooKeeperError} CONNECTIONLOSS if no server is reachable for a whole session timeout. If the error
+ *   is an UnknownOutcomeError, the item may or may not be in the queue.
+ * @example await addToQueue(zk, '/queues/mails', 'hello')
  */
 export async function addToQueue(zk: ZooKeeper, path: string, item: Buffer | string): Promise<void> {
   // An empty path is accepted, and means the root znode.
@@ -39,14 +40,12 @@ export async function addToQueue(zk: ZooKeeper, path: string, item: Buffer | str
 }
 
 /**
- * Takes items out of a queue, oldest first, and waits for more. Each item goes to one client, even through a failover. If
- * that client crashes before it has processed the item, the item is lost.
+ * Removes and yields the items of a queue, oldest first, and then waits for new items. Each item goes to only
+ * one client, even across a failover. If that client crashes before processing the item, the item is lost.
  *
- *     for await (const item of takeFromQueue(zk, '/queues/mails')) await send(item.toString())
- *
- * Throws an UnknownOutcomeError with the `item` if the client cannot find out whether it or another client
- * took that item. That happens if the connection broke during the deletion, and then the session ended or the
- * signal aborted.
+ * @throws {UnknownOutcomeError} If the connection broke while an item was being removed, and the client
+ *   cannot find out which client got the item. The error's `item` property holds the item.
+ * @example for await (const item of takeFromQueue(zk, '/queues/mails')) console.log(item.toString())
  */
 export async function* takeFromQueue(
   zk: ZooKeeper,

@@ -8,9 +8,10 @@ const writing = '__WRIT__'
 /**
  * Acquires a shared lock: waits until there is no writer. Any number of clients can read at the same time.
  *
- *     await using lock = await acquireReadLock(zk, '/locks/catalogue')
- *
  * Compatible with Curator's `InterProcessReadWriteLock`.
+ *
+ * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
+ * @example await using lock = await acquireReadLock(zk, '/locks/catalogue')
  */
 export function acquireReadLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
   return acquire(zk, path, reading, options, (names, own) => {
@@ -22,7 +23,8 @@ export function acquireReadLock(zk: ZooKeeper, path: string, options: WaitOption
 /**
  * Acquires an exclusive lock: waits until there are no readers and no writer.
  *
- *     await using lock = await acquireWriteLock(zk, '/locks/catalogue')
+ * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
+ * @example await using lock = await acquireWriteLock(zk, '/locks/catalogue')
  */
 export function acquireWriteLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
   return acquire(zk, path, writing, options, predecessor(reading, writing))

@@ -9,9 +9,10 @@ import { removeOwn } from './znodes.ts'
 /**
  * A distributed semaphore: waits for one of `count` leases. All clients must pass the same count.
  *
- *     await using lease = await acquireLease(zk, '/leases/printer', 3)
- *
  * Compatible with Curator's `InterProcessSemaphoreV2`.
+ *
+ * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
+ * @example await using lease = await acquireLease(zk, '/leases/printer', 3)
  */
 export async function acquireLease(
   zk: ZooKeeper,

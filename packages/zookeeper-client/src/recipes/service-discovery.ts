@@ -12,15 +12,19 @@ import { namesBelow, uniqueId } from './znodes.ts'
 const registrationFields = { name: true, id: true, address: true, port: true, payload: true, enabled: true }
 
 /**
- * Service discovery: a directory of services and their addresses.
+ * Service discovery: a directory of services and their addresses. Compatible with Curator's
+ * `ServiceDiscovery`.
  *
- *     const services = new ServiceDirectory(zk, '/services')
- *     await using registration = await services.register({ name: 'billing', address: '10.0.0.7', port: 8080 })
- *     const { address, port } = await services.find('billing', { timeoutMs: 5_000 })
+ * The option `payloadClass` controls how Java applications see an object payload:
+ * - By default, they receive a `Map`.
+ * - With a fully qualified class name, they receive an instance of that class.
+ * - With `null`, no class is stored, so Java may fail to read the payload. Use `null` only if the first
+ *   release of this client must read array payloads.
  *
- * Compatible with Curator's `ServiceDiscovery`. If Java programs read payloads as a class of their own, pass its full name
- * as `payloadClass`. By default, they get an object as a `Map`. With `null`, payloads are stored without a class.
- * Java programs may then fail to read them, but the first release of this client can read lists only in that form.
+ * @example
+ * const services = new ServiceDirectory(zk, '/services')
+ * await using registration = await services.register({ name: 'billing', address: '10.0.0.7', port: 8080 })
+ * const { address, port } = await services.find('billing', { timeoutMs: 5_000 })
  */
 export class ServiceDirectory<Payload = unknown> {
   readonly #zk: ZooKeeper
@@ -40,8 +44,10 @@ export class ServiceDirectory<Payload = unknown> {
 
   /**
    * Registers an instance until the returned `Presence` is closed or this process exits. If another process
-   * has registered this id, as in a rolling update, this process replaces it. With `enabled: false`, clients
-   * do not find the instance.
+   * has registered the same id, as in a rolling update, this process takes the id over. An instance with
+   * `enabled: false` is hidden from clients.
+   *
+   * @example await using entry = await services.register({ name: 'billing', address: '10.0.0.7', port: 80 })
    */
   async register(
     service: Pick<ServiceInstance<Payload>, 'name' | 'address' | 'port'> &
@@ -61,7 +67,12 @@ export class ServiceDirectory<Payload = unknown> {
     return await Presence.create(this.#zk, childPath(parent, id), entry)
   }
 
-  /** Returns one of the enabled instances, chosen at random. Waits until there is one. */
+  /**
+   * Returns a random enabled instance of a service. Waits until an instance is available.
+   *
+   * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
+   * @example const { address, port } = await services.find('billing', { timeoutMs: 5_000 })
+   */
   async find(name: string, options: Deadline = {}): Promise<ServiceInstance<Payload>> {
     const zk = this.#zk
     const limits = { signal: signalOf(zk, 'find', options, deadlineNames), timeoutMs: options.timeoutMs }
@@ -74,9 +85,9 @@ export class ServiceDirectory<Payload = unknown> {
   }
 
   /**
-   * Yields the enabled instances of a service, and again whenever an instance starts, changes or stops.
+   * Yields the enabled instances of a service, now and whenever an instance starts, changes or stops.
    *
-   *     for await (const instances of services.follow('billing')) balancer.use(instances)
+   * @example for await (const instances of services.follow('billing')) console.log(instances)
    */
   async *follow(
     name: string,

@@ -33,9 +33,13 @@ export class ValidatedSetting<T> {
 }
 
 /**
- * Declares a setting whose values a Standard Schema validates. The schema also gives the setting its type.
+ * Declares a setting that is validated by a Standard Schema, such as a zod schema. The schema also determines
+ * the setting's TypeScript type.
  *
- *     SharedConfig.open(zk, '/config/billing', { hosts: setting(z.array(z.string()).min(1), ['localhost']) })
+ * @throws {TypeError} If `schema` is not a Standard Schema.
+ * @example
+ * const hosts = setting(z.array(z.string()).min(1), ['localhost'])
+ * await using config = await SharedConfig.open(zk, '/config/billing', { hosts })
  */
 export function setting<T>(schema: Schema<T>, byDefault: NoInfer<T>): ValidatedSetting<T> {
   if (typeof schema?.['~standard']?.validate !== 'function')

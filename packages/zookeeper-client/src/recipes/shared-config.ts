@@ -18,14 +18,16 @@ import { catchUp, ensureParent } from './znodes.ts'
 type Texts = ReadonlyMap<string, string>
 
 /**
- * Settings that many programs share and that can be changed while they run.
+ * Settings that many applications share, and that can be changed at runtime.
  *
- *     await using config = await SharedConfig.open(zk, '/config/billing', { batchSize: 10, currency: 'EUR' })
- *     config.values.batchSize // always the current one, a number
- *     await config.set({ batchSize: 20, currency: 'USD' }) // no program sees one without the other
+ * Each setting is stored as text in its own znode. Once that znode exists, operators can also change the
+ * setting with `zkCli.sh set /config/billing/batchSize 20`. Java applications can read the settings with
+ * Curator's `SharedValue` or `CuratorCache`.
  *
- * Each setting is a znode that holds its text, so `zkCli.sh set /config/billing/batchSize 20` changes it, too, once it
- * exists. Java programs read settings with Curator's `SharedValue` or `CuratorCache`.
+ * @example
+ * await using config = await SharedConfig.open(zk, '/config/billing', { batchSize: 10, currency: 'EUR' })
+ * console.log(config.values.batchSize) // always the current value
+ * await config.set({ batchSize: 20, currency: 'USD' }) // readers see both changes at once
  */
 export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   readonly #zk: ZooKeeper
@@ -54,8 +56,10 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   }
 
   /**
-   * Reads the settings and keeps them current. Settings without a znode have their defaults, which also determine the
-   * types. Use `setting` to validate values with a schema.
+   * Reads the settings and keeps them up to date. `defaults` determines the type of each setting, and its
+   * value while it has no znode. Use `setting()` to validate values with a schema.
+   *
+   * @example await using config = await SharedConfig.open(zk, '/config/billing', { batchSize: 10 })
    */
   static async open<const D extends Defaults>(
     zk: ZooKeeper,
@@ -126,6 +130,8 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   /**
    * Calls `listener` after each change, until the returned function is called. If the listener throws, the
    * error becomes an uncaught exception.
+   *
+   * @example const stop = config.onChange(({ batchSize }) => console.log(batchSize))
    */
   onChange(listener: (values: SettingsOf<D>) => void): () => void {
     checkListener(listener, 'the listener of onChange')
@@ -134,9 +140,11 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   }
 
   /**
-   * Changes settings for all programs, in one transaction. Together they must fit into one request, which is
-   * 1 MB unless the servers allow more. When the promise resolves, `values` has the new values, unless a
-   * later write has already replaced them.
+   * Changes settings for all applications, in one transaction. The changes must fit into one request, which
+   * is limited to 1 MB by default. When the promise resolves, `values` reflects this write or a later write.
+   *
+   * @throws {TypeError} If the value of an array, an object or a setting with a schema is invalid.
+   * @example await config.set({ batchSize: 20 })
    */
   async set(changes: Partial<SettingsOf<D>>): Promise<void> {
     const texts = this.#encode(changes, 'set')
@@ -145,10 +153,12 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   }
 
   /**
-   * Changes settings only if the settings in `expected` have those values, and returns whether it did. Rejects with an
-   * UnknownOutcomeError if the connection breaks during the write, the session expires, and others write meanwhile.
+   * Applies `changes` only if the current settings match `expected`. Returns true if the changes were
+   * applied.
    *
-   *     await config.compareAndSet({ primary: 'db1' }, { primary: 'db2', epoch: 8 })
+   * @throws {UnknownOutcomeError} If the connection breaks during the write, and the client cannot find out
+   *   afterwards whether the write was applied.
+   * @example await config.compareAndSet({ primary: 'db1' }, { primary: 'db2', epoch: 8 })
    */
   async compareAndSet(expected: Partial<SettingsOf<D>>, changes: Partial<SettingsOf<D>>): Promise<boolean> {
     this.#checkDeclared(expected, 'compareAndSet')
@@ -161,10 +171,13 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   }
 
   /**
-   * Computes changes from the current settings and applies them, unless a setting has changed meanwhile. In that case it
-   * calls `change` again, so that no update is lost.
+   * Calls `change` with the current settings, and applies the changes that it returns. If another client
+   * changes a setting in the meantime, `change` is called again, so that no update is lost.
    *
-   *     await config.update(({ hosts }) => ({ hosts: [...hosts, 'db3'] }))
+   * @throws {TypeError} If `change` is an async function.
+   * @throws {UnknownOutcomeError} If the connection breaks during the write, and the client cannot find out
+   *   afterwards whether the write was applied.
+   * @example await config.update(({ hosts }) => ({ hosts: [...hosts, 'db3'] }))
    */
   async update(change: (values: SettingsOf<D>) => Partial<SettingsOf<D>>): Promise<void> {
     checkListener(change, 'the argument of update')

@@ -35,7 +35,12 @@ export class TreeCache implements AsyncDisposable {
     })
   }
 
-  /** Reads the subtree, which need not exist yet. A `maxDepth` of 0 caches only the znode, and 1 its children, too. */
+  /**
+   * Loads a subtree into a new cache. The subtree need not exist yet. A `maxDepth` of 0 caches only the znode
+   * at `path`, and a `maxDepth` of 1 also caches its children.
+   *
+   * @example await using routes = await TreeCache.open(zk, '/routes', { maxDepth: 2 })
+   */
   static async open(zk: ZooKeeper, path: string, options: { maxDepth?: number } = {}): Promise<TreeCache> {
     checkPath(path)
     warnOfUnknownOptions(zk.runtime.log, 'TreeCache.open', options, { maxDepth: true })
@@ -56,7 +61,11 @@ export class TreeCache implements AsyncDisposable {
     return this.#mirror.get(path)
   }
 
-  /** Returns the children of a znode, sorted by name. */
+  /**
+   * Returns the children of a znode, sorted by name.
+   *
+   * @example for (const [name, { data }] of routes.childrenOf('/routes/eu')) console.log(name, data)
+   */
   childrenOf(path: string): ReadonlyMap<string, Znode> {
     return this.#mirror.childrenOf(path)
   }
@@ -69,6 +78,8 @@ export class TreeCache implements AsyncDisposable {
   /**
    * Calls `listener` after each change, until the returned function is called. If the listener throws, the
    * error becomes an uncaught exception.
+   *
+   * @example const stop = routes.onChange(({ type, path }) => console.log(type, path))
    */
   onChange(listener: (change: TreeChange) => void): () => void {
     checkListener(listener, 'the listener of onChange')
@@ -76,7 +87,14 @@ export class TreeCache implements AsyncDisposable {
     return () => this.#listeners.delete(listener)
   }
 
-  /** Waits until the cache shows all writes that any client has completed before this call. */
+  /**
+   * Waits until the cache shows all writes that any client has completed before this call.
+   *
+   * @example
+   * await zk.setData('/routes/eu', 'closed')
+   * await routes.sync()
+   * console.log(routes.get('/routes/eu')?.data?.toString()) // closed
+   */
   async sync(): Promise<void> {
     await catchUp(this.#zk)
     await this.#reader.current()
