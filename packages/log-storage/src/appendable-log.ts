@@ -27,7 +27,7 @@ export interface LogInternals {
   readonly catalogue: LogCatalogue
   readonly files: LogFiles
   readonly upkeep: WorkQueue
-  /** Changes when the log is moved to another directory. */
+  /** The context of the log's current directory. It is replaced when the log moves to another directory. */
   readonly context: LogContext
   readonly isUsable: boolean
   lacksProducers: boolean
@@ -55,7 +55,11 @@ export class AppendableLog extends ReadableLog {
   cleanedTo = 0
   /** @internal */
   readonly expiredTombstones = new ExpiredTombstones(async () => this.context.saveExpiredOffsets?.())
-  /** @internal The producer state is incomplete until a segment is repaired, so duplicates and open transactions would go unnoticed. */
+  /**
+   * True while the producer state is incomplete because of a damaged segment. Until that segment is repaired,
+   * the log cannot detect duplicate batches or open transactions.
+   * @internal
+   */
   protected lacksProducers = false
   protected context: LogContext
   #config: TopicLogConfig
@@ -219,7 +223,8 @@ export class AppendableLog extends ReadableLog {
         this.noteEpoch(batch.partitionLeaderEpoch, batch.baseOffset)
         if (this.#mustRollFor(batch, nowMs)) {
           handOver()
-          // Crash recovery takes a gap between two new segments for a lost write, so a gap from compaction goes inside the segment.
+          // Start the new segment at the log end offset, even if compaction has left an offset gap before
+          // this batch. Crash recovery would mistake a gap between two segments for a lost write.
           this.roll(batch.lastOffset - this.logEndOffset < 2 ** 31 ? this.logEndOffset : batch.baseOffset)
         }
         this.#note(batch, nowMs)
@@ -289,7 +294,10 @@ export class AppendableLog extends ReadableLog {
     })
   }
 
-  /** Segments get smaller as the disk fills, because retention can free only whole ones. */
+  /**
+   * Whether to start a new segment before this batch. Segments are rolled earlier as the disk fills up,
+   * because retention can only delete whole segments.
+   */
   #mustRollFor(batch: BatchCursor, nowMs: number): boolean {
     const maxBytes = Math.max(minSegmentBytes, (this.reserve?.freeBytes ?? Number.POSITIVE_INFINITY) / 4)
     return (
@@ -416,12 +424,17 @@ export class AppendableLog extends ReadableLog {
   async freeSpace(): Promise<void> {
     this.files.deleteRemoved()
     if (!this.reserve?.isExhausted || this.#expired.size === 0) return
-    // The file's name tells the next startup where the log continues.
+    // Sync the active segment before erasing the older segments, because its file name tells the next startup
+    // the offset at which the log continues.
     await this.files.active.sync()
     await this.eraseSegments([...this.#expired])
   }
 
-  /** @internal Bypasses the maintenance queue, in which a removal may be behind a write that waits for its space. */
+  /**
+   * Frees the disk space of segments immediately. This bypasses the maintenance queue, where the removal
+   * could be stuck behind a write that is waiting for free space.
+   * @internal
+   */
   eraseSegments(segments = this.files.all()): Promise<void> {
     this.#erasing = this.#erasing.then(async () => {
       for (const files of segments) await files.erase()

@@ -5,7 +5,10 @@ export function readIfPresent(disk: Disk, path: string): Promise<Buffer | null> 
   return disk.readFile(path).catch(nullIfMissing)
 }
 
-/** Reads a text checkpoint: version 0, a count, then that many lines of `columns` words. Returns null if it is missing or damaged. */
+/**
+ * Reads a checkpoint file, which consists of a version line (0), an entry count, and one line of `columns`
+ * fields per entry. Returns null if the file is missing or damaged.
+ */
 export async function readCheckpoint(
   { disk, log }: { disk: Disk; log: Log },
   path: string,

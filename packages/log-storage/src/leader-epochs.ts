@@ -33,13 +33,21 @@ export class LeaderEpochs {
     return true
   }
 
-  /** @internal Like `assign`, for batches whose epochs may be damaged: a later batch overrules a higher epoch before it. */
+  /**
+   * Like `assign`, but tolerates corrupt leader epochs. If the epoch decreases from one batch to the next,
+   * the earlier, higher epoch is assumed to be corrupt and is removed.
+   * @internal
+   */
   observe(epoch: number, startOffset: number): void {
     if (epoch < this.latest && epoch >= (this.#entries.at(-2)?.epoch ?? 0)) this.#entries.pop()
     this.assign(epoch, startOffset)
   }
 
-  /** @internal Replaces the entries that contradict the epochs of the batches before `endOffset`. */
+  /**
+   * Corrects the entries before `endOffset`, so that they match the leader epochs that were observed in the
+   * batches.
+   * @internal
+   */
   correct(observed: readonly EpochStart[], endOffset: number): void {
     const [first] = observed
     if (first === undefined) return

@@ -15,11 +15,18 @@ export interface LogWorld {
   inspect?: Inspect | undefined
   /** Limits the number of open segments in all log directories. */
   openFiles?: OpenFiles | undefined
-  /** @internal The reserve of one directory. Without it, a full disk takes the directory offline. */
+  /**
+   * The disk space reserve of the log directory. Without a reserve, a full disk takes the directory offline.
+   * @internal
+   */
   reserve?: DiskReserve | undefined
-  /** @internal Connects the logs to whoever verifies and repairs them. Without it, a log that is damaged at startup stays offline. */
+  /**
+   * State shared with the broker's scrubber, which verifies and repairs logs. Without a scrubber, a log that
+   * is found damaged at startup stays offline.
+   * @internal
+   */
   scrubbing?: {
-    /** The lowest offset that each log was asked for lately. */
+    /** The lowest offset that has recently been read from each log. */
     readonly reads: Map<object, number>
     readonly damaged: Set<object>
     /** Whether unsynced writes to this log directory may have been lost. */

@@ -46,7 +46,10 @@ export interface LogManagerOptions {
   paths: readonly string[]
   /** Directories among `paths` whose disk has already failed. */
   failed: ReadonlyMap<string, Error>
-  /** @internal By path. */
+  /**
+   * The disk space reserve of each log directory, by path.
+   * @internal
+   */
   reserves?: ReadonlyMap<string, DiskReserve>
   brokerId: number
   clusterId: string
@@ -203,13 +206,14 @@ export class LogManager {
   }
 
   /**
-   * Removes a partition, but keeps its files for `revive`.
+   * Removes a partition, but keeps its files, so that `revive` can restore the partition later.
    * @internal
    */
   async keep(log: PartitionLog, reason: KeepReason): Promise<void> {
     const move = this.#requested.get(log)
     move?.abort.abort()
-    // The move reports its own error.
+    // Wait for the aborted move between log directories to end. Its error is ignored here, because the move
+    // reports that error itself.
     await move?.done.catch(() => {})
     const directory = this.#directories.find(each => each.get(log.topic, log.partition) === log)
     await directory?.kept.add(log, reason, () => this.setAside(log.topic, log.partition))

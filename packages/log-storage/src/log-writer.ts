@@ -70,7 +70,10 @@ export class LogWriter {
     this.flushMs = options.flushMs
   }
 
-  /** A lower limit may make a sync due, which no later write would start. `safeOffset` depends on it. */
+  /**
+   * Changes `flush.messages`. If a lower limit makes an fsync due, the fsync starts immediately. Otherwise
+   * `safeOffset` would not advance until the next write.
+   */
   setFlushMessages(count: number): void {
     const isLower = count < this.#flushMessages
     this.#flushMessages = count

@@ -32,7 +32,11 @@ export class PartitionLog extends AppendableLog {
   remoteEndOffset = 0
   /** Compaction has failed. As in Kafka, it is not retried until the next restart. */
   isUncleanable = false
-  /** @internal Whether the leader epoch checkpoint was lost, so that the epochs of damaged batches are guesses. */
+  /**
+   * Whether the leader epoch checkpoint was lost and had to be rebuilt from the batches. If so, the epochs of
+   * damaged batches are only guesses.
+   * @internal
+   */
   hasRebuiltEpochs = false
   readonly #internals = this.internals()
   readonly #verifier: LogVerifier = new LogVerifier(this, this.#internals)
@@ -148,7 +152,12 @@ export class PartitionLog extends AppendableLog {
     })
   }
 
-  /** @internal Like `truncateTo`, but repairs come first: damaged epochs may be the cause, and the cut needs intact batches before it. */
+  /**
+   * Truncates a log that has diverged from the leader. Unlike `truncateTo`, this method throws while a repair
+   * is pending: corrupt leader epochs may be the real cause of the divergence, and truncation needs intact
+   * batches before the cut.
+   * @internal
+   */
   async truncateDiverging(offset: number): Promise<void> {
     await this.spotCheck(offset, 1)
     if (this.isBeingRepaired) throw new Error('it will be truncated after its repair')
@@ -196,7 +205,8 @@ export class PartitionLog extends AppendableLog {
         this.highWatermark = Math.min(this.highWatermark, this.logEndOffset)
         this.expiredTombstones.limitTo(this.logEndOffset)
         if (this.cleanedTo > this.logEndOffset) {
-          // With the old checkpoint, the next startup would regard new records as compacted.
+          // Lower the cleaner checkpoint to the new log end offset. Otherwise the next startup would treat
+          // new records as already compacted.
           this.cleanedTo = this.logEndOffset
           await this.context.saveCleanedOffsets()
         }
@@ -365,7 +375,11 @@ export class PartitionLog extends AppendableLog {
     return this.#verifier.sliceOf(files, offset, maxBytes, upTo)
   }
 
-  /** @internal Resolves to the number of segments that are whole again. Only one repair may run at a time. */
+  /**
+   * Repairs the damaged segments, and resolves to the number of segments that were fully repaired. Only one
+   * repair may run at a time.
+   * @internal
+   */
   async repair(sources: RepairSources): Promise<number> {
     await this.#compactor.stop()
     return this.#isMoving ? 0 : this.#repairer.repairSegments(sources)

@@ -67,7 +67,8 @@ export class ReadableLog {
 
   set highWatermark(offset: number) {
     this.#highWatermark = Math.max(this.logStartOffset, Math.min(offset, this.logEndOffset))
-    // Forgets replicated transactions, which would pile up in a log without consumers.
+    // Computing the last stable offset also discards completed transactions that are fully replicated.
+    // Without this call, they would accumulate in a log that has no consumers.
     this.producers.transactions.lastStableOffset(this.#highWatermark)
   }
 

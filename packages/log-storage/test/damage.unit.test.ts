@@ -11,7 +11,7 @@ async function logOfFive() {
   return { machine, directory, log, disk: machine.machine.disk }
 }
 
-test('each flipped bit of a batch’s offset, length, epoch or format is blamed on that batch alone', async () => {
+test('a flipped bit in a batch’s offset, length, leader epoch or magic byte marks only that batch as damaged', async () => {
   const { machine, log, disk } = await logOfFive()
   const path = '/logs/t-0/00000000000000000000.log'
   const bytes = disk.image().get(path)!
@@ -26,7 +26,7 @@ test('each flipped bit of a batch’s offset, length, epoch or format is blamed 
     }
 })
 
-test('a stored log start offset counts unless its checksum is wrong', async () => {
+test('a checkpointed log start offset is ignored if the checkpoint’s checksum is wrong', async () => {
   for (const [text, expected] of [
     ['0\n1\nt 0 4\n', 4],
     ['0\n2\nt 0 4\n#crc32 0 4195953579\n', 4],

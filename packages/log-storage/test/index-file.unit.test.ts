@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { World } from '@vivarium/simulator'
 import { IndexFile, PageCache } from '../src/segments/index-file.ts'
 
-test('a search finds each entry, whether it is on disk, in a cached page that has since grown, or in memory', async () => {
+test('an index search finds entries on disk, in memory, and in a page that has grown since it was cached', async () => {
   const world = new World(1)
   const index = new IndexFile(world.machine('broker').start().disk, new PageCache(3), '/index', 34)
   const checkAll = async () => {

@@ -105,7 +105,7 @@ test('a batch with a wrong checksum is refused, although another thread has insp
   assert.throws(() => log.appendAsLeader(bytes, 0, 'client', findings), { code: errorCode.CORRUPT_MESSAGE })
 })
 
-test('a thread that is behind leaves batches to the caller, and none of its own is overwritten', async () => {
+test('an overloaded inspection thread leaves new batches to the caller, and its queued batches are not overwritten', async () => {
   const inspect = inspectInThread(new URL('./inspection-thread.ts', import.meta.url))
   await whenReady(inspect)
   const pending: Promise<void>[] = []

@@ -187,7 +187,7 @@ test('read_committed readers stop at the first transaction whose marker is not y
   )
 })
 
-test('a log without consumers forgets its transactions once they are replicated', async () => {
+test('a log without consumers drops completed transactions from memory once they are replicated', async () => {
   const directory = new SimulatedDirectory(1)
   const log = await directory.run((await directory.open()).create('t', 0))
   for (const { buffer } of [batch({ isTransactional: true }), marker(true, { offset: 1 })])

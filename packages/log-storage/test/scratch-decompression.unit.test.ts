@@ -65,7 +65,7 @@ for (const [name, [type, pack]] of Object.entries(forms)) {
   })
 }
 
-test('an lz4 block may expand as far as the format allows, and its batch stays unchanged', () => {
+test('an LZ4 block with the maximum compression ratio is decompressed without modifying the input batch', () => {
   const plain = Buffer.alloc(300_000, 'a')
   const stored = compress(3, plain)
   const before = Buffer.from(stored)
@@ -73,7 +73,7 @@ test('an lz4 block may expand as far as the format allows, and its batch stays u
   assert.deepEqual(stored, before)
 })
 
-test('an lz4 match at distance 0 is refused, which liblz4 accepts and other decoders do not', () => {
+test('an LZ4 match with distance 0 is rejected, because some decoders cannot read it', () => {
   const frameWith = (distance: number) =>
     Buffer.concat([
       compress(3, Buffer.from('a')).subarray(0, 7),

@@ -8,7 +8,10 @@ import { RecordCursor } from './record-cursor.ts'
 export interface BatchRetention {
   /** Whether all its records are removed, because the transaction was aborted or the marker is no longer needed. */
   isDropped: boolean
-  /** Whether its header stays even without records, for example because it has the last sequence number of an active producer. */
+  /**
+   * Whether to keep the batch header even if all records are removed, for example because the header holds
+   * the last sequence number of an active producer.
+   */
   keepsHeader: boolean
   /** A marker whose transaction has no data left. It gets a delete horizon, and is removed after that time. */
   isIdleMarker: boolean

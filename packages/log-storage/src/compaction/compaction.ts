@@ -59,7 +59,11 @@ export interface CompactedGroup {
   isUnchanged?: boolean
   /** The earliest delete horizon: when another compaction can remove a tombstone or a marker from it; infinity if there is none. */
   deleteHorizonMs?: number
-  /** @internal The end of the last batch that has lost an expired tombstone or marker, if there is such a batch. */
+  /**
+   * The offset after the last batch from which an expired tombstone or transaction marker was removed;
+   * undefined if none was removed.
+   * @internal
+   */
   expiredTo?: number | undefined
 }
 
@@ -298,8 +302,9 @@ class Compaction {
   }
 
   /**
-   * Whether a batch stays as an empty header when all its records are removed. The last batch of a job may be
-   * the last batch of the log, and without it no follower or consumer could reach the log end offset.
+   * Whether to keep a batch's header when all its records are removed. The header of the job's last batch is
+   * always kept: it may be the last batch of the log, and followers and consumers need it to reach the log
+   * end offset.
    */
   #keepsHeader(batch: BatchCursor): boolean {
     return batch.lastOffset + 1 === this.#job.segments.at(-1)?.nextOffset || this.#isLastOfProducer(batch)

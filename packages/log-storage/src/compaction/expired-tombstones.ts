@@ -1,15 +1,19 @@
 /**
- * Tracks the part of a log from which tombstones and transaction markers may have been removed.
+ * Tracks the offset below which compaction may have removed tombstones and transaction markers.
  *
- * A reader that has older records, and continues inside that part, can miss the tombstone or marker that
- * cancels one of those records. The broker uses this to keep followers from doing so (see its
+ * A follower that resumes fetching below this offset could miss the tombstone or marker for a record that it
+ * already has. The broker uses the offset to detect such followers (see its
  * `replication/outdated-followers.ts`).
  *
  * Invariant: the log has every tombstone and marker from `endOffset` on, unless a newer record has the same
- * key. The offset is checkpointed before the log changes, so a crash can only leave it too high.
+ * key. The offset is checkpointed before the log changes, so after a crash it may be too high, but never too
+ * low.
  */
 export class ExpiredTombstones {
-  /** Returns whether compaction must keep expired tombstones and markers for now. The broker sets it. */
+  /**
+   * A callback, set by the broker, that says whether compaction must keep expired tombstones and transaction
+   * markers for now.
+   */
   areNeeded: () => boolean = () => false
   readonly #checkpoint: () => Promise<void>
   #endOffset = 0
@@ -23,7 +27,10 @@ export class ExpiredTombstones {
     return this.#endOffset
   }
 
-  /** Changes with every removal. Records that were read at the same revision are consistent. */
+  /**
+   * A counter that increases whenever tombstones or markers are removed. A reader has missed no tombstone if
+   * the counter is unchanged between its reads.
+   */
   get revision(): number {
     return this.#revision
   }
@@ -33,7 +40,10 @@ export class ExpiredTombstones {
     this.#endOffset = endOffset
   }
 
-  /** Call when the log is going to get different records from `logEndOffset` on. */
+  /**
+   * Lowers the tracked offset to `logEndOffset`. Call it after a truncation, because the offsets from there
+   * on will be reused for new records.
+   */
   limitTo(logEndOffset: number): void {
     this.#endOffset = Math.min(this.#endOffset, logEndOffset)
   }
@@ -51,7 +61,8 @@ export class ExpiredTombstones {
     try {
       return await replaceSegments()
     } finally {
-      // A follower may have started to read the old segments in the meantime.
+      // Increment the revision again, because a follower may have started to read the old segments while they
+      // were being replaced.
       this.#revision++
     }
   }

@@ -144,7 +144,11 @@ export class LogCleaner {
     }
   }
 
-  /** A compaction writes new segments before it removes old ones. That must not fill the disk, but may use the reserve of a full one. */
+  /**
+   * Whether the disk has room to compact this log. Compaction writes new segments before it deletes old
+   * segments, which must not fill the disk. If the disk is already full, compaction may use the reserve,
+   * because it can free space.
+   */
   async #hasRoomFor(log: PartitionLog): Promise<boolean> {
     const neededBytes = Math.min(log.sizeBytes, 2 * log.config.segmentBytes)
     const { usableBytes } = await this.#disk.space(log.folder)
@@ -158,7 +162,7 @@ export class LogCleaner {
 
   #giveUp(log: PartitionLog, error: Error): void {
     if (this.#stop.signal.aborted || !log.isOpen) return
-    // Only the message of an error comes from the compaction's thread.
+    // Match on the message, because an error from the compaction thread arrives without its error code.
     if (/ENOSPC|EDQUOT/.test(error.message)) {
       this.#postponed.set(log, this.#clock.monotonicMs() + roomCheckMs)
       return this.#log.warn(`${log.name} is not being compacted, because its disk is full. Free some space`)

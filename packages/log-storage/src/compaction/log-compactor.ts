@@ -3,7 +3,7 @@ import type { LogVerifier } from '../integrity/log-verifier.ts'
 import type { Dirtiness } from '../log-catalogue.ts'
 import { type Compact, type CompactedGroup, type CompactionBudget, jobOf } from './compaction.ts'
 
-// The members of a log and of its parts that the compactor uses.
+// These narrow types list everything that the compactor may access in the log and its collaborators.
 type Log = Pick<
   AppendableLog,
   | 'abortedTransactions'
@@ -18,7 +18,10 @@ type Log = Pick<
 type Internals = Pick<LogInternals, 'catalogue' | 'context' | 'files' | 'upkeep'>
 type Verifier = Pick<LogVerifier, 'findsDamage' | 'unverified'>
 
-/** Runs the compactions of one log, one at a time: describes each job, and swaps in the segments that it writes. */
+/**
+ * Runs the compactions of one log, one at a time. Prepares each compaction job, and replaces the old segments
+ * with the segments that the job writes.
+ */
 export class LogCompactor {
   readonly #log: Log
   readonly #internals: Internals
@@ -87,7 +90,8 @@ export class LogCompactor {
       if (result === null) throw new Error(`segments of ${this.#log.name} were removed during its compaction`)
       result.deleteHorizonMs = deleteHorizonMs ?? null
     }
-    // Afterwards, missing records would look like compacted ones.
+    // Verify the segments first. After compaction, records lost to damage could not be distinguished from
+    // records that compaction removed.
     if (await this.#verifier.findsDamage(cleanable.filter(info => this.#verifier.unverified.has(info))))
       return
     await this.#internals.context.saveRecoveryPoints()
@@ -109,7 +113,8 @@ export class LogCompactor {
     }
     const cleanedTo = await run(job, replace, signal)
     signal.throwIfAborted()
-    // Without an entry in this checkpoint, the next startup would assume that tombstones have expired.
+    // Write the expired-tombstone checkpoint before the first cleaner checkpoint. Without an entry there, the
+    // next startup would assume that tombstones have been removed from the whole compacted range.
     if (this.#log.cleanedTo === 0) await this.#internals.context.saveExpiredOffsets?.()
     this.#log.cleanedTo = cleanedTo
     await this.#internals.context.saveCleanedOffsets()

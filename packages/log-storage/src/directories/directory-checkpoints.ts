@@ -32,7 +32,7 @@ const checkpoints = {
     offsetOf: (log: PartitionLog) => log.cleanedTo,
     kept: (known: KnownState) => known.cleanedTo,
   },
-  // Apache's brokers have no such file, and ignore it.
+  // This checkpoint file is specific to Vivarium. Apache's brokers ignore it.
   expiredOffsets: {
     file: 'expired-tombstone-offset-checkpoint',
     offsetOf: (log: PartitionLog) => log.expiredTombstones.endOffset,
@@ -43,7 +43,11 @@ const checkpoints = {
 type CheckpointName = keyof typeof checkpoints
 const names = Object.keys(checkpoints) as CheckpointName[]
 
-/** A flipped bit in a start offset would delete records. Other brokers take the checksum's line for a log that is gone. */
+/**
+ * The log start offset checkpoint has a checksum, because one flipped bit in an offset could delete records.
+ * The checksum is stored as an entry for this pseudo-topic, which other brokers treat as a deleted log and
+ * ignore.
+ */
 const checksumTopic = '#crc32'
 
 function checksumOf(lines: readonly (readonly unknown[])[]): number {

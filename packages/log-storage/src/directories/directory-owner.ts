@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { type Disk, parseProperties } from '@vivarium/platform'
 import { LogDirectoryError } from '../log-error.ts'
 
-/** Returns the broker and cluster to which a directory belongs; null for a new one. */
+/** Returns the broker id and cluster id that a log directory belongs to, or null if the directory is new. */
 export async function readOwner(
   disk: Disk,
   path: string,
@@ -19,7 +19,10 @@ export async function readOwner(
   }
 }
 
-/** Claims a new directory, and rejects that of another broker or cluster. */
+/**
+ * Writes `meta.properties` if the log directory is new. Throws if the directory belongs to another broker or
+ * cluster.
+ */
 export async function checkOwner(
   disk: Disk,
   { path, brokerId, clusterId }: { path: string; brokerId: number; clusterId: string },

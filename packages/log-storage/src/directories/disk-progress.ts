@@ -2,10 +2,16 @@ import type { Clock } from '@vivarium/platform'
 import type { DiskReserve } from '@vivarium/platform/internal'
 import type { ReadableLog } from '../readable-log.ts'
 
-/** No client waits for a checkpoint, and its sync may queue behind that of a whole segment. */
+/**
+ * How long a checkpoint write may take before it counts as a sign of a hung disk. The limit is generous,
+ * because its fsync may queue behind the fsync of a whole segment, and no client waits for it.
+ */
 const checkpointTimeoutMs = 30_000
 
-/** Tells a disk that hangs from one that is idle or merely behind: it completes none of the writes that a log is waiting for. */
+/**
+ * Detects a hung disk. A disk counts as hung if a log has pending writes and none of them completes. A disk
+ * that is idle, or slow but making progress, does not count as hung.
+ */
 export class DiskProgress {
   /** Logs that may have unwritten records. */
   readonly appended = new Set<ReadableLog>()
@@ -19,12 +25,15 @@ export class DiskProgress {
     this.#clock = clock
   }
 
-  /** How long the current probe has been waiting. */
+  /** How long the disk has kept the current health probe waiting; 0 if no probe is running. */
   get stalledMs(): number {
     return this.#probe === null ? 0 : this.#clock.monotonicMs() - this.#probe.sinceMs
   }
 
-  /** Watches a periodic checkpoint, which reveals a hung disk even if no records arrive. */
+  /**
+   * Tracks a periodic checkpoint write, so that a hung disk is detected even when no records are being
+   * produced.
+   */
   watch(checkpoint: Promise<void>): Promise<void> {
     const done = Promise.allSettled([checkpoint]).then(() => {
       this.#checkpoint = null
@@ -33,9 +42,10 @@ export class DiskProgress {
     return checkpoint
   }
 
-  /** Resolves when each log with unwritten records has written some, or has failed. */
+  /** Resolves when every log with pending writes has either made progress or failed. */
   async probe(): Promise<void> {
-    // Writes that wait for space say nothing about the device, and the broker must stay in service to delete data.
+    // Let the probe succeed if the disk is completely full. Writes that wait for space do not indicate a hung
+    // device, and the broker must stay in service so that data can be deleted.
     if (this.#reserve?.isExhausted) return this.#probe?.end()
     if (this.#probe === null) {
       const sinceMs = this.#clock.monotonicMs()

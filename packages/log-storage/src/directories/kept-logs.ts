@@ -8,7 +8,10 @@ import type { KnownState } from '../recovery/log-recovery.ts'
 /** Why a log was set aside: its topic was deleted, or the controller no longer assigns the replica to this broker. */
 export type KeepReason = 'deleted' | 'unassigned'
 
-/** A closed log that was set aside, with the offsets that the checkpoints of its directory no longer have. */
+/**
+ * Describes a closed log that is kept on disk after its replica was removed. It includes the log's
+ * checkpointed offsets, because the directory's checkpoint files no longer list the log.
+ */
 export interface KeptLog extends KnownState {
   readonly reason: KeepReason
   readonly topic: string
@@ -17,21 +20,32 @@ export interface KeptLog extends KnownState {
   readonly logEndOffset: number
   readonly sizeBytes: number
   readonly keptMs: number
-  /** The leader epoch of the last committed record, or else of the first record. Missing in files of release 0.1. */
+  /**
+   * The leader epoch of the last committed record, or of the first record if no record is committed. Release
+   * 0.1 did not store this field.
+   */
   readonly committedEpoch?: number
-  /** The replica has since started with an empty log, so this log must never be opened again. */
+  /**
+   * True if the replica has since been recreated with an empty log. The kept log must then never be reopened.
+   */
   readonly isSuperseded?: boolean
-  /** The partition's leader was found to lack committed records of this log. */
+  /**
+   * True if this log has committed records that the partition's leader lacks, so it may be their only copy.
+   */
   readonly isOnlyCopy?: boolean
 }
 
-/** The names differ because release 0.1 erases every folder with a `kept.json` whose topic is not in ZooKeeper. */
+/**
+ * The name of the state file for each kind of kept log. Unassigned replicas need a different name, because
+ * release 0.1 erases any directory with a `kept.json` whose topic is not in ZooKeeper.
+ */
 const stateFiles = { deleted: 'kept.json', unassigned: 'unassigned.json' } as const
 const reasons = Object.keys(stateFiles) as KeepReason[]
 
 /**
- * The logs in one log directory that are set aside. They are closed, so they are not served, and retention does
- * not apply to them. Each log is a `-stray` folder, which Apache's brokers leave alone, with a state file.
+ * The logs in one log directory that are kept on disk after their replicas were removed. Kept logs are
+ * closed: clients cannot read them, and retention does not apply. Each kept log is a directory with a state
+ * file and the suffix `-stray`, which Apache's brokers ignore.
  */
 export class KeptLogs {
   readonly #world: LogWorld
@@ -47,7 +61,10 @@ export class KeptLogs {
     return [...this.#folders.keys()]
   }
 
-  /** The logs of a partition, for all topics that have had this name. */
+  /**
+   * Returns the kept logs of a partition. There can be several, for example if the topic name has been
+   * reused.
+   */
   of(topic: string, partition: number): readonly KeptLog[] {
     return this.#byPartition.get(`${topic} ${partition}`) ?? []
   }
@@ -80,7 +97,10 @@ export class KeptLogs {
     return false
   }
 
-  /** Closes a log gracefully. `setAside` then renames its folder. */
+  /**
+   * Closes a log, writes its state file, and registers it as kept. The `setAside` callback renames the log's
+   * directory.
+   */
   async add(log: PartitionLog, reason: KeepReason, setAside: () => Promise<string | null>): Promise<void> {
     const { disk, clock } = this.#world
     await log.close()
@@ -101,7 +121,7 @@ export class KeptLogs {
       expiredTo: log.expiredTombstones.endOffset,
       committedEpoch: log.leaderEpochs.epochOf(Math.max(logStartOffset, highWatermark - 1)),
     }
-    // A crash may have left a state file in the folder of an open log.
+    // Remove any stale state file that an earlier crash has left in the log's directory.
     for (const name of Object.values(stateFiles)) await disk.remove(join(log.folder, name))
     await this.#store(kept, log.folder)
     const folder = await setAside()
@@ -147,7 +167,8 @@ export class KeptLogs {
 
   remove(kept: KeptLog): Promise<void> {
     return this.#take(kept, async folder => {
-      // After a crash, a part of the log must not count as the whole.
+      // Rename the directory to `-delete` first. Otherwise a crash during the removal would leave a partial
+      // log that looks complete.
       const doomed = folder.replace(/[^/\\]*(-\d+\.\w+)-stray$/, 'kept$1-delete')
       await this.#world.disk.rename(folder, doomed)
       await this.#world.disk.syncDirectory(join(doomed, '..'))
@@ -158,7 +179,8 @@ export class KeptLogs {
   #take(kept: KeptLog, move: (folder: string) => Promise<void>): Promise<void> {
     return this.#mutex.run(async () => {
       const folder = this.#folders.get(kept)
-      // The log stays listed until it is gone, so that a second removal waits for the first.
+      // Unregister the log only after the operation has finished, so that a concurrent removal still finds
+      // the log and waits.
       if (await this.exists(kept)) await move(folder!).finally(() => this.#unregister(kept))
     })
   }

@@ -142,7 +142,9 @@ export class LogDirectory {
     return directory
   }
 
-  /** Returns the broker and cluster to which a directory belongs; null for a new one. */
+  /**
+   * Returns the broker id and cluster id that a log directory belongs to, or null if the directory is new.
+   */
   static readOwner(
     world: LogWorld,
     path: string,
@@ -314,7 +316,8 @@ export class LogDirectory {
   async revive(kept: KeptLog): Promise<PartitionLog> {
     const name = this.#nameOf(kept.topic, kept.partition)
     this.#spellings.claim(kept.topic, kept.partition)
-    // The log counts as offline until it is open. So the checkpoints have its offsets if a crash follows the rename.
+    // Register the log as offline until it is open, which puts its offsets into the checkpoint files. The
+    // offsets then survive a crash just after the directory is renamed.
     this.#damaged.set(keyOf(kept), kept)
     await this.#checkpoints.saveAll()
     await this.kept.moveBack(kept, name.folder)

@@ -5,7 +5,7 @@ import { type Findings, type Inspect, inspectRecords, type RecordRules } from '.
 
 /** A thread starts when this many compressed bytes arrive within a second. For fewer, it would cost more than it saves. */
 const busyBytes = 1024 * 1024
-/** An uncompressed byte is this much cheaper to inspect. */
+/** The cost of inspecting an uncompressed byte, relative to a compressed byte. */
 const uncompressedWeight = 1 / 64
 const windowMs = 1_000
 /** Size of the ring buffer through which the thread gets its batches. */
@@ -17,9 +17,11 @@ export const inspectionRole = 'inspection'
 type InspectionRequest = readonly [start: number, end: number, rules: RecordRules]
 
 /**
- * Decompresses and inspects batches in a thread while many arrive, so that the event loop stays free. `program` is a file that
- * calls `serveInspections` when it runs in a thread with `inspectionRole` as its data. While the thread starts, or is too far behind,
- * batches are inspected here.
+ * Decompresses and inspects batches on a worker thread when the load is high, to keep the event loop
+ * responsive. While the worker is starting or overloaded, batches are inspected on the calling thread.
+ *
+ * `program` is the worker's entry file. It must call `serveInspections` if its worker data is
+ * `inspectionRole`.
  */
 export function inspectInThread(program: URL): Inspect {
   let thread: InspectionThread | null = null
@@ -39,7 +41,10 @@ export function inspectInThread(program: URL): Inspect {
 }
 
 class InspectionThread extends HelperThread<Findings> {
-  /** Holds copies of the batches. A transfer would take all the memory of a request, and new memory costs page faults. */
+  /**
+   * A shared ring buffer into which batches are copied for the worker thread. Transferring a batch would
+   * detach the whole request buffer, and allocating a new buffer for each batch would cause page faults.
+   */
   readonly #ring = Buffer.from(new SharedArrayBuffer(ringBytes))
   /** The requests whose batches are in the ring, oldest first. */
   readonly #held: InspectionRequest[] = []
@@ -66,7 +71,9 @@ class InspectionThread extends HelperThread<Findings> {
     super.answer(findings)
   }
 
-  /** The position of free space in the ring; null if it is full. */
+  /**
+   * Returns a position in the ring buffer with `sizeBytes` of free space, or null if the buffer is too full.
+   */
   #roomFor(sizeBytes: number): number | null {
     const oldest = this.#held[0]?.[0]
     const end = this.#held.at(-1)?.[1] ?? 0
@@ -97,7 +104,7 @@ function isValid(batch: BatchCursor): boolean {
     batch.validate()
     return true
   } catch {
-    // The log validates the batch again, and reports the error.
+    // The error can be dropped here, because the log validates the batch again and reports the same error.
     return false
   }
 }

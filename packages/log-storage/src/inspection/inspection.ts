@@ -55,7 +55,10 @@ export function recordRules(config: TopicLogConfig, nowMs: number): RecordRules 
   }
 }
 
-/** Whether a batch takes longer to inspect than to hand to another thread. */
+/**
+ * Whether a batch is large enough that handing it to the worker thread is cheaper than inspecting it
+ * directly.
+ */
 export function isWorthAThread(bytes: Buffer): boolean {
   if (bytes.length < minThreadBytes.compressed) return false
   return bytes.length >= minThreadBytes.uncompressed || new BatchCursor(bytes).compression !== 0

@@ -1,16 +1,24 @@
 /**
- * Decodes LZ4 frames into the caller's memory, block by block. Given a whole frame, the native codec clears the largest possible
- * block, which is 4 MB for a batch of franz-go or Sarama, however small. Source: LZ4 Frame Format Description 1.6.
+ * Decodes LZ4 frames block by block into the caller's buffer (LZ4 Frame Format Description 1.6).
+ *
+ * Passing a whole frame to the native codec is slow, because the codec zeroes a buffer of the frame's maximum
+ * block size. franz-go and Sarama declare 4 MB even for tiny batches.
  */
 import { lz4 } from '@vivarium/kafka-protocol/internal'
 import { free } from './free.ts'
 
 const magic = 0x184d2204
 const flag = { blockChecksums: 0x10, contentSize: 8, contentChecksum: 4 }
-/** The first guess at how much a block expands, and the factor between guesses. */
+/**
+ * The assumed compression ratio for sizing a block's output buffer. If the buffer is too small, it grows by
+ * the same factor.
+ */
 const expansion = 8
 
-/** Returns the number of bytes in `output`; −1 unless `input` is exactly one valid frame of independent blocks, and fits. */
+/**
+ * Decompresses an LZ4 frame into `output`, and returns the decompressed size. Returns −1 if `input` is not
+ * exactly one valid frame of independent blocks, or if `output` is too small.
+ */
 export function decodeLz4Frame(input: Buffer, output: Buffer): number {
   if (input.length < 11 || input.readUInt32LE(0) !== magic) return -1
   const from = viewOf(input)
@@ -48,11 +56,15 @@ function viewOf({ buffer, byteOffset, length }: Buffer): DataView {
   return new DataView(buffer, byteOffset, length)
 }
 
-/** Takes a block with its header, and writes from `start` up to `limit` at most. Returns the end of the output, or −1. */
+/**
+ * Decompresses one block, given with its header, into `output` between `start` and `limit`. Returns the
+ * position after the written bytes, or −1 on failure.
+ */
 function decodeBlock(block: Buffer, output: Buffer, start: number, limit: number): number {
   const codec = lz4()
   const header = block.readUInt32LE(0)
-  // The codec expects the size of its output where the header is.
+  // Temporarily overwrite the block header, because the codec expects the output size in the first four
+  // bytes.
   for (let room = expansion * block.length; ; room *= expansion) {
     try {
       block.writeUInt32LE(Math.min(room, limit - start))

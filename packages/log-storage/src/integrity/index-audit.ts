@@ -2,22 +2,31 @@ import type { BatchCursor } from '@vivarium/kafka-protocol'
 import { ProducerState } from '../producers/producer-state.ts'
 import { readAborted } from '../segments/aborted-transactions.ts'
 
-/** Checks the indexes of a segment against its batches. Brokers differ in which batches they index, so any correct entry passes. */
+/**
+ * Checks a segment's index files against its batches. Broker implementations differ in which batches they
+ * index, so the audit only requires each offset and time index entry to be correct.
+ */
 export class IndexAudit {
   largestTimestampMs = -1
   readonly #baseOffset: number
-  /** Null if the file is missing, or has a wrong entry. */
+  /**
+   * The contents of the offset index and the time index; null if the file is missing or has an incorrect
+   * entry.
+   */
   #offsets: Buffer | null
   #times: Buffer | null
-  /** Positions of the first entries that no batch has confirmed yet. */
+  /** The byte position of the next entry to check, in the offset index and in the time index. */
   #offsetsAt = 0
   #timesAt = 0
-  /** The unconfirmed entries; null if the file is missing, or lacks an entry. */
+  /**
+   * The transaction index entries that remain to be checked; null if the file is missing, or an entry is
+   * missing or wrong.
+   */
   #aborted: Buffer | null
   readonly #producers: ProducerState
   readonly #knowsProducers: boolean
 
-  /** `producers`: their state before the segment, if it is known. */
+  /** `producers` is the producer state at the start of the segment, or null if that state is unknown. */
   constructor(
     baseOffset: number,
     [offsets = null, times = null, aborted = null]: readonly (Buffer | null)[],

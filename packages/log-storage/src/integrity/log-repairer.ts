@@ -32,21 +32,26 @@ import { fitsEpoch, isFlawed, type OffsetRange, type SegmentPart } from './surve
 
 export interface RepairSources {
   /**
-   * Asks one source after another for a range. Each has all batches up to its `nextOffset`, or with null none of them. `isCommitted`:
-   * they cannot differ from what this log had, whatever its leader epoch checkpoint says.
+   * Requests an offset range from each source in turn, and yields the responses.
+   * - `records` holds all batches up to `nextOffset`, or is null if the source lacks those batches.
+   * - `isCommitted` means that the batches are known to be committed, so they can be used even if they
+   *   contradict this log's leader epoch checkpoint.
    */
   copiesOf(
     range: OffsetRange,
   ): AsyncIterable<{ records: Buffer | null; nextOffset: number; isCommitted: boolean }>
-  /** False if a source has not responded. */
+  /** Whether every repair source has responded. */
   haveAllResponded: boolean
-  /** Whether they have had enough time to respond. */
+  /**
+   * Whether the deadline for responses has passed, so that the repair may proceed without the remaining
+   * sources.
+   */
   isOverdue: boolean
-  /** The offsets that an operator has given up. */
+  /** An offset range that an operator has declared lost, and that the repair may skip. */
   skipped?: OffsetRange | undefined
 }
 
-/** A piece of a repaired segment. */
+/** An offset range of the repaired segment, with its batches and where they came from. */
 interface Piece extends OffsetRange {
   origin: 'local' | 'copy' | 'skipped' | 'gap' | 'lost'
   records: Buffer
@@ -55,7 +60,7 @@ interface Piece extends OffsetRange {
 const noRecords = Buffer.alloc(0)
 const keptPieceBytes = 1024 * 1024
 
-// The members of a log and of its parts that the repairer uses.
+// These narrow types list everything that the repairer may access in the log and its collaborators.
 type Log = Pick<
   AppendableLog,
   | 'cleanedTo'
@@ -92,7 +97,10 @@ export class LogRepairer {
   readonly #log: Log
   readonly #internals: Internals
   readonly #verifier: Verifier
-  /** The producer state after the last rewritten segment, which spares the next one a replay. */
+  /**
+   * The producer state at the end of the last repaired segment. It is cached so that repairing the next
+   * segment does not have to replay the log.
+   */
   #replayed: { nextOffset: number; producers: ProducerState } | null = null
 
   constructor(log: Log, internals: Internals, verifier: Verifier) {
@@ -101,7 +109,10 @@ export class LogRepairer {
     this.#verifier = verifier
   }
 
-  /** Restores the producer state from the files. If a damaged segment is in the way, the log waits for its repair. */
+  /**
+   * Rebuilds the producer state from snapshots and segments. If the replay reaches a damaged segment, the
+   * state stays incomplete until that segment is repaired.
+   */
   async reloadProducers(): Promise<void> {
     const { location } = this.#internals.files
     const snapshots = await removeSnapshotsAfter(location, this.#log.logEndOffset)
@@ -116,7 +127,10 @@ export class LogRepairer {
     )
   }
 
-  /** The transaction indexes and snapshots of all later segments depend on the producer state, too. */
+  /**
+   * Marks `first` and all later segments for repair. Their transaction indexes and snapshots depend on the
+   * producer state, which is unknown from `first` on.
+   */
   awaitRepairFrom(first: SegmentInfo | undefined): void {
     const isRepairable = first !== undefined && this.#internals.context.scrubbing !== undefined
     for (const info of isRepairable ? this.#log.segments.slice(this.#log.segments.indexOf(first)) : [])
@@ -125,7 +139,7 @@ export class LogRepairer {
     this.#internals.lacksProducers = isRepairable
   }
 
-  /** Resolves to the number of segments that are whole again. */
+  /** Tries to repair each damaged segment. Resolves to the number of segments that were fully repaired. */
   async repairSegments(sources: RepairSources): Promise<number> {
     let repaired = 0
     this.#replayed = null
@@ -146,7 +160,8 @@ export class LogRepairer {
 
   async #repair(files: SegmentFiles, damage: Damage, sources: RepairSources): Promise<boolean> {
     const flawed = damage.parts.filter(isFlawed)
-    // A dry run comes first, because a rewrite takes long and may be in vain.
+    // First check which ranges the sources can supply, because rewriting the segment is slow, and pointless
+    // if they have nothing.
     const lost: OffsetRange[] = []
     let copiedBytes = 0
     let isIncomplete = false
@@ -188,7 +203,11 @@ export class LogRepairer {
     return true
   }
 
-  /** The source has compacted its log differently. A mix of both could have a value without the tombstone or marker that cancels it. */
+  /**
+   * Marks all closed segments to be copied again, because the repair source has compacted its log
+   * differently. Mixing data from both logs could leave a record without the tombstone or abort marker that
+   * cancels it.
+   */
   async #copyAllAgain(): Promise<void> {
     await this.#log.expiredTombstones.raiseTo(
       Math.min(this.#internals.catalogue.active.baseOffset, this.#log.highWatermark),
@@ -254,7 +273,10 @@ export class LogRepairer {
     return { origin: isGap ? 'gap' : 'lost', ...range, records: noRecords }
   }
 
-  /** Saves the damaged bytes for inspection, at their positions in a sparse file. */
+  /**
+   * Saves the damaged bytes in a sparse `.damaged` file, at their original positions, so that an operator can
+   * inspect them.
+   */
   async #keep(files: SegmentFiles, parts: readonly SegmentPart[]): Promise<void> {
     if (parts.length === 0) return
     const { disk, clock } = this.#internals.context
@@ -269,7 +291,10 @@ export class LogRepairer {
     }
   }
 
-  /** Resolves to the new segment; to null if the old one has to wait, or has been removed in the meantime. */
+  /**
+   * Writes the repaired segment and swaps it in. Resolves to null if an earlier segment must be repaired
+   * first, or if the old segment has been removed in the meantime.
+   */
   async #rewrite(
     old: SegmentFiles,
     parts: readonly SegmentPart[],
@@ -316,7 +341,7 @@ export class LogRepairer {
         ? await this.#internals.files.replace(this.#internals.catalogue, [old.info], 0)
         : null
       if (info === null) return null
-      // Readers wait until the new segment is verified.
+      // Mark the new segment as damaged until it has been verified, so that readers wait.
       this.#verifier.damage.set(info, { parts: [], blocksReads: false })
       if (!isWhole) return info
       this.#replayed = { nextOffset, producers }
@@ -335,7 +360,8 @@ export class LogRepairer {
     old: SegmentFiles,
     files: SegmentFiles,
   ): Promise<void> {
-    // Aborted records stay hidden, although their marker is gone.
+    // Carry over the transaction index entries of the missing range, so that aborted records stay hidden even
+    // though their abort marker is lost.
     const aborted: AbortedTransaction[] = []
     if (!this.#verifier.damage.get(old.info)?.blocksReads)
       await old.collectAborted(offset, nextOffset, aborted)
@@ -344,18 +370,23 @@ export class LogRepairer {
       return this.#internals.context.log.warn(
         `Skipping offsets ${offset} to ${nextOffset - 1} of ${this.#log.name}: no replica has them`,
       )
-    // Zeros keep the loss from looking like a gap that compaction has left.
+    // Write zero bytes in place of the lost batches, so that later verifications still see damage rather than
+    // a compaction gap.
     files.info.sizeBytes += batchHeaderBytes
     await files.write([Buffer.alloc(batchHeaderBytes)], batchHeaderBytes, nextOffset)
   }
 
-  /** Resolves to null if an earlier segment must be repaired first. */
+  /**
+   * Rebuilds the producer state at the start of a segment. Resolves to null if an earlier segment must be
+   * repaired first.
+   */
   async #producersBefore(info: SegmentInfo): Promise<ProducerState | null> {
     const replayed = this.#replayed
     this.#replayed = null
     if (replayed?.nextOffset === info.baseOffset) return replayed.producers
     const earlier = this.#log.segments.slice(0, this.#log.segments.indexOf(info))
-    // Compaction may have removed the markers of the transactions that are open in a snapshot.
+    // Do not use snapshots for a compacted log. A snapshot may list an open transaction whose marker has
+    // since been removed by compaction.
     const snapshots = this.#verifier.isCompacted(info)
       ? []
       : [...earlier, info].map(({ baseOffset }) => baseOffset)
@@ -377,7 +408,10 @@ export class LogRepairer {
   }
 }
 
-/** Batches with the same offset and leader epoch are the same on every replica. */
+/**
+ * Whether copied batches are in offset order and have the expected leader epochs. That check is sufficient,
+ * because batches with the same offset and leader epoch are identical on all replicas.
+ */
 function matches({ records, offset }: Piece, epochOf: (offset: number) => number): boolean {
   const batch = new BatchCursor(records)
   for (let next = offset; batch.next(); next = batch.lastOffset + 1)

@@ -27,16 +27,22 @@ import { fitsEpoch, isFlawed, type OffsetRange, type SegmentPart, Survey } from 
 
 const maxSkewMs = 60_000
 
-/** A segment that must be rewritten. If all its parts are intact, an index or a snapshot is the reason. */
+/**
+ * Describes why a segment must be rewritten. If all `parts` are intact, the damage is in an index or a
+ * producer snapshot.
+ */
 export interface Damage {
   parts: readonly SegmentPart[]
-  /** Without the transaction index, consumers of any earlier offset could get aborted records. */
+  /**
+   * True if the transaction index is unreliable. Reads of the whole log are then blocked, because consumers
+   * could receive aborted records.
+   */
   blocksReads: boolean
-  /** The offsets of which no good copy was found; undefined while the search goes on. */
+  /** The offset ranges for which no intact copy was found; undefined while the repair is still searching. */
   lost?: readonly OffsetRange[]
 }
 
-// The members of a log and of its parts that the verifier uses.
+// These narrow types list everything that the verifier may access in the log.
 type Log = Pick<
   AppendableLog,
   | 'cleanedTo'
@@ -56,13 +62,19 @@ export class LogVerifier {
   readonly #log: Log
   readonly #internals: Internals
   readonly #damage = new Map<SegmentInfo, Damage>()
-  /** Segments whose gaps or epochs are odd, but no sign of damage. */
+  /** Segments whose offset gaps or unexpected leader epochs have been examined and found to be harmless. */
   readonly excused = new WeakSet<SegmentInfo>()
-  /** Segments from before this run that have not been verified. */
+  /** Segments that already existed when the log was opened, and have not been verified since. */
   readonly unverified: WeakSet<SegmentInfo>
-  /** For segments without a snapshot: the producer state at the end of the previous segment's survey. */
+  /**
+   * The producer state at the start of each segment that has no snapshot, as computed while verifying the
+   * preceding segment.
+   */
   readonly #audited = new WeakMap<SegmentInfo, ProducerState>()
-  /** The last survey on request, because a replica that is being repaired asks for one part after another. */
+  /**
+   * The cached result of the most recent on-demand verification. A replica under repair requests many ranges
+   * of the same segment, and each request would otherwise verify the segment again.
+   */
   #surveyed: { info: SegmentInfo; parts: Promise<readonly SegmentPart[]>; isPending: boolean } | null = null
 
   constructor(log: Log, internals: Internals) {
@@ -81,7 +93,7 @@ export class LogVerifier {
     return this.#internals.lacksProducers || (this.#damage.size > 0 && this.damage.size > 0)
   }
 
-  /** Whether it has damage that another replica may still repair. */
+  /** Whether the log has damage that may still be repairable from another replica. */
   get isBeingRepaired(): boolean {
     return this.damage.values().some(({ lost }) => lost === undefined)
   }
@@ -105,7 +117,10 @@ export class LogVerifier {
       : undefined
   }
 
-  /** Reads a segment and its indexes, and notes any damage. Resolves to its parts; to none if it is gone. */
+  /**
+   * Verifies a segment and its indexes, and records any damage. Resolves to the segment's intact and flawed
+   * ranges, or to an empty array if the segment has been removed.
+   */
   async verify(
     info: SegmentInfo,
     throttle?: (sizeBytes: number) => Promise<void>,
@@ -174,7 +189,10 @@ export class LogVerifier {
     return { parts, blocksReads, isSound: isComplete && isIntact && areIndexesRight && after !== 'corrupt' }
   }
 
-  /** The producer state before a segment, which the caller may change; null if it is unknown. */
+  /**
+   * Returns the producer state at the start of a segment, or null if it is unknown. The caller may modify the
+   * result.
+   */
   async #producersAt(info: SegmentInfo): Promise<ProducerState | null> {
     const audited = info.baseOffset === 0 ? new ProducerState() : this.#audited.get(info)
     this.#audited.delete(info)
@@ -182,14 +200,21 @@ export class LogVerifier {
     return typeof found === 'string' ? null : found
   }
 
-  /** Verifies segments at full speed, if somebody would repair them. */
+  /**
+   * Verifies segments without throttling, and returns whether the log is damaged. Verification is skipped if
+   * no scrubber is attached, because nothing could repair the damage.
+   */
   async findsDamage(segments: readonly SegmentInfo[]): Promise<boolean> {
     for (const info of this.#internals.context.scrubbing === undefined ? [] : segments)
       await this.#verifyNow(info)
     return this.isDamaged
   }
 
-  /** A damaged time index could make new records look expired. So segments whose files are younger are verified, before a `retry`. */
+  /**
+   * Whether retention may delete the expired segments now. A damaged time index could make recent records
+   * look old. If a segment's newest timestamp disagrees with its file's modification time, the segment is
+   * therefore verified first, and `retry` is called afterwards.
+   */
   mayExpire(expired: readonly Expiry[], retry: () => void): boolean {
     const old = expired.find(({ reason }) => reason === 'retention.ms')?.segments ?? []
     if (this.#internals.context.scrubbing === undefined || this.#log.reserve?.isFull) return true
@@ -213,7 +238,10 @@ export class LogVerifier {
     })
   }
 
-  /** Reads from `offset` as a consumer would, and verifies the whole segment if anything is odd. Resolves to the bytes read. */
+  /**
+   * Checks the batches that a consumer would read from `offset`, and verifies the whole segment if they look
+   * wrong. Resolves to the number of bytes read.
+   */
   async spotCheck(offset: number, maxBytes: number): Promise<number> {
     const files = this.#filesOf(offset)
     if (files === undefined || this.#damage.has(files.info) || !this.#log.isOpen) return 0
@@ -233,13 +261,16 @@ export class LogVerifier {
         if (batch.position === batch.end) return batch.end
       }
     } catch {
-      // The verification finds the cause, or fails with it.
+      // Fall through to a full verification, which either finds the damage or throws the underlying error.
     }
     await this.#verifyNow(files.info)
     return maxBytes
   }
 
-  /** Sends batches unchecked, but never moves on to the next segment past missing records. */
+  /**
+   * Returns the batches for a fetch, normally without validating their checksums. Returns 'damaged' if the
+   * requested records are missing, so that the reader does not silently skip to the next segment.
+   */
   async sliceOf(
     files: SegmentFiles,
     offset: number,
@@ -262,7 +293,7 @@ export class LogVerifier {
         if (offset >= info.nextOffset || info.nextOffset > Math.min(upTo, this.#log.readableOffset))
           return null
       } catch {
-        // The verification finds the cause, or fails with it.
+        // Fall through to a full verification, which either finds the damage or throws the underlying error.
       }
       await this.#verifyNow(info)
       if (this.#internals.files.get(info) === undefined) return 'damaged'
@@ -281,7 +312,10 @@ export class LogVerifier {
     return (this.#damage.get(info)?.parts.at(-1)?.nextOffset ?? 0) < info.nextOffset ? 'damaged' : null
   }
 
-  /** Resolves to null if the part has been damaged since its survey. */
+  /**
+   * Reads and validates batches from a range that was found intact. Resolves to null if the range has been
+   * damaged since.
+   */
   async readPart(files: SegmentFiles, part: SegmentPart, wanted: OffsetRange, maxBytes?: number) {
     const range = { offset: wanted.offset, nextOffset: Math.min(wanted.nextOffset, part.nextOffset) }
     const found = batchesWithin(await readAt(files, part.position, part.end), range, maxBytes)
@@ -289,7 +323,10 @@ export class LogVerifier {
     return found
   }
 
-  /** Returns all batches up to `nextOffset` for another replica's repair; null if this log lacks them, too. */
+  /**
+   * Reads verified batches for another replica's repair. The result covers the offsets up to its
+   * `nextOffset`. `records` is null if this log does not have those offsets either.
+   */
   async readVerified(
     wanted: OffsetRange,
   ): Promise<{ records: Buffer | null; nextOffset: number; isDoubtful?: boolean }> {
@@ -299,7 +336,7 @@ export class LogVerifier {
     if (files === undefined)
       return { records: null, nextOffset: offset < baseOffset ? baseOffset : wanted.nextOffset }
     const { info } = files
-    // A follower's copy of a compacted log has gaps between its segments.
+    // The offset lies in a gap between two segments, which is normal in a follower's copy of a compacted log.
     if (offset >= info.nextOffset)
       return {
         records: Buffer.alloc(0),
@@ -321,7 +358,10 @@ export function isReadable({ kind, position, end }: SegmentPart): boolean {
   return kind === 'intact' || (kind === 'doubtful' && end > position)
 }
 
-/** Picks the batches that end within a range, and says up to which offset they are all. Returns null if one is corrupt. */
+/**
+ * Returns the batches whose last offsets lie in the given range, and the offset up to which the result is
+ * complete. Returns null if a batch is corrupt.
+ */
 export function batchesWithin(bytes: Buffer, { offset, nextOffset }: OffsetRange, maxBytes = bytes.length) {
   const batch = new BatchCursor(bytes)
   let start = 0

@@ -4,13 +4,17 @@ import { readIfPresent } from '../checkpoint-file.ts'
 import { scanBatches } from '../segments/batch-scan.ts'
 import type { SegmentFiles } from '../segments/segment-files.ts'
 
-// Reads of a segment that trust neither its indexes nor its bytes.
+// Functions for reading a possibly damaged segment. They do not rely on its indexes, and tolerate corrupt
+// bytes.
 
 const searchBytes = 512 * 1024
 const blockBytes = 4096
 const magicAt = 16
 
-/** Visits every batch that has a valid checksum, also those after damaged bytes. */
+/**
+ * Visits every batch that has a valid checksum. After damaged bytes, the scan resumes at the next batch
+ * header.
+ */
 export async function scanValid(
   files: SegmentFiles,
   sizeBytes: number,
@@ -55,7 +59,7 @@ export async function indexedEnd(disk: Disk, files: SegmentFiles): Promise<numbe
     : 0
 }
 
-/** Reads zeros for the blocks that the drive cannot read. */
+/** Reads from a file, and substitutes zeros for any disk blocks that fail with an I/O error. */
 async function readLeniently(file: DiskFile, into: Uint8Array, position: number): Promise<number> {
   try {
     return await file.read(into, position)

@@ -7,12 +7,21 @@ import { isFlawed, type SegmentPart, Survey } from './survey.ts'
 
 type Checkpoint = { isClean: boolean; recoveryPoint: number | null; highWatermark: number }
 
-/** Tells damage from the traces of a crash at startup. Those are truncated, while a damaged segment is kept for its repair. */
+/**
+ * Decides at startup whether a flaw in a log is a torn write, which is truncated, or damage, which is kept
+ * for repair.
+ */
 export class Salvage {
   readonly damaged = new Map<SegmentInfo, readonly SegmentPart[]>()
-  /** The log has reached this offset. Unless one is lost, two files must say so, because any one of them may be damaged, too. */
+  /**
+   * An offset that the log is known to have reached. The evidence comes from the recovery point, the high
+   * watermark and the last snapshot. Any of these files may be damaged, so two must agree, unless a
+   * checkpoint is missing.
+   */
   readonly provenEnd: number
-  /** No crash explains a flaw before this offset that has batches after it. */
+  /**
+   * Below this offset, a flaw that is followed by valid batches cannot be a torn write, and must be damage.
+   */
   readonly #safeOffset: number
   readonly #location: SegmentLocation
 
@@ -33,7 +42,11 @@ export class Salvage {
     this.#location = location
   }
 
-  /** Creates a file for each segment that has left an index behind, or at which the log should start. Returns all names. */
+  /**
+   * Creates placeholder files for segments that have disappeared, so that they can be repaired. A leftover
+   * index file, or a gap at the log start offset, reveals such a segment. Returns the updated list of file
+   * names.
+   */
   async restoreNames(names: readonly string[], startOffset: number | null): Promise<readonly string[]> {
     const { disk, folder } = this.#location
     if (names.some(name => name.endsWith('.swap'))) return names
@@ -48,13 +61,17 @@ export class Salvage {
     const bases = startOffset !== null && startOffset < first ? [startOffset, ...missing] : missing
     for (const base of bases) {
       const file = await disk.open(join(folder, `${offsetName(base)}.log`), 'create')
-      // A stray byte tells a certain loss from a segment that compaction has emptied.
+      // If the segment is certainly lost, give its placeholder one invalid byte. An empty file would look
+      // like a segment that compaction has emptied.
       await file.truncate(missing.includes(base) ? 1 : 0).finally(() => file.close())
     }
     return [...names, ...bases.map(base => `${offsetName(base)}.log`)].sort()
   }
 
-  /** Opens a segment without its indexes if it is damaged. It then ends at `next`, unless a crash has cut it short as well. */
+  /**
+   * Scans a segment, and returns null if it is not damaged. A damaged segment is opened without its indexes,
+   * after any torn write at its end has been truncated. `next` is the base offset of the next segment.
+   */
   async open(
     offset: number,
     next: number | null,

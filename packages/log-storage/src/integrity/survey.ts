@@ -7,30 +7,39 @@ export interface OffsetRange {
   nextOffset: number
 }
 
-/** A range of a segment's offsets, and the bytes that should hold them. */
+/** An offset range of a segment, together with the byte range in the file where those offsets belong. */
 export interface SegmentPart extends OffsetRange {
-  /** Doubtful: batches that contradict the leader epoch checkpoint, or a gap that a compaction of long ago may have left. */
+  /**
+   * A part is 'doubtful' if its batches contradict the leader epoch checkpoint, or if it is an offset gap
+   * that an earlier compaction could explain.
+   */
   kind: 'intact' | 'doubtful' | 'damaged'
   position: number
   end: number
 }
 
-/** The facts about a segment that do not come from its batches. `nextOffset` is infinity if its end is unknown. */
+/**
+ * What is known about a segment from sources other than its batches. `nextOffset` is Infinity if the
+ * segment's end is unknown.
+ */
 interface Expected extends OffsetRange {
   sizeBytes: number
   isCompacted: boolean
-  /** The segment had a batch that ends here. */
+  /** An offset that the segment is known to have reached, according to its time index or a checkpoint. */
   provenOffset: number
-  /** −1 if unknown. */
+  /** Returns the expected leader epoch at an offset, or −1 if it is unknown. */
   epochOf(offset: number): number
 }
 
-/** Divides a segment into parts. No checksum covers a batch's offset and epoch, so they are judged by its neighbours and the checkpoint. */
+/** Divides one segment into intact, doubtful and damaged parts. */
 export class Survey {
   hasGaps = false
   readonly #expected: Expected
   readonly #parts: SegmentPart[] = []
-  /** The last batch. Only the next one shows whether its offset is too high. */
+  /**
+   * The most recent batch, which is not classified yet. Only the next batch can show whether this batch's
+   * base offset is too high.
+   */
   #held: SegmentPart | null = null
 
   constructor(expected: Expected) {
@@ -41,7 +50,9 @@ export class Survey {
     return this.#parts.at(-1) ?? { nextOffset: this.#expected.offset, end: 0 }
   }
 
-  /** Takes each batch with a valid checksum. The bytes of one that is out of order count as damaged. */
+  /**
+   * Adds the next batch that has a valid checksum. A batch whose offsets are out of order counts as damaged.
+   */
   add(batch: BatchCursor, position: number): void {
     const { baseOffset: offset, lastOffset, sizeBytes } = batch
     const held = this.#held
@@ -50,10 +61,12 @@ export class Survey {
     if (held !== null && offset < held.nextOffset) {
       if (held.offset === nextOffset) return
       this.#held = null
-      // Either offset may be the wrong one, unless the held batch fits exactly before this one.
+      // The two batches overlap, and either base offset may be corrupt. Trust the new batch only if it leaves
+      // exactly enough offsets for the previous batch.
       if (offset !== nextOffset + held.nextOffset - held.offset) return
     }
-    // Damaged bytes held at least one offset. If the next batch leaves no room for it, or a gap follows, that batch's offset is damaged too.
+    // A damaged byte range must have contained at least one offset. The batch after that range therefore has
+    // a corrupt base offset if it leaves no offset for the range, or if an unexplained gap follows it.
     if (position > (held ?? this.#last).end && offset === (held ?? this.#last).nextOffset) return
     if (
       held?.end === position &&

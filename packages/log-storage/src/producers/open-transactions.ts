@@ -10,7 +10,7 @@ export class OpenTransactions {
    * the log.
    */
   readonly #markerOffsets = new Map<number, number>()
-  /** First offsets of those without a marker. */
+  /** The first offsets of the transactions that have no commit or abort marker yet. */
   readonly #open = new Set<number>()
 
   begin(firstOffset: number): void {

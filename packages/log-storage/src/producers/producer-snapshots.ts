@@ -38,10 +38,13 @@ export function storeSnapshot(
 
 interface Replay {
   log: Log
-  /** Segments whose transaction index must be filled. */
+  /** Segments whose transaction index must be rebuilt during the replay. */
   rebuilt: readonly SegmentFiles[]
   snapshots: readonly number[]
-  /** If given, the replay stops at these segments, and at any other that turns out to be damaged. */
+  /**
+   * The segments that are known to be damaged. If this field is set, the replay stops at the first damaged
+   * segment, whether known or newly discovered.
+   */
   damaged?: ReadonlyMap<SegmentInfo, unknown> | undefined
 }
 

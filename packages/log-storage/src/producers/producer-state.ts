@@ -24,13 +24,19 @@ interface Producer {
   /** The five newest, oldest first. Only these can be retried, because a producer has at most five requests in flight. */
   batches: AppendedBatch[]
   lastTimestampMs: number
-  /** When its last batch was appended, by this broker's clock. For state from the disk, `restored` until `expire` runs. */
+  /**
+   * When the producer's last batch was appended, by this broker's clock. For state loaded from disk, the
+   * value is the placeholder `restored` until `expire` first runs.
+   */
   appendedMs: number
   /** Epoch of the coordinator that wrote the last marker; −1 before the first. */
   coordinatorEpoch: number
   /** Offset at which the open transaction began; −1 if there is none. */
   transactionStart: number
-  /** Whether any of its markers may be a commit. Snapshots do not store that, so every marker before one counts. */
+  /**
+   * Whether this log may contain a commit marker for the producer. Snapshots do not store marker types, so
+   * any marker that precedes the loaded snapshot counts as a possible commit.
+   */
   mayHaveCommitted: boolean
 }
 
@@ -59,7 +65,10 @@ interface AwaitedAdmission {
   isOld: boolean
 }
 
-/** Stands for the time of an append that no file records. It may have been just before the restart. */
+/**
+ * The placeholder append time for producers that are loaded from disk. No file records the real time, which
+ * may have been just before the restart.
+ */
 export const restored = Number.NEGATIVE_INFINITY
 
 const keptBatches = 5
@@ -274,7 +283,7 @@ export class ProducerState {
   }
 
   /**
-   * Returns the id and epoch of those producers that may have a commit marker here.
+   * Yields the id and epoch of each producer in `ids` that may have a commit marker in this log.
    * @internal
    */
   *possibleCommits(ids: ReadonlySet<number>): Generator<[id: number, epoch: number]> {

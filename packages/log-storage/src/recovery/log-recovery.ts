@@ -27,8 +27,8 @@ export interface KnownState {
   /** End of the compacted part. Segments before it may have gaps between them. */
   cleanedTo: number
   /**
-   * Tombstones and transaction markers before this offset may have expired. If it is missing, as in the
-   * directories of Apache's brokers, `cleanedTo` serves as an upper bound.
+   * Compaction may have removed tombstones and transaction markers before this offset. Apache's brokers do
+   * not store the offset, so for their directories `cleanedTo` is used as an upper bound.
    * @internal
    */
   expiredTo?: number | undefined
@@ -55,7 +55,10 @@ interface RecoveryOptions extends KnownState {
   config: TopicLogConfig
   log: Log
   clock: Clock
-  /** Undefined if nobody would repair a damaged log, which then stays offline. */
+  /**
+   * Whether unsynced writes may have been lost. Undefined if repair is not available, in which case a damaged
+   * log stays offline.
+   */
   hasLostPower: boolean | undefined
 }
 
@@ -91,7 +94,8 @@ export async function recoverLog(location: SegmentLocation, options: RecoveryOpt
   const storedEpochs = epochs.entries
   const salvage =
     hasLostPower === undefined ? null : new Salvage(location, options, found ?? [], hasLostPower)
-  // Retention updates the epochs right after it has removed segments.
+  // The first leader epoch entry shows where the log should start, because retention updates the epoch
+  // checkpoint right after it deletes segments.
   const [first] = isRemote(options.config) ? [] : storedEpochs
   const all = await salvage?.restoreNames(
     found ?? [],
@@ -129,7 +133,7 @@ export async function recoverLog(location: SegmentLocation, options: RecoveryOpt
   })
   for (const each of rebuilt) {
     if (each !== files.at(-1)) await each.settle()
-    // On a disk without a free byte, the entries stay in memory.
+    // If the disk is completely full, keep the rebuilt index entries in memory instead of writing them.
     else if (!location.reserve?.isExhausted) await each.storeIndexes({ isDurable: false })
   }
   const start = startOffsetOf(files[0]!.info, logStartOffset, options.config)
@@ -273,7 +277,10 @@ class Segments {
     bases.pop()
   }
 
-  /** The checkpoint may lack the epochs after the recovery point. */
+  /**
+   * Returns the checkpointed leader epoch at an offset. Returns −1 from the recovery point on, because the
+   * checkpoint may be incomplete there.
+   */
   #storedEpochAt(offset: number): number {
     return offset < (this.#known.recoveryPoint ?? 0) ? this.#storedEpochs.epochOf(offset) : -1
   }
@@ -288,7 +295,8 @@ class Segments {
     const { log, recoveryPoint, isClean, cleanedTo, replaced, config, clock } = this.#known
     const checked = new BatchOrder(base, this.#files.length === 0, recoveryPoint ?? 0)
     const isCompacted = config.cleanupPolicy.includes('compact') || base < cleanedTo
-    // Without a checkpoint, only later batches can expose a damaged epoch.
+    // Without a leader epoch checkpoint, a corrupt epoch can be detected only from later batches, so use the
+    // tolerant `observe` method.
     const noteEpoch = this.#storedEpochs.entries.length === 0 ? 'observe' : 'assign'
     const check = (batch: BatchCursor, { info }: SegmentFiles) => {
       if (
@@ -390,7 +398,10 @@ async function readEpochs({ disk, folder }: SegmentLocation, log: Log): Promise<
   )
 }
 
-/** Restores the epochs before the first known one: the checkpoint was lost, or a power loss has brought deleted records back. */
+/**
+ * Rebuilds the leader epoch entries for records that precede the first checkpointed entry. Such records exist
+ * if the checkpoint was lost, or if a power loss has undone the deletion of old segments.
+ */
 async function restoreFirstEpochs(
   epochs: LeaderEpochs,
   files: readonly SegmentFiles[],
@@ -402,7 +413,8 @@ async function restoreFirstEpochs(
   for (const each of files) {
     if (each.info.sizeBytes === 0 || each.info.baseOffset >= known || each.info.nextOffset <= startOffset)
       continue
-    // The old message formats have no epochs, and would be read at every startup.
+    // Skip segments in message format v1. They have no leader epochs, so they would be scanned in vain at
+    // every startup.
     if ((await readAt(each, 16, 17))[0] === 1) continue
     await scanValid(each, each.info.sizeBytes, ({ partitionLeaderEpoch, baseOffset }) => {
       if (baseOffset < known) first.observe(partitionLeaderEpoch, Math.max(startOffset, baseOffset))

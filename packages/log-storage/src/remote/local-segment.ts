@@ -31,7 +31,8 @@ export async function openSegment(
 ): Promise<LocalSegment | null> {
   const { baseOffset, nextOffset, sizeBytes } = info
   const end = log.segments.find(later => later.baseOffset > baseOffset)?.baseOffset ?? nextOffset
-  // Damaged offsets or indexes must not outlive the good ones of the other replicas.
+  // Verify the segment before it is uploaded. A damaged upload would become the only copy once the other
+  // replicas delete their local segments.
   await log.findsDamage([info])
   if (log.damage.has(info))
     throw new Error(`segment ${baseOffset} of ${log.name} is corrupt, and must be repaired first`)

@@ -47,7 +47,7 @@ export function withoutRecords(batch: BatchCursor): Buffer {
   return sealBatch(header)
 }
 
-/** Returns a batch without records or producer that covers these offsets, so that readers move past them. */
+/** Returns an empty batch that spans the given offsets, so that consumers and followers skip over them. */
 export function emptyBatch(baseOffset: number, nextOffset: number, partitionLeaderEpoch: number): Buffer {
   const records = [{ key: null, value: null, timestampMs: -1 }]
   const batch = buildBatch({ records, baseOffset, partitionLeaderEpoch })

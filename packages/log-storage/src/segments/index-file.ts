@@ -5,7 +5,7 @@ import { readIfPresent } from '../checkpoint-file.ts'
 const pageBytes = 4096
 const noEntries = Buffer.alloc(0)
 
-/** Consecutive entries in memory, beginning with the one at index `first`. */
+/** A run of consecutive index entries in memory. `first` is the index of the first entry. */
 type Run = { bytes: Buffer; first: number }
 
 /** Caches the most recently read pages of index files, for all logs of a directory. */
@@ -32,7 +32,10 @@ export class PageCache {
     return page?.bytes
   }
 
-  /** Evicts by second chance, because reordering the map at each `get` would slow down every fetch. */
+  /**
+   * Adds a page to the cache. Eviction uses the second-chance algorithm, because exact LRU would reorder the
+   * map on every `get` and slow down fetches.
+   */
   put(key: number, bytes: Buffer): void {
     this.#pages.set(key, { bytes, wasUsed: false })
     for (const [oldest, page] of this.#pages) {
@@ -159,7 +162,11 @@ export class IndexFile {
     return { bytes, first }
   }
 
-  /** @internal Returns all entries, past the cache; null if the file has lost some. */
+  /**
+   * Reads all index entries, bypassing the cache of index pages. Returns null if the file is missing or too
+   * short.
+   * @internal
+   */
   async readAll(): Promise<Buffer | null> {
     const storedBytes = this.#storedCount * this.#entryBytes
     const waiting = Buffer.from(this.#waiting.subarray(0, this.#waitingCount * this.#entryBytes))
@@ -181,7 +188,10 @@ export class IndexFile {
     await pin?.release()
   }
 
-  /** Counts the entries at the start for which `isBefore` holds. Each fetch does this, so it yields only to read a page. */
+  /**
+   * Counts the leading entries for which `isBefore` is true, by binary search. This method runs on every
+   * fetch, so it awaits only when a page must be read from disk.
+   */
   async countWhile(isBefore: (bytes: Buffer, at: number) => boolean): Promise<number> {
     const entryBytes = this.#entryBytes
     let low = 0

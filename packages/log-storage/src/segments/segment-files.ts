@@ -362,7 +362,10 @@ export class SegmentFiles {
     return this.#batches.slice(offset, maxBytes, upTo)
   }
 
-  /** Visits the batches, beginning with the one that holds `offset`. Resolves to whether it has reached the end. */
+  /**
+   * Visits the batches in order, starting with the batch that contains `offset`. Resolves to true if the scan
+   * reached the end of the segment.
+   */
   scan(offset: number, visit: (batch: BatchCursor, position: number) => boolean): Promise<boolean> {
     return this.#batches.scan(offset, visit)
   }
@@ -394,7 +397,10 @@ export class SegmentFiles {
     return true
   }
 
-  /** @internal For `integrity/`. */
+  /**
+   * Low-level access to the segment's files, for the verification and repair code in `integrity/`.
+   * @internal
+   */
   get raw(): { file: SegmentFile; batches: WrittenBatches; indexes: IndexFile[] } {
     return { file: this.#file, batches: this.#batches, indexes: this.#indexes }
   }
@@ -464,7 +470,11 @@ export class SegmentFiles {
     this.#file.unpin()
   }
 
-  /** @internal Frees the space of the batches, although the file is still open. */
+  /**
+   * Deletes the segment and truncates its log file, which frees the disk space even while the file is still
+   * open.
+   * @internal
+   */
   async erase(): Promise<void> {
     const { disk, folder } = this.#location
     await this.#file.pin()
@@ -475,7 +485,8 @@ export class SegmentFiles {
 
   /** Removes the files under their current names. */
   async delete(): Promise<void> {
-    // Indexes without their log would look like a lost segment.
+    // Delete the `.log` file last. After a crash, index files without their `.log` file would look like a
+    // lost segment.
     for (const ending of segmentEndings.toReversed()) await this.#location.disk.remove(this.path(ending))
   }
 }

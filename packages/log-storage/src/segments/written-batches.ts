@@ -78,7 +78,10 @@ export class WrittenBatches {
     }
   }
 
-  /** The caller must hold the file, which the slice releases. */
+  /**
+   * Returns a slice of the segment file. The caller must already hold the file open; releasing the slice
+   * releases that hold.
+   */
   heldSlice(position: number, length: number, endOffset: number): LogSlice {
     const file = this.#file.held
     const read: LogSlice['read'] = async allocate => {
@@ -150,11 +153,15 @@ export class WrittenBatches {
   async indexedPosition(offset: number): Promise<number> {
     const relativeOffset = offset - this.#baseOffset
     const position = await this.#offsets.lastPosition((bytes, at) => bytes.readInt32BE(at) <= relativeOffset)
-    // A damaged entry must not make the segment look empty.
+    // If a damaged index entry points outside the file, scan from the start. Otherwise the segment would
+    // appear to be empty.
     return position >= 0 && position <= this.#sizeBytes ? position : 0
   }
 
-  /** Visits the batches, beginning with the one that holds `offset`. Resolves to whether it has reached the end. */
+  /**
+   * Visits the batches in order, starting with the batch that contains `offset`. Resolves to true if the scan
+   * reached the end of the segment.
+   */
   scan(offset: number, visit: (batch: BatchCursor, position: number) => boolean): Promise<boolean> {
     return this.#file.use(async file => {
       const end = this.#sizeBytes
