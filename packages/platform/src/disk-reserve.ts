@@ -1,3 +1,21 @@
+/**
+ * Keeps a server operable when its disk fills up.
+ *
+ * Freeing space needs space: to delete old data, a server must still write checkpoints and create files. The
+ * disk therefore counts as full while a reserve is still free, so that the server can reject ordinary writes
+ * in time. Other programs may use up that free space, so the server also keeps a ballast file.
+ *
+ * When a write fails for lack of space, the ballast file is deleted and the write is retried. If the write
+ * fails again, it either waits for space or fails, depending on `whenExhausted`.
+ *
+ * Invariants:
+ * - A failed fsync is never retried, because the kernel may already have dropped the unwritten pages (Rebello
+ *   et al., "Can Applications Recover from fsync Failures?", 2020).
+ * - A full disk returns to normal only when it has room for both the reserve and the ballast file. This
+ *   margin keeps the state from flapping.
+ * - Writers must report their bytes with `consume`. The free space is measured only periodically, and a fast
+ *   writer could use up the reserve between two measurements.
+ */
 import { join } from 'node:path'
 import type { Clock } from './clock.ts'
 import type { Disk } from './disk.ts'

@@ -1,3 +1,23 @@
+/**
+ * The follower and observer side of Zab (Junqueira, Reed and Serafini, "Zab: High-performance broadcast for
+ * primary-backup systems", 2011).
+ *
+ * A server that joins a leader may lack committed transactions, or may have proposals that were never
+ * committed. It must adopt the leader's history before it serves clients. It does so in four phases:
+ *
+ *     discovery         LEADERINFO                       store the new epoch, send ACKEPOCH
+ *     synchronization   DIFF, TRUNC or SNAP; NEWLEADER   store the leader's history, send ACK
+ *     waiting           UPTODATE                         start serving clients
+ *     broadcast         PROPOSAL, COMMIT, INFORM         log and apply transactions
+ *
+ * Invariants:
+ * - The learner never follows a leader whose epoch is lower than an epoch that it has accepted.
+ * - An epoch or a history is acknowledged only after it is durable. Otherwise a crash could lose data that
+ *   the leader has counted towards a quorum.
+ * - Proposals arrive in zxid order, without gaps inside an epoch, and are committed in the same order. Any
+ *   other packet causes a LearnerError, and the learner leaves the leader.
+ * - The host completes the returned `Work` before it passes the next packet.
+ */
 import { assert, Fifo } from '@vivarium/platform'
 
 /** Packets from a leader to a learner. */

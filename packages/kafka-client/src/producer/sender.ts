@@ -1,3 +1,18 @@
+/**
+ * The producer's send path: queues batches, sends them to the partition leaders, and retries them.
+ *
+ * A request can fail after the broker has written its batches, so a retry could duplicate or reorder records.
+ * An idempotent producer (KIP-98) prevents that with a producer id, an epoch and a sequence number in each
+ * batch. Every partition has an `Outbox`, which holds its batches and its next sequence number.
+ *
+ * Invariants:
+ * - Only the first batch of an outbox is ever in flight, and each leader has at most one request in flight. A
+ *   retry therefore has the same sequence number, and cannot be overtaken by a later batch.
+ * - After giving up a batch that may have been written, the partition continues with a higher epoch
+ *   (KIP-360). Otherwise the broker could discard the next batch as a duplicate.
+ * - If one record of a transaction fails, no more records are sent, and the transaction must be aborted.
+ * - Records that are added during a commit belong to the next transaction, and wait until the commit ends.
+ */
 import { produce } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import { pushTo } from '@vivarium/platform/internal/base'

@@ -1,3 +1,22 @@
+/**
+ * Keeps a poison job, which crashes every worker that runs it, from using up the deliveries of other jobs.
+ *
+ * In a share group (KIP-932), a broker drops a job after a limited number of deliveries. A crash costs one
+ * delivery for every job that the worker had acquired, whether or not the job had started. Releasing a job
+ * costs a delivery too. Harmless jobs that are fetched together with a poison job would therefore be dropped
+ * with it. A worker defends them in two ways:
+ * - Probing. Brokers redeliver the jobs of a crashed worker first. A new member therefore fetches one job at
+ *   a time, until it sees no more unexplained redeliveries.
+ * - Quarantine. A busy member can still receive redelivered jobs in a batch. Jobs on their last three
+ *   deliveries become suspects, and run one at a time. Their order is reversed on each delivery, so every
+ *   harmless job runs before the poison job in one of two consecutive deliveries.
+ *
+ * Invariants:
+ * - The worker acquires no new jobs while a suspect is waiting or is running in isolation.
+ * - A suspect starts only after the brokers have confirmed earlier acknowledgements, or after a short
+ *   timeout. Otherwise a crash would also redeliver jobs that have finished.
+ * - A redelivery that follows a handler failure on this worker never counts as a sign of a crash.
+ */
 import type { HeldJob } from './job.ts'
 
 /** The default of `group.share.delivery.count.limit`. */

@@ -1,3 +1,20 @@
+/**
+ * Log compaction: removes each record that has been superseded by a newer record with the same key.
+ *
+ * A log can have more keys than fit in memory, so a job works in two passes. The first pass reads the
+ * uncompacted part of the log, and maps each key to its latest offset until the map is full. The second pass
+ * copies the surviving records up to that point into `.cleaned` files, and merges small segments. The next
+ * job continues where the map became full.
+ *
+ * Invariants:
+ * - Surviving records keep their offsets and their order.
+ * - A record of an aborted transaction never supersedes another record.
+ * - The latest tombstone of a key stays until its delete horizon has passed (KIP-534), so that consumers have
+ *   time to see the deletion. A transaction marker also stays while its transaction still has records.
+ * - The last batch of each active producer keeps its header, so that the producer state can be rebuilt.
+ * - A new segment is synced before it replaces old segments. A batch with a wrong checksum fails the job,
+ *   because continuing would drop the records after that batch.
+ */
 import { join } from 'node:path'
 import { BatchCursor } from '@vivarium/kafka-protocol'
 import type { Clock, Disk } from '@vivarium/platform'

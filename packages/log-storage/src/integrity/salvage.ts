@@ -1,3 +1,17 @@
+/**
+ * Distinguishes torn writes from disk damage when a log is opened.
+ *
+ * Both look like invalid bytes, but they need opposite treatment. A torn write was never durable, and must be
+ * truncated. Truncating at damaged bytes would discard the good records after them, which may be the last
+ * copy (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", 2018). The checkpoints
+ * decide between the two cases, because they show how far the log had been written.
+ *
+ * Invariants:
+ * - Offsets that the log provably had are never dropped silently. If their batches or their whole segment
+ *   file are missing, the offsets are reported as damaged, so that another replica can supply them.
+ * - A flaw that is followed by valid batches counts as a torn write only after a power loss, and only beyond
+ *   the recovery point. A process crash can tear only the end of the log.
+ */
 import { join } from 'node:path'
 import type { LeaderEpochs } from '../leader-epochs.ts'
 import { offsetName, SegmentFiles, type SegmentLocation } from '../segments/segment-files.ts'

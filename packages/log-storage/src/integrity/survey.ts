@@ -1,3 +1,19 @@
+/**
+ * Determines which offsets of a segment are damaged, so that a repair fetches only those offsets.
+ *
+ * Checksums alone are not enough, because a batch's checksum does not cover its base offset or its leader
+ * epoch. The survey therefore compares each base offset with the neighbouring batches, and each epoch with
+ * the leader epoch checkpoint. An offset gap is not damage in itself, because compaction leaves gaps too.
+ *
+ *     batches   [0-49]   [562-565]   [54-99]     one bit has flipped in the second base offset
+ *     parts     intact   damaged     intact      the damaged part covers offsets 50 to 53
+ *
+ * Invariants:
+ * - The parts are contiguous: each part starts at the offset and the file position where the previous part
+ *   ends. No offset can be lost unnoticed between two parts.
+ * - A batch after an offset gap counts as intact only if the next batch or the segment's end confirms it.
+ * - The caller adds only batches with valid checksums, in file order. The survey itself does no I/O.
+ */
 import type { BatchCursor } from '@vivarium/kafka-protocol'
 
 const maxPartBytes = 512 * 1024

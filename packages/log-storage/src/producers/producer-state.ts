@@ -1,3 +1,20 @@
+/**
+ * The per-partition state behind idempotent producers and transactions (KIP-98).
+ *
+ * A producer that gets no response sends its batch again, and a fenced producer may still have requests in
+ * flight. To recognise both cases, the log remembers each producer's epoch, its last five batches, and the
+ * first offset of its open transaction. The leader calls `check` before an append. Every replica calls
+ * `update` after an append, so a follower can detect duplicates once it becomes leader. Snapshots of the
+ * state shorten the replay at startup.
+ *
+ * Invariants:
+ * - A batch with an older producer epoch is rejected, and so is a marker with an older coordinator epoch.
+ * - Within an epoch, a known producer's sequence numbers have no gaps. A retry of a remembered batch gets the
+ *   original offset, and is not appended again.
+ * - A transaction starts only after the coordinator has confirmed it (KIP-890). Otherwise a delayed batch
+ *   could open a transaction that no marker ever ends, which would block `read_committed` consumers.
+ * - A producer with an open transaction never expires.
+ */
 import { ByteReader, ByteWriter, MalformedBytesError } from '@vivarium/bytes'
 import { crc32c } from '@vivarium/bytes/crc32c'
 import {

@@ -1,3 +1,20 @@
+/**
+ * Moves sendfile(2) calls off the event loop.
+ *
+ * A broker with many consumers spends much of its time in sendfile, even if the data is in the page cache.
+ * Handing each call to Node's thread pool would cost more than the call itself. A dedicated thread therefore
+ * takes the calls from a ring buffer in shared memory. Three counters divide the ring:
+ *
+ *     collected ─── finished sends ─── completed ─── queued sends ─── submitted
+ *
+ * Invariants:
+ * - Each counter has one writer. The send thread advances `completed`, and the event loop advances the other
+ *   two. A counter advances only after its slot has been written or read, so no lock is needed.
+ * - A slot is reused only after its result has been collected. Callers must check `accepts` before `send`.
+ * - The socket and the file must stay open until the send resolves. Otherwise the kernel could reuse a
+ *   descriptor, and the thread would send the wrong data, or send data to the wrong client.
+ * - Only cached data should be sent here, because one disk read would delay all queued sends.
+ */
 import { HelperThread } from './helper-thread.ts'
 
 /**

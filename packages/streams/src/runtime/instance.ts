@@ -1,3 +1,16 @@
+/**
+ * Runs one instance of a stream application.
+ *
+ * Tasks move between instances on rebalances and crashes, but their output, state and input offsets must stay
+ * consistent. The instance commits the three together, in one transaction if the guarantee is exactly-once
+ * (KIP-447). It recovers from a retriable error by restarting its tasks from the last commit.
+ *
+ * Invariants:
+ * - Processing, commits and assignment changes never overlap, because all of them run in `#exclusively`.
+ * - The instance processes and commits only while it has a current group membership.
+ * - A task restarts if another instance has committed its offsets in the meantime, because its state is
+ *   stale.
+ */
 import { Admin, Cluster, KafkaError, type Membership } from '@vivarium/kafka-client'
 import { GroupMember, type GroupRole, PartitionReader, TopicWatch } from '@vivarium/kafka-client/internal'
 import { type Clock, sleep } from '@vivarium/platform'

@@ -1,3 +1,18 @@
+/**
+ * Keeps the requests of one client connection in order.
+ *
+ * ZooKeeper guarantees FIFO client order (Hunt et al., "ZooKeeper: Wait-free coordination for Internet-scale
+ * systems", 2010). Clients pipeline their requests, but a read is answered from the local tree, while a write
+ * must wait for a quorum. Each connection therefore has a queue. Writes are submitted immediately, so that
+ * they replicate concurrently, and a read waits in the queue behind any earlier write or sync.
+ *
+ * Invariants:
+ * - Replies are written in request order. A client that receives an unexpected xid drops its connection.
+ * - A queued read runs directly after the preceding write has been applied, and before the next write is
+ *   applied. It sees all earlier writes of its connection, and no later write of that connection.
+ * - The host's `finished` is called exactly once for each submitted request, even if the client disconnects.
+ *   Otherwise the server's request throttle would leak capacity.
+ */
 import { ByteReader, MalformedBytesError, Span } from '@vivarium/bytes'
 import { Fifo, type Log } from '@vivarium/platform'
 import { errorCode, extensionOpCode, type Id, opCode, operationNames } from '@vivarium/zookeeper-protocol'

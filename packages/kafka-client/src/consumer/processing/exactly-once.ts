@@ -1,3 +1,18 @@
+/**
+ * Exactly-once processing for a consumer whose handlers produce records (KIP-98, KIP-447).
+ *
+ * If the output records and the input offsets were committed separately, a crash between the two commits
+ * would lose or duplicate output. Both therefore go into one transaction. A transaction per record would be
+ * slow, so each transaction covers about 100 ms of handler calls, across all partitions.
+ *
+ * Invariants:
+ * - A commit waits for all running handlers, and no handler starts while a transaction is ending. Otherwise a
+ *   record's output and its offset could land in different transactions.
+ * - Offsets are committed only through transactions, and carry the member's generation. The brokers therefore
+ *   reject the offsets of a member that has lost its partitions.
+ * - After any error, the transaction is aborted, and the consumer rewinds to the offsets that the brokers
+ *   report. Local offsets cannot be trusted, because a commit may succeed although its response is lost.
+ */
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
