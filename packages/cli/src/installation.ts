@@ -50,7 +50,7 @@ function own(): string {
   return isFound && process.env.npm_command !== 'exec' ? 'vivarium' : 'npx vivarium'
 }
 
-/** The words of the vivarium command for scripts in any directory. */
+/** The command line with which a script can run `vivarium` from any working directory. */
 export const commandWords: readonly string[] =
   kind === 'clone'
     ? [join(clone, 'bin', 'vivarium')]

@@ -31,7 +31,10 @@ for (const stream of [process.stdout, process.stderr])
 bypassProxy()
 process.exitCode = await main(process.argv.slice(2))
 
-/** Only `zk history` and `zk restore` have a help of their own. Other words are left out, so that asking for help never runs a command. */
+/**
+ * Returns the words that select a help page. Only `zk history` and `zk restore` have a page for a subcommand.
+ * All other arguments are dropped, so that asking for help never runs a command.
+ */
 function helpTopic([name, action]: string[]): string[] {
   return name === 'zk' && (action === 'history' || action === 'restore') ? [name, action] : [name!]
 }

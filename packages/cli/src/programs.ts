@@ -18,7 +18,10 @@ export function serverArguments(name: string, isGuarded = false): string[] {
   return [...flags, ...guard, mainOf(name)]
 }
 
-/** Whether a command line runs a server of this installation. That of an editor which has the server's file open does not. */
+/**
+ * Whether a command line runs a server of this installation. A program that merely has the server's file as
+ * an argument, such as an editor, does not match.
+ */
 export function isServerCommand(line: string, name: string): boolean {
   if (isSea()) return line.startsWith(`${process.execPath} serve ${name} `)
   const end = line.indexOf(` ${mainOf(name)} `)

@@ -6,8 +6,8 @@ import type { Output } from './tool/output.ts'
 import { ToolError } from './tool/tool-error.ts'
 
 /**
- * Returns the name among `names` that a word means. A bare number is enough if only a broker or only a ZooKeeper server has it. Throws a
- * UsageError if both have it, and a ToolError with `exitCode` if there is no such name.
+ * Resolves the user's `word` to one of `names`. A bare number such as `2` matches `broker-2` or `server-2`.
+ * Throws a UsageError if both exist, and a ToolError with `exitCode` if nothing matches.
  */
 export function resolveName(word: string, names: readonly string[], what: string, exitCode = 1): string {
   if (names.includes(word)) return word
@@ -19,7 +19,10 @@ export function resolveName(word: string, names: readonly string[], what: string
   throw new ToolError(`There is no ${what} ${word}. ${hint}`, exitCode)
 }
 
-/** Reads the name of a broker where only brokers make sense, so that a bare number is not ambiguous. */
+/**
+ * Parses `broker-3` or `3` into a broker id. Use this for arguments that can only be brokers, where a bare
+ * number is unambiguous.
+ */
 export function brokerIdOf(word: string): number {
   const id = /^(?:broker-)?(\d{1,9})$/.exec(word)?.[1]
   if (id === undefined) throw new UsageError(`${word} is not a broker id. Write for example broker-3, or 3`)
@@ -41,7 +44,10 @@ function optionOfAddress(word: string): 'bootstrap-server' | 'zookeeper' {
   return /:\d?2[12]8[1-9]([,/]|$)|:\d+\//.test(word) ? 'zookeeper' : 'bootstrap-server'
 }
 
-/** Turns positional addresses into `--bootstrap-server` and `--zookeeper`, and says which. The other positional arguments remain. */
+/**
+ * Converts positional addresses into `--bootstrap-server` and `--zookeeper` options, and tells the user how
+ * each address was interpreted. Other positional arguments are kept.
+ */
 export function withAddresses<Name extends string>(
   options: Options<Name | 'bootstrap-server' | 'zookeeper'>,
   out: Output,

@@ -9,7 +9,10 @@ import type { KerberosOptions } from '@vivarium/platform'
 import { clientSecurity } from './kafka-tools/client-security.ts'
 import { zooKeeperProperties } from './zookeeper-access.ts'
 
-/** The setting `client`; undefined for brokers without TLS and SASL. */
+/**
+ * Converts Kafka client properties into the `client` setting. Returns undefined if neither TLS nor SASL is
+ * configured.
+ */
 export async function kafkaSettings(
   properties: ReadonlyMap<string, string>,
 ): Promise<KafkaClientSettings | undefined> {
@@ -30,7 +33,10 @@ export async function kafkaSettings(
   return Object.keys(settings).length === 0 ? undefined : settings
 }
 
-/** The setting `zookeeper`; undefined for servers without TLS and SASL. */
+/**
+ * Converts ZooKeeper client properties into the `zookeeper` setting. Returns undefined if neither TLS nor
+ * SASL is configured.
+ */
 export async function zooKeeperSettings(file: string | null): Promise<ZooKeeperClientSettings | undefined> {
   const { access, properties } = await zooKeeperProperties(file)
   const { sasl, kerberos, tls: readTls } = access
@@ -44,7 +50,10 @@ export async function zooKeeperSettings(file: string | null): Promise<ZooKeeperC
   return Object.keys(settings).length === 0 ? undefined : settings
 }
 
-/** The TLS properties, if they name files from which certificates can be renewed. */
+/**
+ * Returns the TLS properties as the `stores` setting if they refer to files, so that renewed certificates can
+ * be reloaded from these files.
+ */
 function storesIn(properties: (readonly [string, string])[], tlsKey: RegExp) {
   const isPath = (key: string) => /(location|path)$/i.test(key)
   const own = properties.filter(([key, value]) => tlsKey.test(key) && value !== '')
@@ -52,7 +61,10 @@ function storesIn(properties: (readonly [string, string])[], tlsKey: RegExp) {
   return own.some(([key]) => isPath(key)) ? { stores } : {}
 }
 
-/** The settings take paths only. Without any, the default ticket cache is used. Tickets are renewed on the default schedule. */
+/**
+ * Converts Kerberos options into settings, which accept only explicit paths for the keytab and the ticket
+ * cache. If neither is set, the default ticket cache is used. Tickets are renewed on the default schedule.
+ */
 function kerberosSettings(options: object): KafkaClientSettings['kerberos'] {
   const { principal, keytab, ticketCache, serviceName, canonicalizeHostName, krb5Conf, kinitCommand } =
     options as KerberosOptions

@@ -42,7 +42,7 @@ const log = [
   'java.io.IOException: gone',
 ].join('\n')
 
-test('the report has the parsed fields, the templates, and the alerts at the times of the log', async () => {
+test('the report shows the parsed fields, the message templates, and the alerts with the log’s own timestamps', async () => {
   const { code, stdout, stderr } = await analyze(log)
   assert.deepEqual([code, stderr], [0, ''])
   assert.match(stdout, /^stdin: 4 entries from 2026-03-02 10:15:30 to 2027-03-02 03:00:00 \(UTC\)$/m)
@@ -78,7 +78,7 @@ test('each file gets its own report, with the custom rules of --rules', async ()
   )
 })
 
-test('an unknown layout is reported on standard error with its fix, and --pattern reads it', async () => {
+test('an unknown log layout is reported on standard error with a fix, and can be parsed with --pattern', async () => {
   const line = '101530 W Too many connections\n'
   const { code, stdout, stderr } = await analyze(line)
   assert.deepEqual([code, stdout], [1, ''])
@@ -88,14 +88,14 @@ test('an unknown layout is reported on standard error with its fix, and --patter
   })
 })
 
-test('timestamps without a date continue past midnight, and the assumption is named', async () => {
+test('timestamps without a date roll over at midnight, and a warning says that the date was assumed', async () => {
   const night = ['09:00:00', '23:59:59', '00:00:01'].map(time => `${time} INFO a.B - tick\n`).join('')
   const { firstMs, lastMs } = await reportOf(night)
   assert.equal(lastMs! - firstMs!, 15 * 3_600_000 + 1_000)
   assert.match((await analyze(night)).stderr, /no date/)
 })
 
-test('--entries prints a record for each entry, and no control character of the log', async () => {
+test('--entries prints one record per log entry, without passing control characters through', async () => {
   const { stdout } = await analyze(log, '--entries', '--json')
   const records = stdout
     .trimEnd()
@@ -105,7 +105,7 @@ test('--entries prints a record for each entry, and no control character of the 
   assert.ok(!(await analyze(`${log}\u001b[2J`, '--entries')).stdout.includes('\u001b'))
 })
 
-test('bad input names the problem and the fix', async () => {
+test('the error for invalid input states the problem and the fix', async () => {
   const cases: [args: string[], code: number, message: RegExp][] = [
     [[join(folder, 'missing.log')], 1, /missing.log cannot be read/],
     [[folder], 1, /is a directory/],
@@ -122,7 +122,7 @@ test('bad input names the problem and the fix', async () => {
   }
 })
 
-test('a truncated file is analysed as far as it goes, and the other files get their reports even if one file is bad', async () => {
+test('a truncated file is analysed up to the truncation, and does not prevent reports for the other files', async () => {
   const long = '2026-03-02 10:15:30,123 INFO a.B - started\n'.repeat(3_000)
   const cut = fileWith('long.gz', gzipSync(long, { level: 0 }).subarray(0, -100))
   const { code, stdout, stderr } = await analyze(

@@ -28,7 +28,7 @@ const offenders = (
   breaksRule: (spec: ToolSpec, name: string) => unknown,
 ) => [...among].filter(([name, spec]) => breaksRule(spec, name)).map(([name]) => name)
 
-test('only commands with the syntax of Apache’s server scripts and of zkCli have no declaration', () => {
+test('every command declares its options, except zkCli and the commands that mimic Apache’s server scripts', () => {
   const undeclared = [...commands.keys()].filter(name => !specs.has(name))
   assert.deepEqual(
     undeclared.filter(name => !name.endsWith('-start')),
@@ -69,7 +69,7 @@ test('the help of every command begins with examples, and documents its exit cod
     }
 })
 
-test('under its short name, one of Apache’s tools shows examples with that name', () => {
+test('when an Apache tool is called by its short name, the examples in its help use the short name', () => {
   const lacksExamples = (spec: ToolSpec, name: string) => {
     const [alias] = commands.get(name)!.aliases
     if (alias === undefined || isOwnCommand(spec)) return false
@@ -144,7 +144,7 @@ test('only commands that print until they are stopped exit when their output pip
   ])
 })
 
-test('sizes and durations have units, and a bare number keeps the unit that its option always had', () => {
+test('sizes and durations accept units, and a number without a unit uses the option’s default unit', () => {
   const sizes = ['1000', '50MB', '50M', '50mb', '1.5 GiB', '2kB', '7B', '1.5', '-1', 'MB', '5XB']
   assert.deepEqual(sizes.map(parseSize), [
     1000,
@@ -192,7 +192,7 @@ test('sizes and durations have units, and a bare number keeps the unit that its 
   assert.throws(() => read('drain', 'throttle', 'fast'), /--throttle takes a size per second, such as 50MB/)
 })
 
-test('a terminal shows sizes in a unit that fits, and the time that a transfer has left', () => {
+test('terminal output shows sizes in a readable unit, and the remaining time of a transfer', () => {
   assert.deepEqual([0, 312, 12_345, 999_999, 1.5e9].map(formatSize), [
     '0 B',
     '312 B',
@@ -206,7 +206,7 @@ test('a terminal shows sizes in a unit that fits, and the time that a transfer h
   assert.match(transferText(48e6, 48e6, 3_000), /MB\/s$/)
 })
 
-test('a bare number names a server unless a broker and a ZooKeeper server share it', () => {
+test('a bare number is accepted as a name unless both a broker and a ZooKeeper server have that id', () => {
   const resolve = (word: string) =>
     resolveName(word, ['server-1', 'server-3', 'broker-0', 'broker-1'], 'process')
   assert.deepEqual(['0', '3', 'broker-1'].map(resolve), ['broker-0', 'server-3', 'broker-1'])
@@ -214,7 +214,7 @@ test('a bare number names a server unless a broker and a ZooKeeper server share 
   assert.throws(() => resolve('brokr-1'), /There is no process brokr-1\. Did you mean broker-1\?/)
 })
 
-test('a positional address is a broker’s, unless its port or its chroot says ZooKeeper', () => {
+test('a positional address is treated as a broker unless it has a ZooKeeper port or a chroot', () => {
   const stream = new PassThrough()
   const out = new Output({ stdin: stream, stdout: stream, stderr: stream, isTty: false })
   const options = withAddresses(
@@ -230,7 +230,7 @@ test('a positional address is a broker’s, unless its port or its chroot says Z
   )
 })
 
-test('a new option takes no abbreviation away from an older option', () => {
+test('an abbreviation that matches both an old and a new option still means the old option', () => {
   const cases = [
     ['maintenance', 'minutes', '--m', '5'],
     ['maintenance', 'done', '--d'],
@@ -241,7 +241,7 @@ test('a new option takes no abbreviation away from an older option', () => {
     assert.ok(parseOptions(specs.get(command)!, argv).has(option), `${command} ${argv}`)
 })
 
-test('a count may follow a short option directly', () => {
+test('a number may be attached to a short option, as in -n20', () => {
   assert.equal(parseOptions(specs.get('logs')!, ['-n20']).value('last'), '20')
 })
 
@@ -262,7 +262,7 @@ test('the commands that stop all servers never ignore a request for help or for 
   assert.ok(['config/server.properties', '--override', '--node-id=1'].every(isIgnored))
 })
 
-test('logs shows an entry once if both the topics and the monitor’s memory have it, and goes on when the topics stall', async () => {
+test('vivarium logs removes duplicates between the topics and the monitor’s memory, and keeps following when the topics stall', async () => {
   const entries = (...times: number[]) =>
     times.map(ts => ({ ts, server: 'server-1', level: 'INFO', message: 'text' }) as LogRecord)
   const source = (...batches: LogRecord[][]) => ({

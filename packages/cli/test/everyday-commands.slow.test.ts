@@ -42,7 +42,7 @@ function start(t: TestContext, ...argv: string[]) {
   return terminal
 }
 
-test('a terminal lists the same topics as the dashboard, and a script gets the list that it always got', async () => {
+test('topics list shows the same topics as the dashboard in a terminal, and all topics when piped', async () => {
   const { stdout, stderr } = await inTerminal('topics list')
   assert.equal(stdout, '')
   assert.match(stderr, /^0 topics\. Add --internal for \d+ system topics\.\n$/)
@@ -61,7 +61,7 @@ test('a terminal lists the same topics as the dashboard, and a script gets the l
   assert.match(apache.stdout, /^Topic: orders\tTopicId: /)
 })
 
-test('vivarium zk prints only its answer, and zkCli.sh all that Apache’s prints', async () => {
+test('vivarium zk prints only the result, while zkCli.sh prints the same output as Apache’s zkCli.sh', async () => {
   await piped('zk create /greeting hello --cluster local')
   assert.deepEqual(await piped('zk get /greeting --cluster local'), {
     exitCode: 0,
@@ -122,7 +122,7 @@ test('backup and restore take their directory and topic as positional arguments'
   assert.equal((await piped('consume copy --from-beginning --max-messages 1')).stdout, 'one\n')
 })
 
-test('every command takes the same names of servers', async () => {
+test('all commands accept the same names for brokers and ZooKeeper servers', async () => {
   await cluster.until(
     'all replicas are in sync',
     async () => (await piped('ok-to-stop broker-1')).exitCode === 0,
@@ -170,7 +170,7 @@ test('a command keeps its exit code when its output pipe is closed at once', asy
   assert.equal((await endless.exit)[0], 0)
 })
 
-test('logs filters by server and level, follows, and keeps control characters out of the terminal', async t => {
+test('vivarium logs filters by server and level, follows new entries, and escapes control characters', async t => {
   await cluster.logError('server-2', 'first \x1b[2J trouble')
   const expected = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d {2}server-2 {2}ERROR {2}first \\x1b\[2J trouble\n$/
   for (const access of [data, ['--cluster', 'local']])
@@ -210,7 +210,7 @@ test('status, alerts and maintenance find the monitor of vivarium watch', async 
   assert.equal((await piped('down', ...watchData)).stdout, 'Stopped.\n')
 })
 
-test('with two brokers down, alerts are listed and maintenance silences them; with all down, logs still answers', async () => {
+test('the alerts and maintenance commands work with two brokers down, and the logs command works with all brokers down', async () => {
   for (const broker of ['0', 'broker-1']) assert.equal((await piped(`kill ${broker}`, ...data)).exitCode, 0)
   const stateOf = async (broker: string) => {
     const alerts = JSON.parse((await piped('alerts list --json', ...data)).stdout) as {

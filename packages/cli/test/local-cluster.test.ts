@@ -32,7 +32,7 @@ test('a program that has inherited the id of a dead supervisor is not signalled,
   )
 })
 
-test('a supervisor without a lock file is known by the servers that it runs on the directory', {
+test('a supervisor without a lock file is recognised by its child servers, which use the data directory', {
   skip: process.platform !== 'linux' && 'needs /proc',
 }, async t => {
   await using folder = await temporaryFolder()

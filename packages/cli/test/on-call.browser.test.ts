@@ -62,7 +62,9 @@ async function assertUsable(name: string): Promise<void> {
   assert.deepEqual(errors, [])
 }
 
-test('groups and znodes open, reload and change, whatever their names contain', { skip }, async () => {
+test('groups and znodes with special characters in their names can be opened, reloaded and changed', {
+  skip,
+}, async () => {
   for (const groupId of ['dc-1/shop.billing:a@b', '%2F 100% #?&[ä]`1, v=2', '', '..']) {
     await new Admin(kafka).alterConsumerGroupOffsets(groupId, [
       { topic: 'shop.orders.v2', partition: 0, offset: 0 },
@@ -84,7 +86,9 @@ test('groups and znodes open, reload and change, whatever their names contain', 
   await shows(page, 'its data')
 })
 
-test('the page names the error of a proxy, and is live again after it', { skip }, async () => {
+test('the dashboard shows a proxy’s error, and resumes live updates when the proxy recovers', {
+  skip,
+}, async () => {
   await page.route('**/api/**', route => route.fulfill({ status: 502, body: '<h1>Bad Gateway</h1>' }))
   const refused = page.waitForResponse('**/api/live?*')
   await page.goto(`${origin}/topics`)
@@ -94,7 +98,7 @@ test('the page names the error of a proxy, and is live again after it', { skip }
   await shows(page, 'Live', { exact: true })
 })
 
-test('JSON has colours and folds, keeps its digits, and is not set smaller than its timestamp', {
+test('a JSON value is highlighted and foldable, loses no digits, and has a font at least as large as the timestamp’s', {
   skip,
 }, async () => {
   await page.goto(`${origin}/topics/shop.orders.v2?open=0:0`)
@@ -117,7 +121,7 @@ test('JSON has colours and folds, keeps its digits, and is not set smaller than 
   )
 })
 
-test('a group that no longer subscribes to a topic says so, and those offsets can be deleted', {
+test('the dashboard marks a topic to which a group no longer subscribes, and can delete the group’s offsets for it', {
   skip,
 }, async () => {
   const groupId = 'com.shop.billing'
@@ -147,7 +151,7 @@ test('a group that no longer subscribes to a topic says so, and those offsets ca
   await consuming
 })
 
-test('the link of a notification leads to impact, cause and log, and all works on while Kafka is down', {
+test('the link in a notification leads to the alert’s impact, cause and log, even while Kafka is down', {
   skip,
 }, async () => {
   await new Admin(kafka).alterConfigs({ type: 'topic', name: 'shop.returns' }, { 'retention.ms': '3600000' })

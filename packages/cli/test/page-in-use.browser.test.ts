@@ -263,7 +263,9 @@ test('a page with thousands of groups or topics draws only some of them', { skip
   await page.close()
 })
 
-test('the Logs page stays small with hundreds of kinds of long entries', { skip }, async () => {
+test('the Logs page stays small when there are hundreds of different long log messages', {
+  skip,
+}, async () => {
   const entry = {
     ts: Date.now(),
     server: 'noisy',

@@ -125,13 +125,16 @@ test('drain and rebalance on disks that are nearly full', { skip }, async t => {
     },
   )
 
-  await t.test('a drain that does not fit is refused, and every partition still accepts writes', async () => {
-    for (const broker of [1, 2, 3]) leaveFree(broker, 4_500_000)
-    for (const flags of [['--dry-run'], []]) {
-      const { exitCode, stderr } = await run('drain', '4', ...flags)
-      assert.match(stderr, /The replicas of broker 4 do not fit.*Fix: add a broker/s)
-      assert.equal(exitCode, 1)
-    }
-    await writeToAll(1)
-  })
+  await t.test(
+    'a drain is rejected if the other brokers lack disk space, and every partition still accepts writes',
+    async () => {
+      for (const broker of [1, 2, 3]) leaveFree(broker, 4_500_000)
+      for (const flags of [['--dry-run'], []]) {
+        const { exitCode, stderr } = await run('drain', '4', ...flags)
+        assert.match(stderr, /The replicas of broker 4 do not fit.*Fix: add a broker/s)
+        assert.equal(exitCode, 1)
+      }
+      await writeToAll(1)
+    },
+  )
 })

@@ -22,7 +22,7 @@ test('ok-to-stop, drain, rebalance and doctor on a cluster', async t => {
     return `${stdout}${stderr}exit ${exitCode}`
   }
 
-  await t.test('bad input is named', async () => {
+  await t.test('invalid arguments get an error that states the problem', async () => {
     assert.match(await run('drain two'), /two is not a broker id.*exit 2/s)
     assert.match(await run('drain'), /Name the brokers.*exit 2/s)
     assert.match(await run('rebalance 2'), /exit 2/)
@@ -50,7 +50,7 @@ test('ok-to-stop, drain, rebalance and doctor on a cluster', async t => {
     assert.match(await run('rebalance --dry-run'), /^2 +0 → 4 +0 → 2 /m)
   })
 
-  await t.test('doctor names a forgotten throttle', async () => {
+  await t.test('doctor reports a replication throttle that was left in place', async () => {
     assert.doesNotMatch(await run('doctor'), /throttle/)
     await admin.alterConfigs(
       { type: 'topic', name: 'orders' },

@@ -63,7 +63,7 @@ test('without a bundle, the sources are run', t => {
   assert.equal(start(), source)
 })
 
-test('a broker starts with 16 file threads, unless its operator has chosen a number', t => {
+test('a broker starts with 16 file I/O threads unless the operator has configured the number', t => {
   const { at } = clone(t)
   writeFileSync(join(at(dirname(bundle)), 'broker.mjs'), 'console.log(process.env.UV_THREADPOOL_SIZE)')
   const commands = [
@@ -79,7 +79,7 @@ test('a broker starts with 16 file threads, unless its operator has chosen a num
   }
 })
 
-test('a stop script signals the server, and no other program that has its file on the command line', {
+test('a stop script signals the server, but not another program that has the server’s file as an argument', {
   skip: spawnSync('ps').error && 'needs ps',
 }, async t => {
   const { at } = clone(t)
@@ -97,7 +97,7 @@ test('a stop script signals the server, and no other program that has its file o
   assert.deepEqual(await exits, [7, 0])
 })
 
-test('the stop commands of a package tell a server from a program that only names its file', () => {
+test('in an installed package, the stop commands ignore a program that only has the server’s file as an argument', () => {
   const args = serverArguments('broker', true)
   const isBroker = (...words: string[]) =>
     isServerCommand([...words, 'server.properties'].join(' '), 'broker')

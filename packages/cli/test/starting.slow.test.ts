@@ -64,7 +64,7 @@ test('Ctrl-C during a start stops all processes, without waiting until the clust
   assert.match(output(), /Stopped\. Your data is kept for the next start\./)
 })
 
-test('one process is restarted gracefully, also after somebody has stopped it', async t => {
+test('a single process can be restarted gracefully, even if it was stopped before', async t => {
   const data = ['--data', join(folder, 'my restarts')]
   const typedData = `--data '${data[1]}'`
   const { child, says, ended, output } = await start(...data, '--no-dashboard')
@@ -191,7 +191,7 @@ test('options that send two processes to one port are refused', async () => {
   )
 })
 
-test('a cluster starts in a folder with a comma in its path, and elsewhere such a data directory is refused', async t => {
+test('a comma is allowed in the path of the working directory, but rejected in a data directory outside it', async t => {
   const clone = join(folder, 'Smith, Jones')
   mkdirSync(clone)
   const inside = await startIn(clone, '--data', 'data', '--no-dashboard', '--no-registry')

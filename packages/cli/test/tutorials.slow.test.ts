@@ -55,7 +55,7 @@ async function readerOf(t: TestContext, commands: string[][]) {
 
 type Reader = Awaited<ReturnType<typeof readerOf>>
 
-test('a reader tries the README, and then the tutorial on the same cluster', async t => {
+test('the README and then the tutorial can be followed on the same cluster', async t => {
   const commands = ["Use Apache's tools", 'Turn logs into alerts'].flatMap(heading =>
     commandsIn('README.md', heading),
   )
@@ -66,7 +66,9 @@ test('a reader tries the README, and then the tutorial on the same cluster', asy
   )
   const steps = commandsIn('docs/tutorials/first-steps.md', 'Tutorial')
   commands.splice(0, commands.length, ...steps)
-  await t.test('each step of the tutorial shows what it says', () => followTutorial(reader, commands))
+  await t.test('each step of the tutorial produces the documented output', () =>
+    followTutorial(reader, commands),
+  )
 })
 
 async function tryReadme({ cluster, start, run }: Reader, commands: string[][]): Promise<void> {

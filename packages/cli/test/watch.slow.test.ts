@@ -21,7 +21,7 @@ async function ownOptions(parts: AsyncDisposableStack) {
 const post = (url: string, body: object) =>
   fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })
 
-test('one broker’s address is enough, nothing is written there, and the evidence outlasts the cluster', async () => {
+test('watch needs only one broker address, writes nothing to the cluster, and keeps its data when the cluster goes down', async () => {
   await using parts = new AsyncDisposableStack()
   const cluster = parts.use(await startCluster({ brokers: 2 }))
   await cluster.produce('alerts', ['the user’s own'])
@@ -50,7 +50,7 @@ test('one broker’s address is enough, nothing is written there, and the eviden
   )
 })
 
-test('an ensemble alone gets the whole pipeline, from a file that the command has written', async () => {
+test('watch monitors a ZooKeeper ensemble without Kafka, using a settings file that it generated', async () => {
   await using parts = new AsyncDisposableStack()
   const cluster = parts.use(await startCluster({ brokers: 0 }))
   const { folder, own } = await ownOptions(parts)
@@ -87,7 +87,7 @@ test('links in alerts use the public URL or the name of the machine, and the web
   assert.deepEqual([proxied.forMonitor.dashboardUrl, proxied.forDashboard.publicUrl], [publicUrl, publicUrl])
 })
 
-test('a user who may see only some topics gets those, and is told the ACLs for the rest', async () => {
+test('a user with access to only some topics sees these topics, and is told which ACLs are missing', async () => {
   await using parts = new AsyncDisposableStack()
   const [adminPort, port] = [await freePort(), await freePort()]
   const cluster = parts.use(await InspectableCluster.start(0))
@@ -119,7 +119,7 @@ test('a user who may see only some topics gets those, and is told the ACLs for t
   assert.equal((await fetch(`${origin}/api/topics/mine`)).status, 200)
 })
 
-test('it logs in with OAuth, and the canary measures the broker', async () => {
+test('watch authenticates with OAuth, and the canary measures the broker’s latency', async () => {
   await using parts = new AsyncDisposableStack()
   const provider = parts.use(await OAuthProvider.start({ watcher: 'its secret' }))
   const cluster = parts.use(await InspectableCluster.start(0))

@@ -9,7 +9,7 @@ import { clusterNameOf, dataDirectoryFor } from '../src/commands/watch/watch-set
 import { planDashboard, planMonitor } from '../src/container/services.ts'
 import { withAccess } from '../src/container/watchers.ts'
 
-test('the client addresses of an ensemble follow from its configuration', () => {
+test('the client addresses of an ensemble are derived from its configuration', () => {
   const config = [
     'server.1=zk1:2888:3888:participant;0.0.0.0:2182',
     'server.2=zk2:2888:3888:participant',
@@ -64,7 +64,7 @@ test('a cluster and its directory are named after the first host, without protoc
   assert.equal(dataDirectoryFor('PLAINTEXT://other:9092', root), join(root, 'other-9092'))
 })
 
-test('each missing part comes with the step that adds it', () => {
+test('the coverage report says how to add each part of the cluster that is not monitored', () => {
   const at = { host: 'h', port: 1 }
   const { gaps } = coverageOf({
     kafka: {
@@ -88,7 +88,7 @@ test('each missing part comes with the step that adds it', () => {
   )
 })
 
-test('the image gives monitor and dashboard credentials, users and read-only mode, and needs no ZooKeeper', async () => {
+test('the container image configures credentials, users and read-only mode for the monitor and dashboard, without ZooKeeper', async () => {
   const env = {
     BOOTSTRAP_SERVERS: 'kafka:9093',
     KAFKA_CLIENT_SECURITY_PROTOCOL: 'SASL_SSL',

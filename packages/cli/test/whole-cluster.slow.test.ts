@@ -101,7 +101,7 @@ test('after the supervisor was killed, the next start waits until the others hav
   await assertAllKept(cluster)
 })
 
-test('after Ctrl-Z, status names what is suspended, and down continues it and stops the cluster gracefully', async () => {
+test('after Ctrl-Z, vivarium status reports the suspended processes, and vivarium down still stops the cluster gracefully', async () => {
   const { supervisorPid } = readClusterFile(cluster.folder)!
   const suspended = [supervisorPid, cluster.pid('broker-1')!]
   for (const pid of suspended) process.kill(pid, 'SIGSTOP')

@@ -10,8 +10,9 @@ const outcome = {
 const offsets = array({ partition: int32(), offset: int64(), metadata: string() })
 
 /**
- * Pauses or resumes a coordinator's commits. A pause succeeds once all earlier commits have their markers, and
- * ends by itself after `timeoutMs`. A resumption succeeds only if the pause has lasted until then.
+ * Pauses or resumes commits on a transaction coordinator. The pause request succeeds once the markers of all
+ * earlier commits have been written, and the pause expires after `timeoutMs`. The resume request fails if the
+ * pause has already ended.
  */
 export const pauseCommits = api(
   { key: 20_020, name: 'PauseCommits', versions: [0, 0], flexibleFrom: 0 },
@@ -36,7 +37,10 @@ export const verifySegments = api(
   },
 )
 
-/** Appends batches with their own offsets to a topic that is closed to producers. Idempotent. */
+/**
+ * Appends restored batches at their original offsets, to a topic that is closed to producers. The request is
+ * idempotent.
+ */
 export const restoreRecords = api(
   { key: 20_021, name: 'RestoreRecords', versions: [0, 0], flexibleFrom: 0 },
   {
@@ -46,7 +50,9 @@ export const restoreRecords = api(
     /** The log end offset in the previous response. */
     restoredOffset: int64(),
     batches: bytes(),
-    /** Aborts the transactions that are open after these batches. */
+    /**
+     * Marks the final request for the partition. The broker then aborts any transactions that are still open.
+     */
     isLast: bool(),
   },
   { ...outcome, logEndOffset: int64() },
@@ -70,19 +76,30 @@ export const describeKeptTopics = api(
       topicId: uuid(),
       deletedMs: int64(),
       expiresMs: int64(),
-      /** Whether ZooKeeper still has a topic of this name, as it does while the controller waits for a replica. */
+      /**
+       * Whether ZooKeeper still has a topic with this name, for example because the controller is waiting for
+       * a replica to be deleted.
+       */
       isDeleting: bool(),
       partitions: array({ isr: array(int32()) }),
       replicas: array({ partition: int32(), logEndOffset: int64(), sizeBytes: int64() }),
-      /** Empty unless the request has a name. */
+      /**
+       * The offsets that consumer groups had committed for the topic. Empty unless the request names a topic.
+       */
       groups: array({ groupId: string(), offsets }),
-      /** The brokers that are down and may have a log of the topic: its replicas, and drained brokers. */
+      /**
+       * The brokers that are down and may still store data of the topic, either as assigned replicas or as
+       * drained brokers.
+       */
       absentBrokers: array(int32(), { tag: 0, taggedSince: 0 }),
     }),
   },
 )
 
-/** Undeletes a kept topic, with this ISR for each partition, or purges it. */
+/**
+ * Undeletes or purges a deleted topic that the brokers still keep. For an undelete, `partitions` gives the
+ * ISR of each partition.
+ */
 export const alterKeptTopic = api(
   { key: 20_024, name: 'AlterKeptTopic', versions: [0, 0], flexibleFrom: 0 },
   { topicId: uuid(), isPurge: bool(), partitions: array({ isr: array(int32()) }) },
@@ -90,9 +107,9 @@ export const alterKeptTopic = api(
 )
 
 /**
- * Stops one broker from creating a topic of this name, and from appending to the topic `replacedTopicId`, for
- * `durationMs`. A duration of 0 ends the reservation. Fails with TOPIC_ALREADY_EXISTS if a replica of that topic on
- * the broker has ever had a record.
+ * Reserves a topic name on one broker for `durationMs`; a duration of 0 ends the reservation. While the name
+ * is reserved, the broker neither creates a topic with that name nor appends to the topic `replacedTopicId`.
+ * Fails with TOPIC_ALREADY_EXISTS if the broker's replicas of `replacedTopicId` have ever held a record.
  */
 export const reserveTopicName = api(
   { key: 20_040, name: 'ReserveTopicName', versions: [0, 0], flexibleFrom: 0 },

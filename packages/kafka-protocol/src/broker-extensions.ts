@@ -3,8 +3,9 @@ import { api, array, bool, bytes, int16, int32, int64, string } from './schema.t
 // Requests of Vivarium's own brokers and tools. ApiVersions does not list them for other clients.
 
 /**
- * Asks a broker what it knows about these producers, as a transaction coordinator and as a replica. Unlike ListTransactions, the
- * response says which part of `__transaction_state` it covers, so a producer's absence can be proved.
+ * Asks a broker what it knows about the given producers, both as a transaction coordinator and as a replica.
+ * Unlike ListTransactions, the response lists the `__transaction_state` partitions that it covers, so the
+ * caller can prove that no coordinator knows a producer.
  */
 export const traceProducers = api(
   { key: 20_003, name: 'TraceProducers', versions: [0, 0], flexibleFrom: 0 },
@@ -24,12 +25,18 @@ export const traceProducers = api(
       /** How long this broker has been the coordinator without interruption. */
       coordinatedForMs: int64(),
     }),
-    /** For each producer, the two partitions with its highest epochs among those that may have a commit marker of it. */
+    /**
+     * The partitions that may contain a commit marker of a producer. For each producer, only the two
+     * partitions with the highest producer epochs are listed.
+     */
     commits: array({ producerId: int64(), producerEpoch: int16(), partition: string() }),
   },
 )
 
-/** The heartbeat of fast failover. A broker responds as soon as its disks have made progress with their pending writes. */
+/**
+ * The heartbeat that brokers send each other for fast failover. A broker responds only after its disks have
+ * made progress on any pending writes, so a hung disk causes missed heartbeats.
+ */
 export const peerHeartbeat = api(
   { key: 20_010, name: 'PeerHeartbeat', versions: [0, 0], flexibleFrom: 0 },
   {},
@@ -43,7 +50,10 @@ export const checkReplicas = api(
   { throttleTimeMs: int32(), errorCode: int16(), areFit: array(bool()) },
 )
 
-/** Asks the controller to make `successor` the leader. If that is the leader already, the sender leaves the ISR instead. */
+/**
+ * Asks the controller to make `successor` the leader of a partition. If `successor` is already the leader,
+ * the controller removes the sending broker from the ISR instead.
+ */
 export const resignReplicas = api(
   { key: 20_012, name: 'ResignReplicas', versions: [0, 0], flexibleFrom: 0 },
   {
@@ -57,7 +67,7 @@ export const resignReplicas = api(
 export const rebalance = api(
   { key: 20_030, name: 'Rebalance', versions: [0, 0], flexibleFrom: 0 },
   {
-    /** `start`, `undrain` or `cancel`; empty for the status alone. */
+    /** The action: `start`, `undrain` or `cancel`. An empty string only queries the status. */
     action: string(),
     /** The brokers to drain or undrain. */
     brokers: array(int32()),
@@ -68,14 +78,16 @@ export const rebalance = api(
   {
     throttleTimeMs: int32(),
     errorCode: int16(),
-    /** Why the request was refused, or why the rebalance is waiting; otherwise empty. */
+    /**
+     * The reason why the request was rejected or why the rebalance is waiting. Empty if there is no problem.
+     */
     problem: string(),
     /** `running`, `cancelled` or `done`. */
     state: string(),
     drained: array(int32()),
     partitionsLeft: int32(),
     bytesLeft: int64(),
-    /** The plan of `start`. */
+    /** The reassignments that the `start` action has planned. */
     moves: array({
       topic: string(),
       partition: int32(),
@@ -83,7 +95,7 @@ export const rebalance = api(
       to: array(int32()),
       bytes: int64(),
     }),
-    /** Its effect, as pairs of the values before and after. */
+    /** The effect of the plan on each broker. Each array holds two values: before and after the rebalance. */
     brokers: array({ id: int32(), replicas: array(int32()), leaders: array(int32()), bytes: array(int64()) }),
   },
 )
@@ -102,7 +114,11 @@ export const describeDisks = api(
 
 const offsetRange = { topic: string(), partition: int32(), offset: int64(), nextOffset: int64() }
 
-/** Asks any replica for verified batches. It returns all that it has up to its `nextOffset`, or null if it lacks those offsets. */
+/**
+ * Reads verified batches from a leader or a follower, for repair. The response contains all of the replica's
+ * batches from the requested offset up to the `nextOffset` in the response. `records` is null if the replica
+ * lacks these offsets.
+ */
 export const readReplica = api(
   { key: 20_013, name: 'ReadReplica', versions: [0, 0], flexibleFrom: 0 },
   { ...offsetRange, topicId: string() },
@@ -111,13 +127,16 @@ export const readReplica = api(
     errorCode: int16(),
     highWatermark: int64(),
     nextOffset: int64(),
-    /** Whether their leader epochs may be damaged. */
+    /** Whether the leader epochs in the returned batches may be corrupt. */
     isDoubtful: bool(),
     records: bytes({ nullableSince: 0 }),
   },
 )
 
-/** `vivarium skip-damaged` gives up the offsets in this range of which no good copy exists. Only Vivarium's clients are told of it. */
+/**
+ * Makes a broker skip the damaged offsets in a range if no intact copy of them exists. `vivarium
+ * skip-damaged` sends this request. ApiVersions lists it only for Vivarium's own clients.
+ */
 export const skipDamaged = api(
   { key: 20_014, name: 'SkipDamaged', versions: [0, 0], flexibleFrom: 0 },
   offsetRange,

@@ -13,7 +13,10 @@ export function partitionName({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`
 }
 
-/** Nests partitions in their topics, as requests do. `field` holds the topic. By default, an entry is the partition's index. */
+/**
+ * Groups partitions by topic, in the shape that Kafka requests use. `field` is the name of the property that
+ * holds the topic. `entryOf` builds the entry for each partition, which by default is the partition index.
+ */
 export function byTopic<Field extends string, Item extends TopicPartition, Entry = number>(
   field: Field,
   items: Iterable<Item>,

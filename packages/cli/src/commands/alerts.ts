@@ -19,7 +19,7 @@ const spec = {
   defaultCluster: 'own choice',
   findsLocalCluster: true,
   misuseExitCode: 2,
-  exitCodes: { 1: 'the alerts are unknown; or a receiver has failed the test, or there is no receiver' },
+  exitCodes: { 1: 'the alerts cannot be read, a receiver failed the test, or no receiver is configured' },
   options: {
     ...monitorOptions,
     alerts: { argument: '<file>', about: 'An alerts.json to test instead of the active one.' },
@@ -30,7 +30,7 @@ const spec = {
     'vivarium alerts test --alerts /tmp/alerts.json',
   ],
   notes:
-    'The test needs no running cluster. Its secrets and proxies come from the environment of this command.',
+    'The test needs no running cluster. It reads secrets and proxy settings from this command’s environment.',
 } as const
 
 /** A monitor whose newest sample in Kafka is older than this has stopped, or cannot write to Kafka. */
@@ -68,7 +68,7 @@ async function list(options: Given<typeof spec>, io: CommandIo, out: Output): Pr
   return isStale ? 1 : 0
 }
 
-/** The cluster need not be running. */
+/** Sends a test alert to each configured receiver. This works without a running cluster. */
 function testReceivers(options: Given<typeof spec>, io: CommandIo, out: Output): Promise<number> {
   const [other] = options.among(['bootstrap-server', 'cluster', 'command-config'])
   if (other !== undefined)

@@ -51,7 +51,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       () => import('./doctor/doctor.ts'),
     ),
     'analyze-logs': entry(
-      'Read a log file: its layout, its most frequent messages, the alerts that it would raise.',
+      'Show a log file’s layout, its most frequent messages, and the alerts it would raise.',
       () => import('./analyze-logs/analyze-logs.ts'),
     ),
     backup: entry('Back up a running cluster; list and verify backups.', () => import('./backup.ts')),

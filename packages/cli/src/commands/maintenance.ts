@@ -76,7 +76,10 @@ function lengthMs(options: Given<typeof spec>): number {
   return Math.round(ms)
 }
 
-/** Tells the monitor directly if it answers, because maintenance often begins while brokers are down. */
+/**
+ * Sets or removes a silence. If the monitor is reachable, the silence is sent over HTTP rather than through
+ * Kafka, because maintenance often begins while brokers are down.
+ */
 async function setSilence(
   monitor: FoundMonitor,
   isAnswering: boolean,
@@ -96,11 +99,12 @@ async function setSilence(
     await monitor.client!.setSilence(key, silence, timestampMs)
   } catch (error) {
     out.notice(
-      `The monitor has not taken the silence (${(error as Error).message}). Using its topics instead.`,
+      `The monitor did not accept the silence (${(error as Error).message}). Using its topics instead.`,
     )
     return produce()
   }
-  // The other monitor of a pair learns of the silence from the topic.
+  // If the monitor runs as a pair, also write the silence to the topic, from which the second monitor reads
+  // it.
   if (monitor.config?.pair === undefined) return
   await produce().catch(error => {
     if (!isKafkaUnavailable(error)) throw error

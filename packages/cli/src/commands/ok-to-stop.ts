@@ -23,7 +23,7 @@ const spec = {
     ...clusterOptions,
     zookeeper: {
       argument: '<host:port,…>',
-      about: 'All ZooKeeper servers, if their configuration has no addresses that work from here.',
+      about: 'Addresses of all ZooKeeper servers, if their configured addresses are unreachable.',
     },
     ...zooKeeperOptions,
   },
@@ -32,7 +32,7 @@ const spec = {
     'vivarium ok-to-stop broker-1 --bootstrap-server k1:9092',
     'vivarium ok-to-stop zk2:2181',
   ],
-  notes: 'It changes nothing, and works with Apache’s servers too. A bare number means a broker.',
+  notes: 'This command changes nothing, and works with Apache’s servers too. A bare number means a broker.',
   findsLocalCluster: true,
   exitCodes: { 0: 'safe', 1: 'not safe, or unknown' },
 } as const
@@ -63,8 +63,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
 })
 
 /**
- * Tells the user that a bare number means a broker. Other commands refuse a number that both a broker and a
- * ZooKeeper server have. In this command it has always meant the broker, and scripts rely on that.
+ * Tells the user that a bare number such as `2` means a broker. Other commands reject `2` as ambiguous if
+ * both broker-2 and server-2 exist, but existing scripts rely on ok-to-stop choosing the broker.
  */
 function noteBareNumber(words: readonly string[], out: Output): void {
   const number = words.find(word => /^\d+$/.test(word))
@@ -83,7 +83,8 @@ async function partitionRisks(cluster: Cluster, ids: readonly number[]): Promise
     topics.map(({ name }) => name),
     ['min.insync.replicas'],
   )
-  // A crashed broker stays in the ISRs until its session expires.
+  // Check that the other brokers are reachable, because a crashed broker stays in the ISRs until its session
+  // expires.
   const others = [...cluster.brokers.keys()].filter(id => !ids.includes(id))
   const attempts = await Promise.allSettled(others.map(id => cluster.connection(id)))
   const staying = others.filter((_, at) => attempts[at]!.status === 'fulfilled')
@@ -136,7 +137,7 @@ async function ensembleRisks(words: readonly string[], options: Given<typeof spe
   const [connect] = (options.value('zookeeper') ?? profile.zookeeper ?? stopping).split('/')
   const { servers, missing } = await discoverEnsemble(parseAddresses(connect!), await zooKeeperSettings(file))
   const members = await askEnsemble(servers.map(formatAddress).join(), access)
-  // A member that does not respond may be a voter.
+  // To be safe, count every member that does not respond as a voter.
   const voters = members.filter(({ mode }) => mode !== 'observer').length + missing
   const left = members.filter(isVoting).length - named.filter(isVoting).length
   if (left > voters / 2) return []

@@ -62,8 +62,8 @@ const spec = {
 } as const
 
 /**
- * Returns the command that lists these groups. The groups are a parameter because they contain this command,
- * so importing them would be circular.
+ * Creates the `vivarium commands` command. The command table is passed as a parameter because it includes
+ * this command, so importing the table would be circular.
  */
 export const listCommands = (groups: Groups) =>
   tool(spec, async (_, __, out) => {

@@ -17,7 +17,7 @@ const spec = {
   runsBare: true,
   defaultCluster: 'local',
   misuseExitCode: 2,
-  exitCodes: { 1: 'failure, or somebody has cancelled the work' },
+  exitCodes: { 1: 'failure, or the operation was cancelled' },
   options: {
     ...clusterOptions,
     ...changeOptions,
@@ -41,7 +41,7 @@ const spec = {
 const drainSpec = {
   ...spec,
   name: 'vivarium drain',
-  about: 'Reassign all replicas of brokers to the others, and give them no new ones.',
+  about: 'Move all replicas off the given brokers, and assign no new replicas to them.',
   words: '<broker> …',
   runsBare: false,
   options: { ...spec.options, undo: { about: 'Let these brokers get replicas again.' } },
@@ -53,7 +53,7 @@ const drainSpec = {
 } as const
 
 const pollMs = 1_000
-/** The options that exclude each other, with their requests. */
+/** Maps each of the mutually exclusive options to the action that is sent in the Rebalance request. */
 const actions = { status: '', cancel: 'cancel', undo: 'undrain', 'dry-run': 'start' } as const
 
 export const rebalance = tool<keyof typeof spec.options>(spec, (options, io, out) => {

@@ -36,7 +36,8 @@ export const run = tool(spec, async (options, io, out) => {
   if (options.words.join() !== 'test') throw new UsageError('The only action is test')
   if (!(Number(hours) > 0)) throw new UsageError(`--hours takes a number above 0, not ${hours}`)
   const rules = options.value('rules')
-  // The history is in the topics, so this fails unless the cluster runs.
+  // The replay reads the monitor's history from Kafka topics, so fail early if the local cluster is not
+  // running.
   if (!options.has('monitor') && (options.has('data') || runningWatches().length === 0))
     runningCluster(options)
   const config = settingsFileOf(options)

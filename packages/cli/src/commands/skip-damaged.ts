@@ -7,7 +7,7 @@ import { ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'vivarium skip-damaged',
-  about: 'Give up damaged records of which no good copy exists, so that consumers move on.',
+  about: 'Skip damaged records that have no intact copy, so that consumers can continue.',
   defaultCluster: 'local',
   misuseExitCode: 2,
   plainWords: { subject: 'topic' },
@@ -17,7 +17,7 @@ const spec = {
     partition: { argument: '<number>', about: 'The partition.' },
     offsets: {
       argument: '<first-last>',
-      about: 'The offsets, as the alert names them. Intact records among them stay.',
+      about: 'The offset range from the alert. Intact records in the range are kept.',
     },
     ...changeOptions,
   },
@@ -27,7 +27,7 @@ const spec = {
   ],
 } as const
 
-/** A broker rewrites the segment before it responds. */
+/** The request timeout is long because the broker rewrites the whole segment before it responds. */
 const timeoutMs = 600_000
 
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {

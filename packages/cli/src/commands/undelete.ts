@@ -22,9 +22,9 @@ const spec = {
   options: {
     ...clusterOptions,
     topic: { argument: '<topic>', about: 'The deleted topic.' },
-    'topic-id': { argument: '<id>', about: 'Which topic, if several have had the name.' },
+    'topic-id': { argument: '<id>', about: 'The topic id, if several deleted topics have the same name.' },
     list: { about: 'List the deleted topics that are still kept.' },
-    purge: { about: 'Erase the kept topics of this name now, for good.' },
+    purge: { about: 'Permanently erase the deleted topics with this name now.' },
     ...changeOptions,
   },
   examples: [

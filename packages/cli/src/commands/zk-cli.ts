@@ -66,12 +66,12 @@ interface Given extends ShellOptions {
 
 /** Apache's zkCli: one command, or a shell. */
 export async function run(argv: string[], io: CommandIo): Promise<number> {
-  // The cluster may be named before `restore` and `history`, as before every other command.
+  // `--cluster` may precede `restore` and `history`, just as it may precede any other zk command.
   const leading = argv.slice(0, argv[0] === '--cluster' ? 2 : argv[0]?.startsWith(joinedCluster) ? 1 : 0)
   const [first, ...rest] = argv.slice(leading.length)
   if (io.isShortName && first === 'restore')
     return (await import('./zk-history/zk-restore.ts')).run([...leading, ...rest], io)
-  // Without a path, it is the shell's own command.
+  // `history` without arguments is the ZooKeeper shell's command history, not the history of a znode.
   if (io.isShortName && first === 'history' && rest.length > 0)
     return (await import('./zk-history/zk-history.ts')).run([...leading, ...rest], io)
   const given = parse(argv)
@@ -259,7 +259,10 @@ function parse(argv: readonly string[]): Given | string {
   return given
 }
 
-/** All other commands take these options at the end of the line, so this command does, too. */
+/**
+ * Parses `--json`, `--dry-run` and `--cluster` at the end of the command line, where all other vivarium
+ * commands accept them too.
+ */
 function takeTrailingOptions(given: Given): void {
   const { words } = given
   for (;;) {

@@ -64,7 +64,7 @@ export const bootstrapServerOrBrokerList = {
   deprecatedNames: ['broker-list'],
 } as const
 
-/** The reason why tools refuse `--bootstrap-controller`. */
+/** The explanation that tools print when they reject `--bootstrap-controller`. */
 export const noControllerListener = 'this tool does not connect to KRaft controllers. Use --bootstrap-server'
 
 /** Options of every tool that connects to ZooKeeper. */
@@ -75,7 +75,10 @@ export const zooKeeperOptions = {
   },
 } as const
 
-/** Connects to the cluster of `--bootstrap-server` for the duration of `use`. Errors of brokers get the messages of Apache's tools. */
+/**
+ * Connects to the cluster at `--bootstrap-server`, runs `use`, and disconnects. Broker errors are reworded to
+ * match the messages of Apache's tools.
+ */
 export async function withCluster<T>(
   options: Options<'bootstrap-server'>,
   io: CommandIo,

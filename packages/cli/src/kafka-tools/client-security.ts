@@ -95,7 +95,10 @@ async function login(properties: ReadonlyMap<string, string>): Promise<ClientSec
   return { mechanism: mechanism as 'PLAIN', username, password, ...(isToken && { isToken }) }
 }
 
-/** The client credentials flow (KIP-768). `account` is for programs that get their own tokens. */
+/**
+ * Configures OAuth authentication with the client credentials flow (KIP-768). The returned `account` holds
+ * the credentials, for programs that request tokens themselves.
+ */
 function oauthLogin({ options }: JaasEntry, properties: ReadonlyMap<string, string>) {
   const handler = properties.get(oauthKeys.handler)
   if (handler !== undefined && !handler.endsWith('.OAuthBearerLoginCallbackHandler'))

@@ -13,7 +13,10 @@ export class TlsNeededError extends ToolError {
   override name = 'TlsNeededError'
 }
 
-/** Connects to the first broker that responds. Fails at once if there is none; the client itself would wait for one. */
+/**
+ * Connects to the first broker that responds. If no broker responds, fails immediately instead of retrying as
+ * the client normally does.
+ */
 export async function connectTo(options: ClusterOptions & { bootstrapServers: string }): Promise<Cluster> {
   const addresses = parseAddresses(options.bootstrapServers)
   const cluster = new Cluster({ ...options, bootstrapServers: addresses.map(formatAddress) })

@@ -33,7 +33,7 @@ export const groupOptions = {
   execute: { about: 'Execute the reset.' },
 } as const
 
-/** Parses the value of `--state`, in any case. */
+/** Parses the comma-separated group states of `--state`, ignoring case. */
 export function statesIn(list: string | null, states: readonly string[]): string[] {
   return splitList(list).map(text => {
     const known = states.find(state => state.toLowerCase() === text.toLowerCase())
@@ -42,7 +42,7 @@ export function statesIn(list: string | null, states: readonly string[]): string
   })
 }
 
-/** Returns the exit code. */
+/** Prints which groups were deleted and which deletions failed. Returns the exit code. */
 export function printDeletions(kind: string, deleted: string[], failures: string[], out: Output): number {
   const names = deleted.map(id => `'${id}'`).join(', ')
   if (failures.length === 0) {

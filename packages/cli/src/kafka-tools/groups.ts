@@ -99,7 +99,10 @@ export async function deleteOffsets(
   return partitions.map(tp => ({ ...tp, code: codes.get(partitionName(tp)) ?? 0 }))
 }
 
-/** Resolves to the reason why the brokers refuse, or to null. */
+/**
+ * Deletes a consumer group. Resolves to null on success, or to the error message if the broker rejects the
+ * request.
+ */
 export function deleteGroup(cluster: Cluster, id: string): Promise<string | null> {
   return rejectionOf(new Admin(cluster).deleteConsumerGroups([id]))
 }

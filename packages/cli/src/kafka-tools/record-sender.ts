@@ -9,8 +9,8 @@ export interface RecordToSend {
 }
 
 /**
- * Resolves when all records have been acknowledged. Rejects if one was not. Keys decide the partition. Records without a key go to a
- * random one per call.
+ * Sends records, and resolves when all have been acknowledged. Rejects if any record fails. Records with a
+ * key are partitioned by key; records without a key go to a partition that is chosen at random for each call.
  */
 export type RecordSender = (records: readonly RecordToSend[]) => Promise<void>
 

@@ -30,7 +30,7 @@ const texts: Partial<Record<ErrorName, string>> = {
     'Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.',
 }
 
-/** Whether an error is one to report to the user, and not a bug. */
+/** Whether an error is an expected failure that should be reported to the user, as opposed to a bug. */
 export function isFailure(error: unknown): error is ToolError | KafkaError {
   return error instanceof ToolError || error instanceof KafkaError
 }

@@ -1,4 +1,5 @@
-// The tables of Apache's tools, whose layouts scripts parse. Under a tool's short name, a terminal gets the layout of all our tables instead.
+// Prints tables in the exact layouts of Apache's tools, because scripts parse them. When a tool is called by
+// its short name (such as `vivarium groups`) in a terminal, Vivarium's own layout is used instead.
 import type { Output } from '../tool/output.ts'
 import type { Row } from '../tool/tables.ts'
 
@@ -16,7 +17,10 @@ export function row(widths: readonly number[], cells: readonly (string | number)
   return `${cells.map((cell, i) => String(cell).padEnd(widths[i] ?? 0)).join(' ')}\n`
 }
 
-/** Prints a table whose columns have these widths. `before` precedes it in Apache's layout. */
+/**
+ * Prints a table with the given column widths. In Apache's layout, the text `before` is printed ahead of the
+ * table.
+ */
 export function paddedTable(
   out: Output,
   widths: readonly number[],
@@ -42,7 +46,10 @@ type Column<Item> = [
   cell: (item: Item) => string | number | null,
 ]
 
-/** Prints an empty line, the titles and a row for each item; or the items as JSON. `false` leaves a column out. */
+/**
+ * Prints the items as a table that follows an empty line, or as JSON with `--json`. Columns given as `false`
+ * are omitted.
+ */
 export function printTable<Item>(out: Output, items: readonly Item[], all: (Column<Item> | false)[]): void {
   const columns = all.filter(column => column !== false)
   const titles = columns.map(([title]) => title)

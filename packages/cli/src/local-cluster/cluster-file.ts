@@ -22,7 +22,10 @@ export interface ClusterFile {
   isProtected: boolean
   /** Progress of stopping the cluster. */
   stopping?: string | undefined
-  /** Set if the supervisor is `vivarium watch`, which runs only a monitor and a dashboard for the cluster with this name. */
+  /**
+   * The name and the settings file of the watched cluster. Set only if the supervisor is `vivarium watch`
+   * rather than `vivarium up`.
+   */
   watch?: { cluster: string; settingsFile: string }
   processes: ClusterProcess[]
 }

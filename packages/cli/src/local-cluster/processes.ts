@@ -25,11 +25,15 @@ export function isSupervisor(dataDirectory: string, pid: number): boolean {
   if (isHolder !== null) return isHolder
   // The supervisor is another user's, or of a version without that lock. Without /proc, trust only an id that we cannot signal anyway.
   if (!existsSync('/proc/self')) return access === 'denied'
-  // Its own command line proves nothing: any program can have "vivarium" in its path, and another cluster has the same one.
+  // Identify the supervisor by its child processes. Its command line is not enough: any program can have
+  // "vivarium" in its path, and the supervisor of another cluster looks the same.
   return childrenOf(pid).some(child => isServerOf(dataDirectory, child))
 }
 
-/** Whether a process runs with a configuration file of this data directory, under any spelling of its path. False without /proc. */
+/**
+ * Whether a process was started with a configuration file from this data directory. Symbolic links are
+ * resolved. Always false on systems without /proc.
+ */
 export function isServerOf(dataDirectory: string, pid: number): boolean {
   const folder = dirname(readProc(pid, 'cmdline').split('\0').at(-2) ?? '')
   if (!isAbsolute(folder) || basename(folder) !== 'config' || !existsSync(folder)) return false

@@ -15,7 +15,10 @@ export interface RunningWatch {
   cluster: ClusterFile & Required<Pick<ClusterFile, 'watch'>>
 }
 
-/** The instances of `vivarium watch` that run with a default data directory. Commands find the others only through `--data`. */
+/**
+ * Lists the running instances of `vivarium watch` that use a default data directory. An instance with a
+ * custom directory must be named with `--data`.
+ */
 export function runningWatches(): RunningWatch[] {
   if (!existsSync(watchesDirectory)) return []
   return readdirSync(watchesDirectory, { withFileTypes: true }).flatMap(entry => {

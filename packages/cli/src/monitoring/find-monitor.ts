@@ -71,7 +71,7 @@ export async function findMonitor(options: Given, io: CommandIo): Promise<FoundM
   const addresses = splitList(bootstrapServers)
   for (const directory of runningDirectories()) {
     const file = settingsIn(directory)
-    // The cluster of `vivarium up --no-monitor` has no such file.
+    // The monitor's settings file does not exist if the cluster was started with `vivarium up --no-monitor`.
     const config = existsSync(file) ? await readSettings(file) : null
     const isMeant = (address: string) =>
       config?.bootstrapServers.includes(address) || watchDirectoryOf(address) === directory
@@ -147,7 +147,8 @@ function httpClientOf({ http, client }: MonitorConfig): MonitorClient | null {
   const host = isWildcard(http.host) ? '127.0.0.1' : http.host
   bypassProxy(host)
   const url = `${http.tls === undefined ? 'http' : 'https'}://${formatAddress({ host, port: http.port })}`
-  // The dashboard's short timeout suits a page that asks again every second. A command asks only once.
+  // Use a longer timeout than the dashboard does: the dashboard polls every second, but a command sends its
+  // request only once.
   return new MonitorClient(url, { client, monitorToken: http.token }, 10_000)
 }
 

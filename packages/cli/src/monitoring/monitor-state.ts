@@ -1,4 +1,5 @@
-// Reads what the monitor knows now. The monitor's own answer is current even while Kafka is down; its topics are the fallback.
+// Reads the monitor's current state. Asks the monitor over HTTP first, which works even while Kafka is down,
+// and falls back to reading the monitor's topics.
 import { type Cluster, readTopics } from '@vivarium/kafka-client'
 import type { AlertRecord, BrokersRecord, MetricsRecord, MonitorStatus, Silence } from '@vivarium/monitor'
 import { topics } from '@vivarium/monitor/internal/client'
@@ -31,7 +32,8 @@ export async function openAlerts(monitor: FoundMonitor, out: Output) {
   await using cluster = await monitor.connect(topics.alerts)
   const alerts = await newestByKey<AlertRecord>(cluster, topics.alerts, Infinity)
   const silences = await newestByKey<Silence>(cluster, topics.silences, Infinity)
-  // Without this check, a monitor that has died would look like a cluster without alerts.
+  // Also return the time of the newest sample, so that the caller can tell a dead monitor from a cluster
+  // without alerts.
   const samples = await newestSamples(cluster)
   const newestMs = Math.max(0, ...[...samples.servers, ...samples.brokers].map(({ ts }) => ts))
   return { alerts: [...alerts.values()].filter(isOpen), silences, newestMs }

@@ -23,18 +23,21 @@ export const takesDuration = (bareUnit: DurationUnit | null = null) =>
   withKind({ kind: 'duration', bareUnit })
 
 /**
- * For Apache's tools that delete or move data. It does not include `--execute`, because some of these tools
- * already have an `--execute` with another meaning.
+ * The `--dry-run` option for the Apache tools that delete or move data. `--execute` is not added, because
+ * some of these tools already use it with another meaning.
  */
 export const dryRunOption = { 'dry-run': { about: 'Show what would change, and change nothing.' } } as const
 
-/** For Vivarium's own commands that delete or move data. They act at once, unless `--dry-run` is given. */
+/**
+ * The `--dry-run` and `--execute` options for Vivarium's own commands that delete or move data. These
+ * commands make their changes unless `--dry-run` is given.
+ */
 export const changeOptions = {
   ...dryRunOption,
   execute: { about: 'Make the change. This is the default.' },
 } as const
 
-/** Whether a command with `changeOptions` must change nothing. */
+/** Whether `--dry-run` was given. Throws a UsageError if `--execute` was given too. */
 export function isDryRun(options: Options<keyof typeof changeOptions>): boolean {
   if (options.has('dry-run') && options.has('execute'))
     throw new UsageError('Pass either --dry-run or --execute, not both')

@@ -92,7 +92,7 @@ export class Options<Name extends string = string> {
   readonly #values: ReadonlyMap<string, readonly string[]>
   /** The positional arguments. */
   readonly words: readonly string[]
-  /** The options that were given as plain words. */
+  /** The names of the options that were given as positional arguments, without dashes. */
   readonly #plain: ReadonlySet<string>
 
   constructor(
@@ -118,7 +118,7 @@ export class Options<Name extends string = string> {
     return values[0]!
   }
 
-  /** Returns the option's value if it was given as a plain word, without the option's name; otherwise null. */
+  /** Returns the option's value if the user gave it as a positional argument; otherwise null. */
   positional(name: Name): string | null {
     return this.#plain.has(name) ? this.value(name) : null
   }
@@ -168,8 +168,8 @@ export class Options<Name extends string = string> {
   }
 
   /**
-   * Returns the action among `names` that the user gave. If Apache's tool lists its actions differently in
-   * the error message, `listed` gives that wording.
+   * Returns which of the actions in `names` the user chose, and throws a UsageError unless there is exactly
+   * one. `listed` overrides the list of actions in the error message, to match Apache's tool.
    */
   action<N extends Name>(names: readonly N[], listed = names.map(name => `--${name}`).join(', ')): N {
     const [action, ...more] = this.among(names)
@@ -194,7 +194,10 @@ export class Options<Name extends string = string> {
     )
   }
 
-  /** Returns these options with others added, and optionally with other positional arguments. */
+  /**
+   * Returns a copy of these options with the options in `more` added. If `words` is given, it replaces the
+   * positional arguments.
+   */
   with(more: ReadonlyMap<string, readonly string[]>, words = this.words): Options<Name> {
     return new Options(new Map([...this.#values, ...more]), words, this.#plain)
   }
@@ -272,12 +275,13 @@ function meaningOf(
   const hasAction = actions.some(action => given.has(action))
   if (!hasAction && actions.includes(word)) return [word, '']
   if (subject !== undefined && !given.has(subject)) return [subject, word]
-  // In `topics descibe orders`, the mistyped action has been taken for the topic.
+  // The real mistake may be an earlier word: in `topics descibe orders`, the mistyped action was parsed as
+  // the topic name.
   const hint = hasAction || subject === undefined ? '' : actionHint(given.get(subject)![0], actions)
   throw new UsageError(`${word} does not belong to any option${hint}`)
 }
 
-/** A further line for an error, if the word looks like a mistyped action. */
+/** Returns a "Did you mean" line to append to an error message if the word looks like a mistyped action. */
 function actionHint(word: string | undefined, actions: readonly string[]): string {
   const near = word === undefined ? null : nearest(word, actions)
   return near === null || near === word ? '' : `\nDid you mean ${near} instead of ${word}?`
@@ -293,7 +297,7 @@ const commonOptions: Record<CommonOption, OptionSpec> = {
   version: { about: 'Display the version.' },
 }
 
-/** Replaces a short name by the long one: `--dump` for `-d`, and `--last=20` for `-n20`. */
+/** Expands a short option to its long form: `-d` becomes `--dump`, and `-n20` becomes `--last=20`. */
 function fullWord(word: string, specs: Record<string, OptionSpec>): string {
   if (!/^-[^-]/.test(word)) return word
   // Apache's tools also take a long name after one dash, as in `-bootstrap-server`.

@@ -47,7 +47,7 @@ export class Output {
   /** Waits until a slow reader has caught up, so that a long output needs little memory. Does not wait for a reader that has gone. */
   async drained(): Promise<void> {
     if (this.#hasLostReader || !(this.#stream as Partial<NodeJS.WriteStream>).writableNeedDrain) return
-    // main.ts decides what the error means for the process.
+    // A stream error only ends the wait here. The error handler in main.ts decides whether the process exits.
     await once(this.#stream, 'drain').catch(() => (this.#hasLostReader = true))
   }
 
@@ -67,7 +67,7 @@ export class Output {
     return terminalTable(headings, rows, this.#stream)
   }
 
-  /** Formats a size: with a unit that fits it in a terminal, and always in megabytes for scripts. */
+  /** Formats a size. Terminals get the most readable unit, and scripts always get megabytes. */
   readonly size = (sizeBytes: number): string =>
     this.isForTerminal ? formatSize(sizeBytes) : `${(sizeBytes / 1e6).toFixed(1)} MB`
 

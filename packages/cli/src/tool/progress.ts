@@ -41,7 +41,7 @@ export class Progress {
     if (nowMs - this.#shownMs < this.#everyMs) return
     this.#shownMs = nowMs
     if (!this.isLive) return void this.#stream.write(`${text}\n`)
-    // A line that wraps could not be redrawn.
+    // Truncate the text to the terminal's width, because a wrapped line cannot be redrawn.
     const { columns } = this.#stream as Partial<NodeJS.WriteStream>
     this.#stream.write(clearLine + text.slice(0, (columns || 80) - 1))
     drawnOn.add(this.#stream)

@@ -52,12 +52,15 @@ export function parseTime(text: string, nowMs: number): number | null {
   return Number.isNaN(ms) ? null : ms
 }
 
-/** The kind of an option's value. A duration that is a bare number has the unit `bareUnit`, and the tool reads it in that unit. */
+/**
+ * The kind of quantity that an option takes. For durations, `bareUnit` is the unit of a number without a
+ * suffix, and also the unit in which the tool receives the value.
+ */
 export type Quantity =
   | { kind: 'size' | 'rate' | 'time' }
   | { kind: 'duration'; bareUnit: DurationUnit | null }
 
-/** The name of each kind in the help, and the forms that it accepts. */
+/** For each kind of quantity, the placeholder and the description of accepted formats that the help shows. */
 export const quantityHelp: Readonly<Record<Quantity['kind'], { argument: string; forms: string }>> = {
   size: { argument: '<size>', forms: 'a size such as 1000, 50MB or 1GiB' },
   rate: { argument: '<size/s>', forms: 'a size per second, such as 50MB or 1GiB/s' },

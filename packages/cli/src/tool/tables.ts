@@ -1,5 +1,6 @@
-// Every table has the same layout in a terminal. Programs that read a command's output get the layout that they have always got: Apache's
-// (kafka-tools/table.ts), or the table with borders here.
+// Formats tables. In a terminal, all commands use the same layout. Piped output keeps a stable layout for
+// scripts: Apache's tools use Apache's layout (kafka-tools/table.ts), and Vivarium's own commands use a table
+// with borders.
 import { relative } from 'node:path'
 import { styleText } from 'node:util'
 import Table from 'cli-table3'
@@ -50,7 +51,10 @@ function aligned(rows: readonly (readonly string[])[]): string[] {
   )
 }
 
-/** Clients choose names and messages. A control character in such a text must not move the cursor or change the terminal's settings. */
+/**
+ * Escapes control characters. Names and messages come from clients, and must not be able to move the cursor
+ * or change the terminal's settings.
+ */
 export function printable(text: string | number): string {
   return String(text).replace(
     /[^\P{Cc}\t]/gu,

@@ -67,7 +67,7 @@ export function tool<Name extends string>(
         )
         return spec.misuseExitCode ?? 1
       }
-      // Loaded only here, so that commands without the client start faster.
+      // Import the Kafka client lazily, so that commands that do not need it start faster.
       const { KafkaError } = await import('@vivarium/kafka-client')
       if (!(error instanceof ToolError || error instanceof KafkaError)) throw error
       // Some of Apache's tools print errors to standard output. With --json, or when the tool is called by

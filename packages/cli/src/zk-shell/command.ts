@@ -21,9 +21,9 @@ export interface ShellCommand extends OptionNames {
   readonly usage: string
   /** Describes the command in one line. */
   readonly about: string
-  /** Number of required words. Default: 1. */
+  /** The number of required arguments. Default: 1. */
   readonly minWords?: number
-  /** Whether the first word is a path. Then the Tab key completes it. Default: true. */
+  /** Whether the first argument is a znode path, which enables tab completion for it. Default: true. */
   readonly takesPath?: boolean
   run(args: Arguments, context: Context): Promise<void>
 }

@@ -19,7 +19,7 @@ export function messageOf(error: unknown): string {
   return `KeeperErrorCode = ${names[error.code] ?? `Unknown error ${error.code}`}${about}${why}`
 }
 
-/** Resolves to null if the znode of a request does not exist. */
+/** Resolves to the result of a request, or to null if the request fails because the znode does not exist. */
 export function unlessMissing<T>(request: Promise<T>): Promise<T | null> {
   return request.catch(error => {
     if (error instanceof ZooKeeperError && error.code === errorCode.NONODE) return null

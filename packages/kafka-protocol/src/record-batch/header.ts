@@ -6,7 +6,7 @@ export const headerAt = {
   length: 8,
   partitionLeaderEpoch: 12,
   magic: 16,
-  /** Covers everything after it. */
+  /** The checksum covers all bytes of the batch that follow this field. */
   crc: 17,
   attributes: 21,
   lastOffsetDelta: 23,

@@ -67,7 +67,10 @@ function refuse(index: number, problem: string): never {
   throw new MalformedBytesError(`record ${index} ${problem}`)
 }
 
-/** Reads a zigzag number of up to five bytes, and skips a longer one. Short enough for the compiler to inline all its calls. */
+/**
+ * Reads a zigzag varint of up to five bytes. A longer varint is consumed and yields `tooLarge`. Keep this
+ * function short, so that the compiler inlines every call.
+ */
 function varint(cursor: Cursor): number {
   let byte = cursor.bytes[cursor.at++]!
   let value = byte & 0x7f

@@ -26,17 +26,21 @@ const spec = {
   misuseExitCode: 2,
   options: {
     'zookeeper-log': { argument: '<file>', about: 'The log file of the ZooKeeper server.' },
-    'zookeeper-unit': { argument: '<unit>', about: 'Its systemd unit, if it logs to the journal instead.' },
+    'zookeeper-unit': { argument: '<unit>', about: 'The server’s systemd unit, if it logs to the journal.' },
     'broker-log': { argument: '<file>', about: 'The log file of the broker.' },
-    'broker-unit': { argument: '<unit>', about: 'Its systemd unit, if it logs to the journal instead.' },
+    'broker-unit': { argument: '<unit>', about: 'The server’s systemd unit, if it logs to the journal.' },
     disk: {
       argument: '<directory>',
-      about: 'Report the free space of this disk; of several, the fullest.',
+      about: 'Report the free space of this disk. If repeated, report the fullest disk.',
       isRepeatable: true,
       default: "the log's",
     },
     listen: { argument: '<host:port>', about: "The address for the monitor's logAddress.", default: ':9181' },
-    spool: { argument: '<directory>', about: 'Where entries of the journal are kept.', default: 'log-spool' },
+    spool: {
+      argument: '<directory>',
+      about: 'Directory in which the agent stores journal entries.',
+      default: 'log-spool',
+    },
     'no-secret': { about: 'Serve the logs to anybody who can reach the port.' },
   },
   examples: [
@@ -120,7 +124,10 @@ async function logsFor(
   return logs
 }
 
-/** The file may appear later: the agent can start before the server. */
+/**
+ * Describes a log file that the agent serves. A missing file is only a warning, because the agent can start
+ * before the server has created the file.
+ */
 function fileLog(path: string, disks: readonly string[], log: Log): FedLog {
   const problem = () => (nodeLogFiles.stat!(path) === null ? `${path} does not exist on its machine` : null)
   nodeLogFiles.open(path).then(

@@ -7,17 +7,23 @@ import { tryParseJson } from '@vivarium/platform/internal/base'
 import { nodeClock } from '@vivarium/platform/node'
 
 const retryMs = 5_000
-/** At the very first start, the spool gets this many earlier entries. */
+/**
+ * The number of existing journal entries to copy into the spool file when the agent starts for the first
+ * time.
+ */
 const firstEntries = 1_000
-/** Longer than a line of the spool: journald splits lines at 48 KiB, and JSON may escape each byte. */
+/**
+ * The number of bytes to read from the end of the spool file to find its last line. This must exceed the
+ * longest line: journald splits lines at 48 KiB, and JSON may escape each byte.
+ */
 const tailBytes = 512 * 1024
 
 /**
- * Copies the journal of a systemd unit into a spool. Each line there has its cursor, so the spool itself shows where to resume, and
- * no entry is lost or repeated when the agent is killed.
+ * Copies the journal of a systemd unit into a spool file. Each line of the file includes its journal cursor,
+ * so the agent can resume from the last line after a crash without losing or repeating an entry.
  */
 export class Journal {
-  /** Why new entries are not copied; null if they are. */
+  /** The error that currently prevents copying journal entries, or null if copying works. */
   problem: string | null = null
   readonly #unit: string
   readonly #log: Log
@@ -47,7 +53,7 @@ export class Journal {
     }
   }
 
-  /** Resolves to the last words of journalctl, when it exits. */
+  /** Runs journalctl and copies its entries. When journalctl exits, resolves to its final error message. */
   async #follow(signal: AbortSignal): Promise<string> {
     // With --follow, journalctl reads only the current boot, unless it merges all journals.
     const args = [
@@ -76,7 +82,8 @@ export class Journal {
   }
 
   #copy(json: string): void {
-    // The last line is cut off if journalctl is killed. The next one resumes before it.
+    // If journalctl is killed, its last line is incomplete. Skip that line: the next journalctl process
+    // delivers the entry again.
     const entry = tryParseJson(json)
     if (typeof entry?.__CURSOR !== 'string') return
     const { __CURSOR: cursor, __REALTIME_TIMESTAMP: microseconds, MESSAGE: message = '' } = entry
@@ -85,10 +92,11 @@ export class Journal {
     // A message that is not printable UTF-8 comes as an array of bytes.
     const text = Array.isArray(message) ? Buffer.from(message).toString() : String(message)
     const time = new Date(Number(microseconds) / 1000).toISOString()
-    // The messages of systemd about the unit, such as its exit code, get a layout.
+    // The messages that systemd itself logs about the unit, such as its exit code, have no timestamp or
+    // level. Add both so that the monitor can parse them.
     const lines =
       entry._TRANSPORT === 'journal' && !/^[[{\d]/.test(text) ? [`${time} INFO ${text}`] : text.split('\n')
-    // Docker's JSON format, which the monitor reads anyway.
+    // Write the lines in Docker's JSON log format, which the monitor can already parse.
     this.#write(lines.map(log => `${JSON.stringify({ log, time, cursor })}\n`).join(''))
   }
 

@@ -19,7 +19,7 @@ const spec = {
   words: '[<file>…]',
   readsStandardInput: true,
   runsBare: true,
-  exitCodes: { 1: 'no entry of a log is understood, or a file cannot be read' },
+  exitCodes: { 1: 'a log has no entry that can be parsed, or a file cannot be read' },
   misuseExitCode: 2,
   options: {
     pattern: {
@@ -29,7 +29,7 @@ const spec = {
     rules: { argument: '<file>', about: 'An alerts.json with thresholds and custom rules.' },
     'time-zone': {
       argument: '<name>',
-      about: 'The zone of timestamps that name none.',
+      about: 'Time zone for timestamps that do not include a zone.',
       default: "this machine's",
     },
     top: { argument: '<count>', about: 'How many templates to list.', default: '10' },
@@ -62,10 +62,14 @@ export const run = tool(spec, async (options, io, out) => {
     await out.drained()
   }
 
-  // An invalid pattern is refused before any file is open.
+  // Create an analysis only to validate the settings, so that an invalid pattern is rejected before any file
+  // is opened.
   analysisWith({ ...settings, name: '', modifiedMs: Date.now() })
   let hasReported = false
-  /** Returns whether the log was understood. Throws a ToolError if it cannot be read to its end. */
+  /**
+   * Analyses one log and returns whether its format was recognised. Throws a ToolError if the log cannot be
+   * read to the end.
+   */
   const analyze = async (path: string): Promise<boolean> => {
     const { modifiedMs, chunks } = await openLog(path, io.stdin)
     const analysis = analysisWith({ ...settings, name: path === '-' ? 'stdin' : path, modifiedMs })

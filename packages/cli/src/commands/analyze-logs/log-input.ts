@@ -5,11 +5,11 @@ import { ToolError } from '../../tool/tool.ts'
 
 export interface LogInput {
   modifiedMs: number
-  /** The text in UTF-8. Throws a ToolError if it cannot be read to its end. */
+  /** The content of the log, in UTF-8. Iteration throws a ToolError if the log cannot be read to the end. */
   chunks: AsyncIterable<Buffer>
 }
 
-/** Enough bytes to tell the kind of a file. */
+/** The number of leading bytes that are needed to detect the file type. */
 const headBytes = 4
 /**
  * The first bytes of file types that users may mistake for a text log, each with a message that says how to
@@ -25,7 +25,10 @@ const otherFiles: readonly (readonly [hex: string, problem: string])[] = [
   ['4c504b53', 'is a journal of systemd; pipe in the output of journalctl --file'],
 ]
 
-/** Opens a file, or standard input for `-`. It may be compressed with gzip, and be in UTF-16, as PowerShell writes it. */
+/**
+ * Opens a log file, or standard input if the path is `-`. The input may be compressed with gzip or encoded in
+ * UTF-16, which PowerShell uses.
+ */
 export async function openLog(path: string, stdin: NodeJS.ReadableStream): Promise<LogInput> {
   if (path === '-') return { modifiedMs: Date.now(), chunks: textOf('Standard input', stdin) }
   try {
@@ -39,7 +42,10 @@ export async function openLog(path: string, stdin: NodeJS.ReadableStream): Promi
   throw new ToolError(`${path} is a directory; name the log files in it`)
 }
 
-/** Closes the file even if it is refused, or not read to its end. */
+/**
+ * Yields the text of a file. Always closes the file, even if its type is rejected or the caller stops reading
+ * early.
+ */
 async function* textOfFile(path: string, file: FileHandle): AsyncGenerator<Buffer> {
   try {
     yield* textOf(path, file.createReadStream())
@@ -54,7 +60,8 @@ async function* textOf(name: string, stream: AsyncIterable<string | Buffer>): As
     const hex = head.toString('hex')
     const [, problem] = otherFiles.find(([start]) => hex.startsWith(start)) ?? []
     if (problem !== undefined) throw new ToolError(`${name} ${problem}`)
-    // The pipeline passes any error on to its last stream, which is the stream that is read here.
+    // The pipeline's callback can ignore errors, because they also reach the gunzip stream that `textOf`
+    // reads.
     if (hex.startsWith('1f8b'))
       yield* textOf(
         name,

@@ -7,15 +7,15 @@ const assumptions: Readonly<Record<LogReport['assumed'][number], string>> = {
   date: 'its timestamps have no date; the first entry is taken to be from around the time when the file was written',
   year: 'its timestamps have no year; the nearest is assumed',
   order:
-    'the order of day, month and year is ambiguous, and the nearest date is assumed; --pattern settles it',
-  time: 'it has entries without a timestamp; the rules count them as if they were written at the same moment',
+    'the order of day, month and year is ambiguous, and the nearest date is assumed; specify the order with --pattern',
+  time: 'the log has entries without a timestamp; the rules count them as if they were written at the same moment',
 }
 
-/** Formats reports and entries, with their times in one zone. */
+/** Formats reports and log entries as text, and shows all timestamps in the given time zone. */
 export class ReportText {
   readonly #format: Intl.DateTimeFormat
 
-  /** Throws a RangeError if there is no such zone. */
+  /** Throws a RangeError if the time zone is unknown. */
   constructor(timeZone: string | undefined) {
     // The Swedish locale formats dates as ISO 8601 does.
     this.#format = new Intl.DateTimeFormat('sv', { timeZone, dateStyle: 'short', timeStyle: 'medium' })
@@ -79,7 +79,10 @@ export class ReportText {
   }
 }
 
-/** Everything that the analysis has skipped or guessed, for standard error. */
+/**
+ * Returns warnings about everything that the analysis has skipped or guessed. They are printed to standard
+ * error.
+ */
 export function noticesOf(report: LogReport): string[] {
   const { name, entries, unparsed, unparsedSamples, guessed, mismatched, gc, assumed, uncounted } = report
   const notices: string[] = []
@@ -101,7 +104,8 @@ export function noticesOf(report: LogReport): string[] {
     notices.push(
       `the start of the message was guessed in ${entriesOf(guessed)}. If the fields are wrong, ${fix}`,
     )
-  if (uncounted > 0) notices.push(`it has too many templates; the counts leave out ${entriesOf(uncounted)}`)
+  if (uncounted > 0)
+    notices.push(`the log has too many message templates; the counts leave out ${entriesOf(uncounted)}`)
   notices.push(...assumed.map(part => assumptions[part]))
   return notices.map(notice => `${name}: ${notice}`)
 }

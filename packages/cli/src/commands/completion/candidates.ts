@@ -74,7 +74,7 @@ function valuesOf(name: string, option: OptionSpec | undefined): Candidates {
 
 /** The alternatives in a usage text such as `<preferred|unclean>`. Placeholders among them, as in `<a|number>`, are rare. */
 function wordsIn(usage: string): string[] {
-  // Only the first word of a usage such as `[list|add] [<name>]` counts.
+  // In a usage string such as `[list|add] [<name>]`, only the first argument provides completions.
   const alternatives = usage
     .replace(/\] .*/, '')
     .replace(/[<>[\]]/g, '')

@@ -7,7 +7,7 @@ export interface PartitionFacts {
   replicas: readonly number[]
   isr: readonly number[]
   minIsr: number
-  /** Whether its topic has throttled replicas. */
+  /** Whether a replication throttle is configured for the partition's topic. */
   isThrottled?: boolean
 }
 

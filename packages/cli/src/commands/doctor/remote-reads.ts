@@ -32,12 +32,14 @@ export async function examineRemoteReads(
         const limits = { replicaId: -1, maxWaitMs, minBytes: 1, maxBytes: 1 }
         const answer = await cluster.broker(leader, fetch, { ...limits, topics }, { lane: 'fetch' })
         const { errorCode: code, records } = answer.responses[0]?.partitions[0] ?? {}
-        // Apache's brokers answer with an error. Other errors, such as a missing ACL, say nothing about the bucket.
+        // When a remote read fails, Vivarium's brokers return no records and Apache's brokers return
+        // UNKNOWN_SERVER_ERROR. Other errors, such as a missing ACL, do not indicate a problem with the
+        // bucket.
         const hasFailed = code === errorCode.NONE ? !records?.length : code === errorCode.UNKNOWN_SERVER_ERROR
         if (!hasFailed) return []
         return problem(
           'remote storage',
-          `broker ${leader} could not read offset ${fetchOffset} of ${name} from it within ${maxWaitMs / 1000} s, so consumers of old records wait`,
+          `broker ${leader} could not read offset ${fetchOffset} of ${name} from remote storage within ${maxWaitMs / 1000} s, so consumers of old records wait`,
           "see that broker's /health or log for the error, and check its credentials and the bucket policy",
         )
       },

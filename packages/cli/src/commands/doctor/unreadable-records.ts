@@ -48,7 +48,11 @@ export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
     if (error instanceof ConnectionError) return []
     if (!(error instanceof ServerError)) throw error
     return [
-      warning('groups', `could not be examined: ${failureText(error)}`, 'retry as a user who may read them'),
+      warning(
+        'groups',
+        `could not be examined: ${failureText(error)}`,
+        'retry as a user who may read the groups and their topics',
+      ),
     ]
   }
 }

@@ -49,7 +49,8 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
 /** Returns the log end offset of each partition. Those that have been deleted or have no leader are missing. */
 async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]): Promise<Map<string, number>> {
   const ends = new Map<string, number>()
-  // The client would wait for a deleted topic to appear.
+  // Skip deleted topics: if we asked for their offsets, the client would keep retrying until they exist
+  // again.
   const existing = new Set(await new Admin(cluster).listTopics({ listInternal: true }))
   for (const [topic, list] of Map.groupBy(rows, row => row.topic)) {
     if (!existing.has(topic)) continue

@@ -227,8 +227,8 @@ const handlers: Record<
     const group = options.required('group')
     const partitions = await namedPartitions(cluster, options.values('topic'))
     if (options.has('dry-run')) {
-      // Having members is no obstacle here: a group's offsets can be deleted for topics to which the group
-      // does not subscribe.
+      // Only check that the group exists. Even a group with active members can have its offsets deleted for
+      // topics to which it does not subscribe.
       const problem = (await describeGroup(cluster, group)) === null ? obstacleOf(null) : null
       return printDryRun([{ group, topics: options.values('topic'), problem }], out)
     }

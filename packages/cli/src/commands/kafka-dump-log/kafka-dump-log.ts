@@ -52,7 +52,7 @@ type Options = Given<typeof spec>
 export const run = tool<keyof typeof spec.options>(spec, async (options, _, out) => {
   const dumpOptions = dumpOptionsOf(options)
   const check: Check = options.among(['index-sanity-check', 'verify-index-only'])[0] ?? 'none'
-  // The problems of all files are printed after the last of them.
+  // Collect the problems, and print them together after all files have been dumped.
   const problems: { problem: string; details: string[] }[] = []
   for (const file of options.required('files').split(',')) {
     out.text(`Dumping ${file}\n`)
@@ -85,7 +85,7 @@ function asText({ key, value }: DecodedRecord): { key: string | null; payload: s
   return { key: key === null ? null : String(key), payload: value === null ? null : String(value) }
 }
 
-/** The lines that describe problems, by their heading. */
+/** The problems found in a file: a map from a heading to the detail lines that are printed below it. */
 type Problems = Record<string, string[]>
 
 async function dump(file: string, options: DumpOptions, check: Check, out: Output): Promise<Problems> {

@@ -109,7 +109,8 @@ export const run = tool<Name>(
     const options = hidesInternal ? given : given.with(new Map([['internal', []]]))
     const zookeeper = options.value('zookeeper')
     if (zookeeper !== null) return await withZooKeeper(zookeeper, action, options, out)
-    // This tool's --config is the topic's configuration.
+    // Read client properties only from --command-config, because in kafka-topics --config sets the topic
+    // configuration.
     const fileOptions = ['command-config']
     return withCluster(options, io, cluster => byBroker[action](cluster, options, out, io), { fileOptions })
   },

@@ -1,4 +1,4 @@
-// The additions of `vivarium topics` to Apache's tool.
+// The features that `vivarium topics` has in addition to Apache's kafka-topics.sh.
 import { Admin, type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { counted } from '@vivarium/platform/internal/base'
 import { typed } from '../../installation.ts'
@@ -10,7 +10,7 @@ type Topics = Awaited<ReturnType<typeof listTopics>>
 
 /** Prints the topics for a terminal. With `hidesSystem`, the list is the same as on the dashboard's Topics page. */
 export async function printTopicTable(all: Topics, hidesSystem: boolean, out: Output): Promise<void> {
-  // Loaded only here, because the other actions start faster without it.
+  // Import this module lazily, so that the actions that do not need it start faster.
   const { isSystemTopic } = await import('@vivarium/monitor/internal/system-topics')
   const shown = all.filter(({ name }) => !(hidesSystem && isSystemTopic(name!)))
   const rows = shown.map(({ name, partitions }) => [
@@ -35,7 +35,10 @@ export async function reportDeletion(cluster: Cluster, names: readonly string[],
   }
 }
 
-/** Null if the user may not read the brokers' configuration. Apache's brokers lack the setting, and keep nothing. */
+/**
+ * Returns how many milliseconds the brokers keep deleted topics, or null if the user may not read the broker
+ * configuration. Returns 0 for Apache's brokers, which do not keep deleted topics.
+ */
 async function retentionOfDeletedTopics(cluster: Cluster): Promise<number | null> {
   try {
     const [id] = cluster.brokers.keys()

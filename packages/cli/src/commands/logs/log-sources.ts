@@ -8,7 +8,7 @@ import { earliest, latest, offsetsAt, partitionsOf } from '../../kafka-tools/off
 
 export interface LogQuery {
   matches(entry: LogRecord): boolean
-  /** The earliest time of an entry; null for any. */
+  /** Entries older than this timestamp are left out. Null means no time limit. */
   sinceMs: number | null
   /** The number of newest entries to show. */
   last: number
@@ -17,7 +17,7 @@ export interface LogQuery {
 export interface LogSource {
   /** The newest matching entries, oldest first. */
   newest(): Promise<LogRecord[]>
-  /** Yields the matching entries that arrive after `newest`, until the signal. */
+  /** Yields the matching entries that arrive after the call to `newest()`, until the signal is aborted. */
   following(signal: AbortSignal): AsyncIterable<LogRecord[]>
 }
 
@@ -33,7 +33,7 @@ export class TopicLogs implements LogSource {
   readonly #cluster: Cluster
   readonly #query: LogQuery
   readonly #notice: (text: string) => void
-  /** For each topic, the log end offsets of its partitions at the time of `newest`. */
+  /** For each topic, the log end offsets of its partitions when `newest()` was called. */
   readonly #ends = new Map<string, Map<number, number>>()
   #hasReportedForeign = false
 
@@ -56,7 +56,7 @@ export class TopicLogs implements LogSource {
       )
       this.#ends.set(topic, ends)
       for (const [partition, end] of ends) {
-        // The offset is -1 if all records are older than the time.
+        // The start offset is -1 if all records of the partition are older than `sinceMs`.
         const start = startOffsets.get(`${topic}-${partition}`)!
         if (start >= 0) found.push(await this.#searchBackwards(topic, partition, start, end))
       }

@@ -38,7 +38,7 @@ const spec = {
     follow: { short: 'f', about: 'Keep printing new entries until Ctrl-C.' },
     server: {
       argument: '<name>',
-      about: 'Only this server or broker. The same as naming it.',
+      about: 'Show only this server or broker. Same as the positional argument.',
       isRepeatable: true,
     },
     level: { argument: '<debug|info|warn|error>', about: 'Only entries of this level or a more severe one.' },
@@ -108,7 +108,10 @@ async function serversOf(
   return new Set(words.map(word => resolveName(word, names, 'server or broker')))
 }
 
-/** Reads the topics and the monitor's memory. If only one of them can be read, a notice says what is missing. */
+/**
+ * Reads the newest log entries from both the monitor's topics and the monitor's memory. If one of the two
+ * sources is unavailable, prints a notice about what may be missing.
+ */
 async function readNewest(
   monitor: FoundMonitor,
   query: LogQuery,
@@ -140,7 +143,10 @@ async function readNewest(
   return { logs, entries: logs.merge([...found.values()], query.last) }
 }
 
-/** Without this notice, a server whose log the monitor does not get would look like a server that has logged nothing. */
+/**
+ * Warns about servers whose logs the monitor does not collect. Otherwise the user would assume that these
+ * servers have logged nothing.
+ */
 function noteUncollected({ config }: FoundMonitor, servers: ReadonlySet<string>, out: Output): void {
   if (config === null) return
   const names = [...config.servers, ...config.brokers]
@@ -161,7 +167,8 @@ async function print(entries: readonly LogRecord[], out: Output): Promise<void> 
     const label = printable(level).padEnd(5)
     const shownLevel =
       out.isForTerminal && Object.hasOwn(colours, level) ? styleText(colours[level]!, label) : label
-    // Further lines are indented, so that a message cannot pass for another entry.
+    // Indent continuation lines, so that part of a multi-line message cannot be mistaken for a separate log
+    // entry.
     const text = (stack ? `${message}\n${stack}` : message)
       .trimEnd()
       .split(/\r?\n/)

@@ -11,12 +11,18 @@ import { hash } from 'node:crypto'
 import type { LogRecord } from '@vivarium/monitor'
 import { type LogSource, newestOf } from './log-sources.ts'
 
-/** An entry is shown twice if one source falls behind the other by more than this many entries. */
+/**
+ * The number of log entries that are remembered to detect duplicates. If one source lags behind the other by
+ * more entries than this, an entry may be shown twice.
+ */
 const maxRemembered = 200_000
 
 export class MergedLogs {
   readonly #sources: readonly LogSource[]
-  /** For each entry, how often each source has delivered it. When the newer map is full, it replaces the older one. */
+  /**
+   * Counts how often each source has delivered each entry. To bound memory, there are two maps: when `#newer`
+   * is full, it replaces `#older`.
+   */
   #newer = new Map<string, number[]>()
   #older = new Map<string, number[]>()
 
@@ -24,7 +30,10 @@ export class MergedLogs {
     this.#sources = sources
   }
 
-  /** Merges what `newest` has returned for each source, in the order of the sources. */
+  /**
+   * Merges the results of `newest()` from all sources and removes duplicates. `entriesBySource` must have the
+   * same order as the sources.
+   */
   merge(entriesBySource: readonly LogRecord[][], last: number): LogRecord[] {
     return newestOf(
       entriesBySource.flatMap((entries, source) => this.#unseen(source, entries)),
@@ -32,7 +41,7 @@ export class MergedLogs {
     )
   }
 
-  /** Yields each further entry as soon as any source has it, until the signal. */
+  /** Yields each new log entry as soon as any source delivers it, until the signal is aborted. */
   async *following(signal: AbortSignal): AsyncIterable<LogRecord[]> {
     const over = new AbortController()
     const untilOver = AbortSignal.any([signal, over.signal])

@@ -7,7 +7,10 @@ import { type Appender, appendersVariable } from '@vivarium/platform/internal'
 import { ToolError } from '../../tool/tool-error.ts'
 
 export interface LogFiles {
-  /** Replaces the terminal of a server in the background: it gets the whole log, and the messages of Node itself. */
+  /**
+   * The file that receives the console output of a background server: the whole log, and any messages from
+   * Node.js itself.
+   */
   console: string
   appenders: Appender[]
 }
@@ -30,7 +33,7 @@ const namesByServer = {
   dashboard: { console: 'dashboard.out', appenders: [] },
 } satisfies Record<string, LogFiles>
 
-/** The package of a server. */
+/** The kind of server, identified by the name of its package. */
 export type Server = keyof typeof namesByServer
 
 export function logFilesOf(server: Server, directory: string): LogFiles {
@@ -41,7 +44,10 @@ export function logFilesOf(server: Server, directory: string): LogFiles {
   }
 }
 
-/** Creates the directory, and throws a ToolError unless a server could write its files there. `variable` is where the user sets it. */
+/**
+ * Creates the log directory, and throws a ToolError if the directory or its log files are not writable.
+ * `variable` names the environment variable that sets the directory, for the error message.
+ */
 export function prepareLogDirectory(directory: string, files: readonly string[], variable: string): void {
   try {
     mkdirSync(directory, { recursive: true })
@@ -73,7 +79,7 @@ export function linkFormerName(server: Server, consoleFile: string): void {
   try {
     symlinkSync(basename(consoleFile), former)
   } catch (error) {
-    // Another server has started at the same moment.
+    // EEXIST means that another server, starting at the same time, has already created the link.
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
   }
 }

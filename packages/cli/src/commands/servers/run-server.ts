@@ -5,7 +5,10 @@ import { isWindows, serverEnvironment } from '@vivarium/platform/internal'
 import { serverArguments } from '../../programs.ts'
 import { appenderEnvironment, type LogFiles, type Server } from './log-files.ts'
 
-/** Runs a server until it exits. Except on Windows, the server replaces this process, so signals and the exit code are its own. */
+/**
+ * Runs a server until it exits. Except on Windows, the server replaces this process (execve), so it receives
+ * signals directly and determines the exit code.
+ */
 export async function runInForeground(
   server: Server,
   argv: readonly string[],

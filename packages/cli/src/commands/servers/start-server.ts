@@ -50,7 +50,9 @@ function help(name: string, usage: string, { console, appenders }: LogFiles): st
   const [file] = usage.split(' ')
   const names = appenders.map(({ path }) => basename(path)).join(', ')
   const further =
-    names === '' ? '' : `With -daemon, or if LOG_DIR is set, the server also writes there: ${names}\n`
+    names === ''
+      ? ''
+      : `With -daemon, or if LOG_DIR is set, the server also writes these files in LOG_DIR: ${names}\n`
   return `Start the server that a file describes. It runs until it is stopped with Ctrl-C or SIGTERM.
 
 Examples:

@@ -5,10 +5,9 @@ import { isServerCommand } from '../../programs.ts'
 import { type Tool, ToolError, tool } from '../../tool/tool.ts'
 
 /**
- * Whether the command ignores this argument. Many init scripts pass the server's configuration file, which
- * Apache's script ignores. But a user who asks for help or a dry run, even with a typing error, expects that
- * no server stops. So an argument that resembles such a request goes to the option parser, which refuses it
- * unless it is a valid option.
+ * Whether the stop command ignores this argument. Many init scripts pass the server's configuration file,
+ * which Apache's script ignores too. Arguments that resemble `--help`, `--version` or `--dry-run` are never
+ * ignored, so that a typo causes an error instead of stopping the servers.
  */
 export function isIgnored(word: string): boolean {
   if (/^(-h|--json|-+(h[elp]{1,4}|dry.*|vers.*))$/.test(word)) return false

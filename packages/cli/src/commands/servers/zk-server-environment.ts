@@ -17,10 +17,13 @@ export interface ZkEnvironment {
   env: NodeJS.ProcessEnv
 }
 
-/** In the order in which Apache's script runs them. */
+/** The scripts that set environment variables, in the order in which Apache's zkEnv.sh runs them. */
 const scripts = ['zookeeper-env.sh', 'java.env']
 
-/** `file` is the name of a file in the configuration directory, or a path. */
+/**
+ * Determines the configuration file, log files and environment of a server. `file` is either a path or the
+ * name of a file in the configuration directory.
+ */
 export function zkEnvironment(directory: string | null, file: string | undefined): ZkEnvironment {
   const configDirectory = resolve(directory ?? (process.env.ZOOCFGDIR || join(zooKeeperHome, 'conf')))
   const env = environmentAfterScripts(configDirectory)
@@ -28,20 +31,23 @@ export function zkEnvironment(directory: string | null, file: string | undefined
   const configFile = name === basename(name) ? join(configDirectory, name) : resolve(name)
   const logDirectory = resolve(env.ZOO_LOG_DIR || join(zooKeeperHome, 'logs'))
   const stem = `zookeeper-${env.USER ?? userName()}-server-${env.HOSTNAME ?? hostname()}`
-  // Apache's server writes a file besides its console only if it is configured to.
+  // As in Apache ZooKeeper, the server writes a rolling log file only if the environment asks for it.
   const hasRollingFile = Boolean(env.ZOO_LOG_FILE) || /ROLLINGFILE/.test(env.ZOO_LOG4J_PROP ?? '')
   const logFiles = {
     console: join(logDirectory, `${stem}.out`),
     appenders: hasRollingFile ? [{ path: join(logDirectory, env.ZOO_LOG_FILE || `${stem}.log`) }] : [],
   }
-  // The audit log is written to this directory, too.
+  // Pass the log directory to the server, which writes its audit log there.
   env.ZOO_LOG_DIR = logDirectory
   if (env.ZOO_DATADIR_AUTOCREATE_DISABLE)
     env.JVMFLAGS = `-Dzookeeper.datadir.autocreate=false ${env.JVMFLAGS ?? ''}`
   return { configDirectory, configFile, logDirectory, logFiles, env }
 }
 
-/** The scripts often hold the flags for authentication, so a script that cannot be run is an error. */
+/**
+ * Runs zookeeper-env.sh and java.env, and returns the resulting environment. A script that cannot be run is
+ * an error, because these scripts often enable authentication.
+ */
 function environmentAfterScripts(configDirectory: string): NodeJS.ProcessEnv {
   const paths = scripts.map(name => join(configDirectory, name)).filter(path => existsSync(path))
   if (paths.length === 0) return { ...process.env }

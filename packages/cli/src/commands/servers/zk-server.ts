@@ -53,9 +53,15 @@ const actions: Readonly<Record<string, Action>> = {
 }
 
 const pollMs = 50
-/** Apache's script reports a start if the process still runs after this time. */
+/**
+ * The server must stay alive for this long before its start is reported as successful, as in Apache's
+ * zkServer.sh.
+ */
 const minStartMs = 1_000
-/** A server that loads a large snapshot may need longer. It then counts as started, too. */
+/**
+ * The maximum time to wait for the client port to open. A server that is still running after this time is
+ * reported as started, because it may be loading a large snapshot.
+ */
 const maxStartMs = 30_000
 const maxStopMs = 120_000
 
@@ -142,7 +148,10 @@ function startInForeground(instance: Instance, _: Output, io: CommandIo): Promis
   return runInForeground('zookeeper-server', [configFile], logFiles.appenders, env)
 }
 
-/** Returns when the server has exited, so that a start right afterwards finds its ports and its data directory free. */
+/**
+ * Stops the server and waits until it has exited, so that an immediate restart finds the ports and the data
+ * directory free.
+ */
 async function stop({ pidFile }: Instance, out: Output): Promise<number> {
   if (isWindows)
     throw new ToolError(
@@ -209,8 +218,8 @@ const needsTls =
 function prepareFiles({ logDirectory, logFiles, configDirectory }: Instance, io: CommandIo): void {
   const paths = [logFiles.console, ...logFiles.appenders.map(({ path }) => path)]
   prepareLogDirectory(logDirectory, paths, 'ZOO_LOG_DIR')
-  // Such a configuration may name other log files, and a log shipper that follows those files would get no
-  // more lines.
+  // Warn that logback and log4j configurations are ignored. They may name other log files, and a log shipper
+  // that follows those files would receive no more lines.
   for (const name of ['logback.xml', 'log4j.properties'])
     if (existsSync(join(configDirectory, name)))
       io.stderr.write(

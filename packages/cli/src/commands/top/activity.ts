@@ -20,7 +20,10 @@ export interface Sample {
 
 export type Activity = ReturnType<typeof activityBetween>
 
-/** The traffic between two samples, in records per second: topics by rate and groups by lag, highest first. */
+/**
+ * Computes the traffic between two samples, in records per second. Topics are sorted by rate and groups by
+ * lag, in descending order.
+ */
 export function activityBetween(before: Sample, now: Sample) {
   const seconds = Math.max(0.001, (now.atMs - before.atMs) / 1000)
   const endBefore = new Map(before.partitions.map(tp => [partitionKey(tp), tp.end]))
@@ -54,7 +57,7 @@ export function activityBetween(before: Sample, now: Sample) {
   }
 }
 
-/** The `rate` of a group is its consumption rate. */
+/** Computes the lag and the consumption rate (`rate`) of each consumer group. */
 function groupsIn(before: Sample, now: Sample, seconds: number) {
   const ends = new Map(now.partitions.map(tp => [partitionKey(tp), tp.end]))
   const committedBefore = new Map(

@@ -30,7 +30,7 @@ export const run = tool(spec, async (options, io, out) => {
   const { name: victim, pid } = await processNamed(name, cluster, tls)
   if (pid === null) throw new ToolError(`${victim} is not running.`, 3)
   signal(pid, 'SIGKILL')
-  // A suspended supervisor would not restart the killed process.
+  // Resume the supervisor if it is suspended, because otherwise it could not restart the killed process.
   resume('The supervisor', cluster.supervisorPid, io)
   out.result({ name: victim, pid }, `Killed ${victim} (process ${pid}).\n`)
 })

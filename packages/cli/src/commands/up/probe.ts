@@ -42,7 +42,8 @@ export async function isReady(
         return (await Promise.all(brokers.map(broker => hasLogRecords(broker, security)))).every(Boolean)
       case 'registry':
       case 'dashboard':
-        // Any response counts: the dashboard may require its token, or lack its web app, of which `vivarium up` has warned.
+        // Any HTTP response shows that the dashboard is up. An error status may only mean that it requires a
+        // token or that its web app has not been built.
         return await ask(address!, '/', tls).then(() => true)
     }
   } catch {

@@ -75,7 +75,7 @@ async function serves(
   { role, address }: Process,
   { tls, brokers }: { tls: Awaited<ReturnType<typeof serverTls>>; brokers: ClientSecurity },
 ): Promise<boolean> {
-  // The supervisor of `vivarium watch` knows no addresses.
+  // The processes of `vivarium watch` have no recorded address to probe, so treat them as ready.
   if (address === null) return true
   if (role === 'server') return (await serverMode(address, tls).catch(() => null)) !== null
   return role !== 'broker' || (await answersKafka(address, brokers))

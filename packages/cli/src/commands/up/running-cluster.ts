@@ -67,7 +67,10 @@ export function signal(pid: number, name: NodeJS.Signals): void {
   }
 }
 
-/** Continues a process that Ctrl-Z or SIGSTOP has suspended, and says so. A suspended process would not react to any request. */
+/**
+ * Resumes a process that Ctrl-Z or SIGSTOP has suspended, and tells the user. A suspended process would not
+ * react to any request.
+ */
 export function resume(name: string, pid: number, io: CommandIo): void {
   if (!isSuspended(pid)) return
   io.stderr.write(`${name} (process ${pid}) was suspended, for example by Ctrl-Z. Continuing it.\n`)

@@ -20,7 +20,10 @@ const spec = {
   examples: ['vivarium status', 'vivarium status --json | jq .[0].state', 'vivarium status --data /tmp/b'],
 } as const
 
-/** Prints the processes of the local cluster, or else those of `vivarium watch`, with their state, address and process id. */
+/**
+ * Prints the state, address and process id of each process of the local cluster. If no local cluster is
+ * running, prints the processes of `vivarium watch` instead.
+ */
 export const run = tool(spec, async (options, io, out) => {
   const watches = options.has('data') ? [] : runningWatches()
   if (watches.length > 0 && readClusterFile(defaultDataDirectory) === null) {

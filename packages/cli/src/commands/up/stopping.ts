@@ -38,7 +38,7 @@ export async function stopProcess(
   else handle.once('exit', end)
   // The request to stop: see child-guard.ts.
   if (handle.connected) handle.disconnect()
-  // A process that SIGSTOP has suspended would never see that request.
+  // Resume the process if it is suspended, because otherwise it would never handle the shutdown request.
   if (handle.pid !== undefined && isSuspended(handle.pid)) handle.kill('SIGCONT')
   let how: string | null = null
   let known = ''

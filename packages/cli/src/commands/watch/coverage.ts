@@ -1,4 +1,5 @@
-// Says what the monitor can see of a cluster, and how to add each part that it cannot. Pure.
+// Reports which parts of a cluster the monitor can observe, and what the user must do to add each missing
+// part. This module does no I/O.
 import { formatAddress } from '@vivarium/platform'
 import { counted } from '@vivarium/platform/internal/base'
 import type { FoundEnsemble } from './discover-ensemble.ts'
@@ -12,7 +13,10 @@ export interface Coverage {
 export interface Findings {
   kafka: FoundKafka | null
   ensemble: FoundEnsemble | null
-  /** The brokers' `zookeeper.connect`, if none of its servers responds from here. */
+  /**
+   * The brokers' `zookeeper.connect` value if none of the ZooKeeper servers in it is reachable from this
+   * machine; otherwise null.
+   */
   hiddenEnsemble: string | null
   has: Record<'logs' | 'metrics' | 'canary' | 'receiver', boolean>
 }
@@ -26,7 +30,8 @@ export function coverageOf({ kafka, ensemble, hiddenEnsemble, has }: Findings): 
     coverage.seen.push(
       `${counted(brokers.length, 'broker')} with ${counted(topics, 'topic')}, consumer groups${quorum}`,
     )
-    for (const broker of unreachable) gap(broker, 'check its advertised.listeners, and the network to it')
+    for (const broker of unreachable)
+      gap(broker, 'check the broker’s advertised.listeners and the network connection')
     if (denied.length > 0)
       gap(
         `disks, broker settings${isKRaft ? ', the controller quorum' : ', the ensemble'} and some groups`,

@@ -7,7 +7,7 @@ import { fourLetterWord, ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-c
 export interface FoundServer extends Address {
   name: string
   myid?: number
-  /** Why it does not respond; null if it does. */
+  /** The reason why the server does not respond, or null if it responds. */
   error: string | null
   /** The four-letter words that the monitor needs, but the server does not allow. */
   refused: string[]
@@ -21,13 +21,16 @@ export interface FoundEnsemble {
 
 type Member = Address & { name: string; myid: number }
 
-/** A server that responds, with the id that it reports. The id is unknown if it does not allow `conf`. */
+/**
+ * The address of a responding server, and the id that it reports. The id is unknown if the server does not
+ * allow the four-letter word `conf`.
+ */
 type Reached = Address & { myid?: number | undefined }
 
 const words = ['srvr', 'mntr', 'conf']
 const timeoutMs = 3_000
 
-/** Finds all servers of an ensemble from some of them. */
+/** Discovers all servers of an ensemble, given the address of at least one server. */
 export async function discoverEnsemble(
   given: readonly Address[],
   access: ZooKeeperClientSettings = {},
@@ -53,17 +56,19 @@ export async function discoverEnsemble(
   const distinct = new Set(members.map(formatAddress)).size
   const found =
     members.length > 1 && distinct === members.length ? await Promise.all(members.map(examine)) : []
-  // The members may have names that only resolve in their own network.
+  // The host names in the ensemble's configuration may resolve only inside its own network. Keep the user's
+  // addresses if more servers respond at these.
   const responding = (servers: readonly FoundServer[]) => servers.filter(({ error }) => error === null).length
   if (responding(found) >= responding(known)) return { servers: found, missing: 0 }
   return { servers: known, missing: Math.max(0, members.length - known.length) }
 }
 
 /**
- * Parses lines such as `server.1=host:2888:3888:participant;0.0.0.0:2181`. Members without a client port get `usualPort`.
+ * Parses the members of an ensemble from lines such as `server.1=host:2888:3888:participant;0.0.0.0:2181`.
+ * Members without a client port get `usualPort`.
  *
- * `source` is the server that has this configuration. In containers, a server often has `0.0.0.0` or `localhost` in its
- * own line, which from here would be this machine. That member gets the address at which the server was reached.
+ * `source` is the server from which the configuration was read. A server in a container often lists itself as
+ * `0.0.0.0` or `localhost`. Such a host is replaced by the address at which we reached the server.
  */
 export function membersIn(config: string, usualPort: number, source?: Reached): Member[] {
   const line = /^server\.(\d+)=(\[[^\]]+\]|[^:]+):[^;\n]*(?:;(?:(\[[^\]]+\]|[^:;\n]+):)?(\d+))?/gm
@@ -95,7 +100,10 @@ export function isOwnMachine(host: string): boolean {
   return isWildcard(host) || isLoopback(host)
 }
 
-/** Empty for a standalone server, for ZooKeeper 3.4, and for an ensemble that has no leader or refuses the session. */
+/**
+ * Reads the member list from `/zookeeper/config`. Returns an empty string for a standalone server, for
+ * ZooKeeper 3.4, and for an ensemble that has no leader or rejects the session.
+ */
 async function readMembers(server: Address, access: ZooKeeperClientSettings): Promise<string> {
   await using zk = new ZooKeeper({ connect: formatAddress(server), ...access })
   const done = new AbortController()

@@ -8,17 +8,23 @@ export interface FoundKafka {
   /** Brokers that do not respond at the address that they advertise, each with the reason. */
   unreachable: string[]
   isKRaft: boolean
-  /** `zookeeper.connect` of a broker, and that broker's host; null if it has none, or does not tell. */
+  /**
+   * The `zookeeper.connect` value of one broker, and the host of that broker. Null if the setting is absent
+   * or cannot be read.
+   */
   ensemble: { connect: string; brokerHost: string } | null
   topics: number
   /** Operations on the cluster that the monitor needs, but the user may not perform. */
   denied: string[]
 }
 
-/** The bit of each operation in a set of authorized operations is its code. */
+/**
+ * The ACL operations that the monitor needs, with their codes. The code is also the operation's bit position
+ * in `clusterAuthorizedOperations`.
+ */
 const neededOperations = { Describe: 8, DescribeConfigs: 10 }
 
-/** Rejects with a KafkaError if no bootstrap server responds. */
+/** Discovers the brokers of a Kafka cluster. Rejects with a KafkaError if no bootstrap server responds. */
 export async function discoverKafka(client: ClusterOptions): Promise<FoundKafka> {
   const options = { ...client, clientId: 'vivarium-watch', logger: false as const, retryForMs: 0 }
   await using cluster = new Cluster({ ...options, connectTimeoutMs: 5_000, requestTimeoutMs: 10_000 })
@@ -46,14 +52,16 @@ export async function discoverKafka(client: ClusterOptions): Promise<FoundKafka>
       ? []
       : orError(admin.describeConfigs({ type: 'broker', name: String(live.id) }, ['zookeeper.connect'])),
   ])
-  // Brokers before 2.8 do not say what a user may do.
+  // Brokers before Kafka 2.8 cannot answer DescribeCluster. In that case, assume that all operations are
+  // allowed.
   const allowed = described instanceof Error ? -1 : described.clusterAuthorizedOperations
   const connect = configs instanceof Error ? null : configs[0]?.value
   return {
     brokers: brokers.map(({ id, host, port }) => ({ id, host, port })),
     unreachable,
     isKRaft,
-    // Our single node names its embedded server, which has no port.
+    // A single-node Vivarium broker reports a `.invalid` host for its embedded ZooKeeper server, which cannot
+    // be reached over the network.
     ensemble: connect && !connect.includes('.invalid:') ? { connect, brokerHost: live.host } : null,
     topics: topics.length,
     denied: Object.entries(neededOperations).flatMap(([name, bit]) => (allowed & (1 << bit) ? [] : name)),

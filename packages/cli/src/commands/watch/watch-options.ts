@@ -46,7 +46,7 @@ export const watchSpec = {
     'public-url': {
       argument: '<url>',
       about: 'URL at which users open the dashboard. The links in alerts begin with it.',
-      default: 'from --host and --port; with 0.0.0.0, from the name of this machine',
+      default: 'built from --host and --port; 0.0.0.0 becomes this machine’s name',
     },
     'write-config': { argument: '<file>', about: 'Write the settings to this file, and start nothing.' },
   },
@@ -57,5 +57,5 @@ export const watchSpec = {
     'vivarium watch watch.json',
   ],
   notes:
-    'It writes nothing to the watched cluster unless you ask for that. docs/guides/watch.md has the details.',
+    'By default, this command writes nothing to the watched cluster. docs/guides/watch.md has the details.',
 } as const

@@ -12,20 +12,23 @@ import { withoutComma } from '../up/plan/brokers.ts'
 import type { PlannedProcess } from '../up/plan/planned.ts'
 import { overriding } from '../up/plan/settings-text.ts'
 
-/** Monitor and dashboard check the other keys. */
+/** Validates only the settings that this command reads. The monitor and the dashboard validate the rest. */
 const schema = z.looseObject({
   cluster: watchedSettings.cluster,
   store: watchedSettings.store,
   forMonitor: z.looseObject({ stateDirectory: z.string(), alertsFile: z.string().optional() }),
 })
 
-/** At its start, `watch` has said which logs it lacks. */
+/**
+ * The initial content of alerts.json. LogsNotCollected is only informational, because `vivarium watch`
+ * already reports missing logs at startup.
+ */
 const firstAlerts = { rules: { LogsNotCollected: { severity: 'info' } }, receivers: [] }
 
 export interface Watchers {
   /** The name of the watched cluster. */
   cluster: string
-  /** The directory that only one `vivarium watch` may use. */
+  /** The data directory. Only one `vivarium watch` process may use it at a time. */
   directory: string
   processes: PlannedProcess[]
   /** Writes the files that the processes need besides the settings. */
@@ -79,7 +82,10 @@ export async function watchersIn(file: string): Promise<Watchers> {
   }
 }
 
-/** A single node. It does not open its controller listener. */
+/**
+ * Returns the properties of the single-node broker that stores the monitor's topics. The controller port is a
+ * placeholder, because the broker never opens that listener.
+ */
 function storeProperties({ address, directory }: { address: string; directory: string }): string {
   return overriding('', {
     'process.roles': 'broker,controller',

@@ -1,4 +1,5 @@
-// Makes the one settings file of monitor and dashboard from the command line, and from what the cluster says about itself.
+// Builds the settings file that the monitor and the dashboard share, from the command-line options and from
+// cluster discovery.
 import { existsSync, readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -81,7 +82,10 @@ export function dataDirectoryFor(addresses: string, root = watchesDirectory): st
   return readFileSync(settings, 'utf8').includes(`"${first}"`) ? earlier : own
 }
 
-/** Rejects with an UnreachableError if a cluster that the command line names does not respond. */
+/**
+ * Discovers the cluster and builds the settings for watching it. Rejects with an UnreachableError if the
+ * Kafka cluster or ZooKeeper ensemble on the command line does not respond.
+ */
 export async function discoverSettings(
   options: Options,
   target: Target,
@@ -165,7 +169,7 @@ function webhookOf(options: Options): { url: string; form?: string } | null {
   return { url, form }
 }
 
-/** The settings that concern this machine. */
+/** Returns the settings that do not depend on the watched cluster, such as local ports and directories. */
 async function ownSettings(options: Options, dataDirectory: string) {
   const host = options.filled('host') ?? loopback
   const port = options.integer('port', { min: 1, max: 65_535 }) ?? (await sparePort(host, 8080, []))
@@ -204,7 +208,8 @@ function ensembleHosts(given: string | null, kafka: FoundKafka | null) {
   }
   if (kafka?.ensemble == null) return []
   const { connect, brokerHost } = kafka.ensemble
-  // For a broker, localhost or 0.0.0.0 is its own machine.
+  // In a broker's `zookeeper.connect`, localhost and 0.0.0.0 refer to the broker's machine, so replace them
+  // with the broker's host.
   return parseConnectString(connect).hosts.map(({ host, port }) => ({
     host: isOwnMachine(host) ? brokerHost : host,
     port,

@@ -46,13 +46,14 @@ export const run = tool(watchSpec, async (typedOptions, io, out) => {
   return 0
 })
 
-/** Discovers the cluster, and returns the path of the settings. */
+/** Discovers the cluster, writes the settings file, and returns the path of that file. */
 async function writeSettings(options: Given<typeof watchSpec>, io: CommandIo, out: Output): Promise<string> {
   const target = await targetOf(options)
   const chosen = options.filled('write-config')
   const file = resolve(chosen ?? join(target.dataDirectory, 'watch.json'))
   const found = await discoverSettings(options, target, io).catch((error: Error) => {
-    // An outage is no time to be without a monitor.
+    // If the cluster is unreachable, reuse the settings of the previous start, because monitoring matters
+    // most during an outage.
     if (!(error instanceof UnreachableError) || chosen !== null || !existsSync(file)) throw error
     io.stderr.write(`${error.message}\nGoing on with the settings of the last start, in ${file}\n`)
     return null
@@ -90,7 +91,8 @@ async function supervise(
   const stopped = once(stop.signal, 'abort')
   const startedMs = performance.now()
   let exitCode = 0
-  // With this record, `vivarium status`, `alerts`, `logs` and `maintenance` find the processes and their settings.
+  // Record the supervisor in the data directory, so that `vivarium status`, `alerts`, `logs` and
+  // `maintenance` can find the processes and their settings.
   await becomeSupervisor(directory)
   takeRequests(directory)
   const startedAt = new Date().toISOString()
@@ -113,7 +115,8 @@ async function supervise(
       started: () => record.write(),
       exited: ({ name, logFile }, how, restartInMs) => {
         record.write()
-        // `vivarium restart` asks for a restart without a delay.
+        // A restart delay of 0 means that the user ran `vivarium restart`, so that exit is not a startup
+        // failure.
         const isFatal = restartInMs === null || (restartInMs > 0 && performance.now() - startedMs < startupMs)
         say(
           `${name} exited (${how})${isFatal ? '' : '; restarting it'}. ${lastError(logFile) ?? ''} Its log: ${logFile}`,
@@ -133,7 +136,8 @@ async function supervise(
   if (missing !== null) say(missing)
   const { logFile } = processes.at(-1)!
   const earlier = logOf(logFile)
-  // These are meant for the watched cluster, and the store would use them for itself. The settings hold the credentials by now.
+  // These variables are meant for the watched cluster, so the local broker that stores the monitor's topics
+  // must not inherit them. Any credentials in them have already been copied to the settings file.
   for (const name of ['KAFKA_OPTS', 'VIVARIUM_LOG_LISTEN']) delete process.env[name]
   supervisor.startAll()
   const endRequests = onRequest(directory, {
@@ -157,11 +161,14 @@ function logOf(file: string): string {
   return existsSync(file) ? readFileSync(file, 'utf8') : ''
 }
 
-/** Returns the URL that the dashboard logs, with its token if it needs one; null if it stops first. */
+/**
+ * Waits until the dashboard logs its URL, and returns the URL including any access token. Returns null if the
+ * signal is aborted first.
+ */
 async function untilServing(logFile: string, earlier: string, signal: AbortSignal): Promise<string | null> {
   for (; !signal.aborted; await sleep(nodeClock, 50, signal)) {
     const log = logOf(logFile)
-    // The log may have been rotated.
+    // Search only the lines written since this start, or the whole file if the log has been rotated.
     const url = /Serving (\S+)/.exec(log.startsWith(earlier) ? log.slice(earlier.length) : log)?.[1]
     if (url !== undefined) return url
   }

@@ -18,7 +18,9 @@ export interface Difference {
 export interface Change extends Difference {
   timeMs: number
   zxid: string
-  /** Null in a backup, which has only the outcome of the changes since the one before. */
+  /**
+   * The session that made the change. Null if the history comes from backups, which do not record sessions.
+   */
   session: string | null
   /** Set if this change ends a recursive deletion. */
   recursiveDeletion?: Pick<Deletion, 'count' | 'startMs'>
@@ -32,23 +34,26 @@ export interface Query {
 }
 
 export interface History {
-  /** The first and the last moment for which the source knows the tree. */
+  /** The start and the end of the time range that the transaction logs or backups cover. */
   fromMs: number
   toMs: number
-  /** The wanted persistent znodes at `untilMs`. */
+  /** The persistent znodes that match the query, as they were at `untilMs`. */
   tree: Tree
   changes: Change[]
   /** The last transaction that was read; null if the source is a backup. */
   lastZxid: bigint | null
-  /** The recursive deletions that were under way at `untilMs`, with the wanted znodes that they had removed by then. */
+  /**
+   * The recursive deletions that were in progress at `untilMs`. Each includes the znodes that match the query
+   * and had already been deleted.
+   */
   unfinishedDeletions: Deletion[]
-  /** False for the paths that the source leaves out. */
+  /** Whether the source of the history includes this path. A backup may exclude some paths. */
   covers(path: string): boolean
 }
 
 export const iso = (timeMs: number): string => new Date(timeMs).toISOString()
 
-/** Parents come before their children. */
+/** Lists the znodes that differ between two trees, with parents before their children. */
 export function differences(from: Tree, to: Tree): Difference[] {
   return [...new Set([...from.keys(), ...to.keys()])]
     .sort()
@@ -58,7 +63,10 @@ export function differences(from: Tree, to: Tree): Difference[] {
     )
 }
 
-/** Describes a difference for `--json`, where data is in base64, and as a unified diff. */
+/**
+ * Formats the change of a znode in two ways: as an object for `--json` (with the data in base64), and as a
+ * unified diff.
+ */
 export function describe({ path, before, after }: Difference) {
   const action = before === undefined ? 'create' : after === undefined ? 'delete' : 'change'
   const showsAcl = action === 'change' && !isDeepStrictEqual(before!.acl, after!.acl)
@@ -84,7 +92,8 @@ function diffOf(from: readonly string[], to: readonly string[]): string[] {
 
 function linesOf(znode: SavedZnode, showsAcl: boolean): string[] {
   const data = dataOf(znode) ?? Buffer.alloc(0)
-  // Control characters would reach the terminal.
+  // Show data that contains control characters as a hex dump, so that these characters do not reach the
+  // terminal.
   const isText = isUtf8(data) && !/[^\P{Cc}\t\n]/u.test(String(data).replaceAll('\r\n', '\n'))
   const lines = data.length === 0 ? [] : (isText ? String(data) : hexDump(data)).split('\n')
   return showsAcl

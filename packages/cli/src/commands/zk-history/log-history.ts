@@ -20,13 +20,17 @@ const hex = (value: bigint) => `0x${BigInt.asUintN(64, value).toString(16)}`
 const folderOf = (path: string) => (basename(path) === 'version-2' ? path : versionFolder(path))
 const missingAfter = (zxid: bigint) => new ToolError(`the logs lack the transactions after ${hex(zxid)}`)
 
-/** Replays a server's transaction logs on the oldest snapshot from which they are unbroken. The server may be running. */
+/**
+ * Reconstructs the history by replaying a server's transaction logs, starting from the oldest snapshot after
+ * which the logs have no gap. This is safe while the server is running.
+ */
 export async function historyInLogs(dataDir: string, logDir: string, query: Query): Promise<History> {
   const snapshots = await listFiles(nodeDisk, folderOf(dataDir), 'snapshot')
   const [first] = await listFiles(nodeDisk, folderOf(logDir), 'log')
   if (first === undefined)
     throw new ToolError(`${logDir} has no transaction logs. Fix: pass the dataDir and dataLogDir of zoo.cfg`)
-  // Before ZooKeeper 3.5, the first log has no snapshot before it.
+  // ZooKeeper before 3.5 writes no initial snapshot, so a log that starts with the very first transaction is
+  // replayed on an empty tree.
   const isFromStart = (first.zxid === 1n || first.zxid === 0x1_0000_0001n) && snapshots[0]?.zxid !== 0n
   for (const base of isFromStart ? [null, ...snapshots] : snapshots) {
     try {
@@ -39,7 +43,10 @@ export async function historyInLogs(dataDir: string, logDir: string, query: Quer
   throw new ToolError(`${dataDir} has no snapshot with complete logs after it. Fix: try another server`)
 }
 
-/** A snapshot is fuzzy: it may already have any of the transactions up to `newestZxid`. */
+/**
+ * Loads a snapshot. Snapshots are fuzzy, so the tree may already include any transaction up to the returned
+ * `newestZxid`.
+ */
 async function load(file: NamedFile | null) {
   const { tree } = await loadTree(file?.path ?? null)
   let [newestZxid, newestMs] = [0n, 0]
@@ -62,7 +69,8 @@ async function replay(
   const unfinished = new Set<Deletion>()
   let isPastTarget = false
   let [lastZxid, fromMs, toMs] = [base?.zxid ?? 0n, newestMs, newestMs]
-  // A server that has got a snapshot from its leader has not logged the transactions in it.
+  // Detects a gap in the logs: when a follower receives a snapshot from its leader, the transactions in that
+  // snapshot never appear in the follower's log.
   const checkNoneBefore = async (nextZxid: bigint) => {
     const isBetween = (zxid: bigint) => zxid > lastZxid && zxid < nextZxid
     for (const file of snapshots)
@@ -78,7 +86,8 @@ async function replay(
     if (zxid <= newestZxid || fromMs === 0) fromMs = toMs
     else if (toMs > query.untilMs) isPastTarget = true
     if (isPastTarget) {
-      // The tree stays as it is. Later transactions only show whether earlier deletions were part of a larger one.
+      // After the target time, transactions are no longer applied. They are read only to find out whether a
+      // recursive deletion was in progress at that time.
       if (!runs.hasOpenRun(query.untilMs, toMs)) break
       for (const deletion of noteDeletions(runs, entry, () => undefined).values()) {
         for (const child of deletion.children) unfinished.delete(child)
@@ -128,7 +137,8 @@ async function* entriesFrom(folder: string, fromZxid: bigint): AsyncGenerator<En
         yield decodeEntry(entry)
       }
   } catch (error) {
-    // The end of a log looks damaged if the server writes there meanwhile. Then a second reader finds the next transaction.
+    // The end of the newest log can look corrupt while the server is writing to it. If a second read finds
+    // the next transaction, the log is intact and the error is ignored.
     for await (const { records } of readLog(nodeDisk, folder, nextZxid))
       if (
         records.length > 0 &&
@@ -141,7 +151,10 @@ async function* entriesFrom(folder: string, fromZxid: bigint): AsyncGenerator<En
 
 const partsOf = (txn: Entry['txn']) => (txn.type === 'multi' ? txn.txns.map(part => part.txn) : [txn])
 
-/** Adds a transaction to its session's run of deletions, or ends that run. Returns its deletions by path. */
+/**
+ * Tracks consecutive deletions by a session, in order to detect recursive deletions. Any other write by the
+ * session ends the sequence. Returns the deletions of this transaction by path.
+ */
 function noteDeletions(
   runs: DeletionRuns,
   { header, txn }: Entry,
@@ -149,7 +162,8 @@ function noteDeletions(
 ): Map<string, Deletion> {
   const deletions = new Map<string, Deletion>()
   const parts = partsOf(txn)
-  // Some clients try to delete a parent first, and descend when that fails.
+  // A failed transaction does not end the sequence of deletions, because some clients first try to delete the
+  // parent and delete its children only when that fails.
   if (parts.some(({ type }) => type === 'error')) return deletions
   for (const part of parts) {
     if (part.type !== 'delete') runs.end(header.clientId)
@@ -159,7 +173,10 @@ function noteDeletions(
   return deletions
 }
 
-/** Applies a transaction, and returns its changes of the wanted znodes. */
+/**
+ * Applies a transaction to the tree, and returns the changes that it makes to the znodes that match
+ * `isWanted`.
+ */
 function apply(tree: DataTree, { header, txn }: Entry, isWanted: Query['isWanted']): Change[] {
   const parts = partsOf(txn)
   if (parts.some(({ type }) => type === 'error')) return []

@@ -16,7 +16,7 @@ const maxPauseMs = 5_000
 
 export interface Deletion {
   readonly path: string
-  /** The deleted znode, if the caller may need it again. */
+  /** The content of the deleted znode. It is saved only if the caller may need to restore the znode. */
   readonly znode: SavedZnode | undefined
   readonly children: readonly Deletion[]
   /** The number of deleted znodes, including all descendants. */
@@ -28,14 +28,14 @@ export interface Deletion {
 interface Run {
   readonly startMs: number
   lastMs: number
-  /** The deletions whose parents still exist, by the parent's path. */
+  /** The deletions of znodes whose parent has not been deleted yet, keyed by the parent's path. */
   readonly byParent: Map<string, Deletion[]>
 }
 
 export class DeletionRuns {
   readonly #runs = new Map<bigint, Run>()
 
-  /** Ends the run of a session that has done something other than deleting. */
+  /** Ends a session's sequence of deletions. Called when the session makes any other kind of write. */
   end(session: bigint): void {
     this.#runs.delete(session)
   }
@@ -56,7 +56,10 @@ export class DeletionRuns {
     return deletion
   }
 
-  /** Whether a run that had begun by `startedByMs` can still continue at `nowMs`. */
+  /**
+   * Whether any sequence of deletions that started at or before `startedByMs` may still be in progress at
+   * `nowMs`.
+   */
   hasOpenRun(startedByMs: number, nowMs: number): boolean {
     return this.#runs.values().some(run => run.startMs <= startedByMs && nowMs - run.lastMs <= maxPauseMs)
   }

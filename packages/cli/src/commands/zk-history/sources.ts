@@ -13,9 +13,9 @@ export const sourceOptions = {
   'data-dir': {
     argument: '<directory>',
     about: 'The dataDir of a ZooKeeper server, which may be running.',
-    default: 'that of the cluster on this machine',
+    default: 'the dataDir of a server in the local cluster',
   },
-  'data-log-dir': { argument: '<directory>', about: 'Its dataLogDir, if it has one.' },
+  'data-log-dir': { argument: '<directory>', about: 'The server’s dataLogDir, if it has one.' },
   ...placeOptions,
 } as const
 

@@ -15,7 +15,7 @@ const spec = {
     'vivarium zk history /app --recursive --data-dir /var/lib/zookeeper',
     'vivarium zk history /app/config --backup /mnt/backups',
   ],
-  notes: 'Backups show only the differences between one and the next, without sessions.',
+  notes: 'A history from backups shows only the differences between consecutive backups, and no sessions.',
 } as const
 
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {

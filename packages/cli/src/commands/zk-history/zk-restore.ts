@@ -21,7 +21,7 @@ import { pathIn, readHistory, sourceOptions } from './sources.ts'
 
 const spec = {
   name: 'vivarium zk restore',
-  about: 'Write a subtree of znodes back as it was at a time.',
+  about: 'Restore a subtree of znodes to its state at a given time.',
   misuseExitCode: 2,
   plainWords: { subject: 'path' },
   options: {
@@ -39,7 +39,8 @@ const spec = {
     'vivarium zk restore /app --at 2026-01-31T08:00:00Z --data-dir /var/lib/zookeeper --zookeeper zk1:2181',
     'vivarium zk restore /app --at 1d --backup /mnt/backups',
   ],
-  notes: 'Znodes that were created since are deleted. Ephemeral znodes are neither restored nor deleted.',
+  notes:
+    'Znodes that were created after that time are deleted. Ephemeral znodes are neither restored nor deleted.',
 } as const
 
 const kafkaFolder = /^(.*)\/(config|brokers)\/topics$/
@@ -61,7 +62,8 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   const history = await readHistory(options, query)
   const { tree, fromMs, toMs, covers, lastZxid } = history
   if (untilMs < fromMs) throw new ToolError(`The history reaches back only to ${iso(fromMs)}`)
-  // The logs of an idle ensemble also end early, but they end with the ensemble's last transaction.
+  // Logs that end before --at are not necessarily stale, because the ensemble may have been idle. Compare
+  // their last zxid with the ensemble's last zxid to find out.
   await zk.sync()
   const areLogsStale = lastZxid !== null && (lastZxid < zxidBeforeReading || lastZxid > zk.lastZxid)
   if (areLogsStale && toMs < untilMs)
@@ -71,7 +73,8 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   if (!options.has('exact')) undoUnfinishedDeletions(history, reporter.warn)
   if (root !== '/' && !tree.has(root)) throw new ToolError(`The history has no znode ${root} at ${iso(toMs)}`)
   const live = await zk.walk(root, one => isWanted(one) && covers(one))
-  // Epochs and producer ids must never go back, and running brokers would not notice other changes.
+  // Never restore Kafka's own znodes: epochs and producer ids must not decrease, and running brokers would
+  // not notice changes to the other znodes.
   const chroots: string[] = []
   for (const chroot of new Set([...live.keys()].flatMap(one => kafkaFolder.exec(one)?.[1] ?? [])))
     if ((await zk.exists(chroot + paths.controllerEpoch)) !== null) chroots.push(chroot)
@@ -94,7 +97,8 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   )
   for (const { data, text } of changes.map(describe)) out.result(data, text)
   if (!isPlanOnly) {
-    // The versions make sure that nothing is overwritten which the plan has not shown.
+    // Each write is conditional on the znode's version, so that a change made after the plan was computed is
+    // not overwritten.
     for (const { path, before, after } of changes.filter(({ before }) => before !== undefined).reverse()) {
       const { version, aversion } = live.get(path)!.stat
       if (after === undefined) await zk.delete(path, version)

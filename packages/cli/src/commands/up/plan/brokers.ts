@@ -71,7 +71,11 @@ export function protectedSettings(
   }
 }
 
-/** `log.dirs` is a list, and has no escape for a comma. Brokers run in this process's working directory, so a relative path may avoid it. */
+/**
+ * Returns a form of the path that contains no comma, because commas separate the entries of `log.dirs` and
+ * cannot be escaped. If the absolute path has a comma, tries the path relative to the working directory,
+ * which the brokers inherit.
+ */
 export function withoutComma(path: string): string {
   const spelling = [path, relative('.', path)].find(one => !one.includes(','))
   if (spelling !== undefined) return spelling

@@ -76,7 +76,7 @@ export type PathBelow = (...parts: string[]) => string
 /** Metrics and health of a server are served on a port higher by this. */
 export const metricsPortDistance = 1000
 
-/** Plans a process of which the cluster has one. `--<role>-port` sets the port of its `address`. */
+/** Plans a singleton process. The option `--<role>-port` sets the port of its `address`. */
 export function planSingle(
   role: 'registry' | 'monitor' | 'dashboard',
   address: PlannedProcess['address'],
