@@ -20,7 +20,10 @@
 import { type Clock, type Log, sleep, type Timer } from '@vivarium/platform'
 import { isBug } from '@vivarium/platform/internal/base'
 
-/** This logger reports failed requests. They are not background work, and a client must not be able to raise the alert. */
+/**
+ * The logger for failed client requests. Its errors are not recorded as bugs in background tasks, because a
+ * client must not be able to trigger that alert.
+ */
 const requestLogger = 'kafka.network.Processor'
 
 /** A task may return a promise. */
@@ -29,7 +32,7 @@ type Task = () => unknown
 export class BackgroundTasks {
   /** The broker's root logger. It records each bug that is logged, under the name of the logger. */
   readonly log: Log
-  /** Called with the first bug of each task. */
+  /** Called the first time that a task fails because of a bug. */
   onBug: (task: string, error: Error) => void = () => {}
   readonly #clock: Clock
   readonly #plainLog: Log
@@ -41,7 +44,7 @@ export class BackgroundTasks {
     this.log = this.#recordingBugs(log, 'kafka.Kafka')
   }
 
-  /** The first bug of each task that has had a bug, by the name of the task. */
+  /** The first bug that each task has hit, by task name. */
   get bugs(): ReadonlyMap<string, Error> {
     return this.#bugs
   }
@@ -55,7 +58,7 @@ export class BackgroundTasks {
     return timer
   }
 
-  /** Runs a task again and again, each time after a pause, until `stopping` is aborted. */
+  /** Runs a task repeatedly, waiting `pauseMs` before each run, until `stopping` is aborted. */
   repeat(name: string, pauseMs: number, stopping: AbortSignal, task: Task): void {
     void sleep(this.#clock, pauseMs, stopping).then(async () => {
       if (stopping.aborted) return

@@ -70,7 +70,7 @@ export interface Broker extends BrokerWorld {
    */
   readonly failovers: PendingFailovers
   /**
-   * Whether the other brokers have connected to this one since it started.
+   * Tracks whether the other brokers have connected to this broker since it started.
    * @internal
    */
   readonly reachability: Reachability

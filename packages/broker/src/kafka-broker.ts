@@ -131,7 +131,10 @@ export class KafkaBroker implements Broker {
   readonly #locks: FileLock[] = []
   #registration: BrokerRegistration | null = null
   readonly #readiness = new Readiness(this)
-  /** The reason why a graceful shutdown does not move the leaders yet. */
+  /**
+   * The reason why a graceful shutdown is waiting before it moves leadership away, or null if it is not
+   * waiting.
+   */
   #shutdownDelay: string | null = null
   #id: number
   #clusterId = ''

@@ -150,7 +150,7 @@ test('the queue of a broker that does not answer for hours stays short, and ends
   assert.equal(sent.length, count)
 })
 
-test('a long series of partition changes reaches a broker in few requests, but urgent changes do not wait', async () => {
+test('many partition changes are batched into few requests to a broker, but urgent changes are sent immediately', async () => {
   const world = new World(1)
   const known = new Knowledge()
   let sent = 0

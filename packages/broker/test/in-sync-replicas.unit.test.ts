@@ -77,7 +77,7 @@ test('a caught-up replica stays in sync when a record comes after a long time, e
   assert.deepEqual(proposals, [])
 })
 
-test('a delayed fetch of a follower’s previous process does not confirm records', () => {
+test('a delayed fetch from before a follower’s restart does not count as replicating records', () => {
   const { partition, led, append } = leader()
   append()
   led.followerFetched(partition, 2, { fetchOffset: 10, logStartOffset: 0, brokerEpoch: 8 })

@@ -4,17 +4,23 @@ import { faultDescriptions } from './faults.ts'
 /** The broker's lifecycle phase. */
 export type Phase = 'starting' | 'running' | 'stopping'
 
-/** Decides whether a running broker is ready: whether clients can use it, and a rolling restart may go on to the next. */
+/**
+ * Decides whether a running broker is ready, which means that clients can use it and that a rolling restart
+ * may proceed to the next broker.
+ */
 export class Readiness {
   readonly #broker: Broker
-  /** The broker epoch in which it has caught up. From then on, failures of other servers do not make it unready. */
+  /**
+   * The broker epoch in which this broker's replicas caught up. For the rest of that epoch, replicas that
+   * fall behind again do not make the broker unready.
+   */
   #caughtUpEpoch: number | null = null
 
   constructor(broker: Broker) {
     this.#broker = broker
   }
 
-  /** Reasons why the broker is not ready. Empty if it is. */
+  /** Returns the reasons why the broker is not ready, or an empty list if it is ready. */
   reasons(): string[] {
     const { zookeeper, earlyRequests, epoch, reachability } = this.#broker
     if (zookeeper.mustHaveExpired) return ['The broker has lost its connection to ZooKeeper.']
@@ -31,7 +37,10 @@ export class Readiness {
   }
 }
 
-/** Ignores replicas that cannot catch up, because they or their leaders are offline, and those that a reassignment is adding. */
+/**
+ * Reports this broker's replicas that still have to catch up. Ignores replicas that are offline, have an
+ * offline leader, or are being added by a reassignment.
+ */
 function catchingUp({ id, metadata, replicas }: Broker): string[] {
   let behind = 0
   for (const {

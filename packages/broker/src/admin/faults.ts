@@ -8,7 +8,10 @@ const maxReported = 100
 
 type Labels = Sample[0]
 
-/** Each occurrence of a fault is a line of `/health` and a series of a metric, from which the monitor makes an alert. */
+/**
+ * The faults that a broker reports. Each active fault appears as a line in `/health` and as a metric series,
+ * on which the monitor alerts.
+ */
 const faults: readonly {
   metric: string
   help: string
@@ -17,15 +20,15 @@ const faults: readonly {
 }[] = [
   {
     metric: 'vivarium_log_directory_full',
-    help: 'A log directory that has only its reserve left.',
+    help: 'A log directory whose free space has fallen to the reserved minimum.',
     find: ({ replicas: { disks } }) =>
       [...disks.reserves.values()].filter(({ isFull }) => isFull).map(({ path }) => ({ path })),
     describe: ({ path }) =>
-      `The disk of ${path} is full, so producers are refused. Lower the retention, or enlarge it.`,
+      `The disk of ${path} is full, so producers are refused. Lower the retention, or enlarge the disk.`,
   },
   {
     metric: 'vivarium_log_directory_hung',
-    help: 'A log directory that completes no writes.',
+    help: 'A log directory whose disk hangs, so that no write completes.',
     find: ({ replicas }) =>
       replicas
         .directories()
@@ -35,12 +38,13 @@ const faults: readonly {
   },
   {
     metric: 'vivarium_log_damaged',
-    help: 'Logs are being repaired, or were in the last five minutes.',
+    help: 'Whether a log is being repaired, or was repaired in the last five minutes.',
     find: ({ replicas: { disks }, repairs, clock }) => {
       if (disks.damaged.size > 0) return [{ state: 'unrepaired' }]
       return clock.monotonicMs() - repairs.lastMs < repairedForMs ? [{ state: 'repaired' }] : []
     },
-    describe: ({ state }) => `A disk has damaged some files, which are ${state}. The log names them.`,
+    describe: ({ state }) =>
+      `A disk has damaged some files, which are ${state}. The broker’s log lists the files.`,
   },
   {
     metric: 'vivarium_log_unrepairable',

@@ -89,7 +89,7 @@ export const brokerMetrics: readonly BrokerMetric[] = [
   gauge('kafka_log_logcleanermanager_uncleanable_partitions_count', 'Uncleanable partitions, which grow until the next restart, by log directory. The broker log says why.', uncleanable),
   gauge('kafka_log_logcleanermanager_max_dirty_percent', 'Dirty ratio of the dirtiest compacted log.', ({ broker }) => 100 * dirtiest(broker)),
   ...durationsOf('kafka_log_logflushstats_logflushrateandtimems', 'Time that log flushes took.', ({ broker }) => [[{}, broker.metrics.logSyncs]]),
-  gauge('vivarium_last_backup_timestamp_seconds', 'Time of the cut of the last complete backup; 0 if there is none. Not in Apache Kafka.', ({ broker }) => broker.lastBackupMs() / 1000),
+  gauge('vivarium_last_backup_timestamp_seconds', 'The point in time that the last complete backup captures; 0 if there is none. Not in Apache Kafka.', ({ broker }) => broker.lastBackupMs() / 1000),
   gauge('vivarium_log_lost', 'Partitions that this broker had to recreate as their leader, because the disk came back empty: records are lost. Not in Apache Kafka.', ({ broker }) => broker.replicas.lostLogs),
 
   ...faultMetrics,
@@ -309,7 +309,10 @@ function dirtiest({ replicas }: Broker): number {
   return max
 }
 
-/** In Apache Kafka, a transaction counts as late this long after the maximum timeout. */
+/**
+ * As in Apache Kafka, a transaction counts as late once it has exceeded `transaction.max.timeout.ms` by this
+ * margin.
+ */
 const lateAfterMs = 5 * 60_000
 
 function hasLateTransaction({ log: { producers } }: Partition, { clock, settings }: Broker): boolean {

@@ -31,7 +31,7 @@ export const shareMetrics: readonly ShareMetric[] = [
   {
     name: 'vivarium_share_group_dead_letters_failing',
     kind: 'gauge',
-    about: '1 for each share group whose dead letters wait after a failed write, or were dropped in the last five minutes. Not in Apache Kafka.',
+    about: '1 for each share group whose dead-letter writes are being retried, or were dropped in the last five minutes. Not in Apache Kafka.',
     read: ({ broker }) => Array.from(broker.sharing.deadLetters.failures.keys(), (group): Sample => [{ group }, 1]),
   },
 ]

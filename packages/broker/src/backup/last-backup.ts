@@ -4,7 +4,10 @@ import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 /** `vivarium backup` stores the time of its last complete backup here, in decimal milliseconds. */
 export const lastBackupPath = '/admin/last_backup'
 
-/** Returns a function that gives the time of the last backup, or 0. It is one call behind, so that no scrape waits for ZooKeeper. */
+/**
+ * Returns a getter for the time of the last backup, which is 0 if there is none. The getter returns a cached
+ * value and refreshes it in the background, so that a metrics scrape never waits for ZooKeeper.
+ */
 export function followLastBackup(zookeeper: ZooKeeperSession, log: Log): () => number {
   let timeMs = 0
   const refresh = async () => {

@@ -8,8 +8,8 @@ const pollMs = 250
 const zooKeeperTimeoutMs = 1_000
 
 /**
- * Delays a graceful shutdown while it would take partitions below `min.insync.replicas`, and other replicas of them are catching up.
- * The broker keeps serving in the meantime.
+ * Delays a graceful shutdown that would take partitions below `min.insync.replicas`, to give their other
+ * replicas time to catch up. The broker keeps serving while it waits.
  */
 export async function awaitReplicas(broker: Broker, onProgress: (text: string) => void): Promise<void> {
   const { clock, settings, zookeeper } = broker
@@ -44,10 +44,14 @@ export async function awaitReplicas(broker: Broker, onProgress: (text: string) =
   }
 }
 
-/** The out-of-sync replicas of partitions that cannot spare this broker. */
+/**
+ * Returns the out-of-sync replicas of the partitions that would be below `min.insync.replicas` without this
+ * broker.
+ */
 function neededReplicas({ id: own, replicas, metadata }: Broker): { id: number; key: string }[] {
   return [...replicas.partitions()].flatMap(local => {
-    // Followers learn of ISR changes only through the metadata.
+    // Read the ISR from the metadata cache, because a follower's own partition state is not updated when the
+    // ISR changes.
     const known = metadata.partition(local.topic, local.partition)
     if (known === null || known.leader < 0) return []
     if (!known.isr.includes(own) || known.isr.length > local.effectiveMinIsr) return []
@@ -55,7 +59,10 @@ function neededReplicas({ id: own, replicas, metadata }: Broker): { id: number; 
   })
 }
 
-/** The other live brokers, except those that are known to be shutting down too. Waiting for those could deadlock. */
+/**
+ * Returns the other live brokers that are not shutting down. Brokers that are shutting down are excluded
+ * because two of them could otherwise wait for each other.
+ */
 export async function stayingBrokers({ id: own, metadata, zookeeper, clock }: Broker): Promise<Set<number>> {
   const staying = new Set(metadata.liveBrokers().map(({ id }) => id))
   staying.delete(own)

@@ -316,8 +316,8 @@ export class BrokerChannels {
   }
 
   /**
-   * Call when a broker has turned out to be reachable again. Pending connection attempts may have gone to its
-   * old IP address, and would last until their timeout, so each gets a second attempt beside it.
+   * Call this when a broker has become reachable again. A pending connection attempt may be stuck on the
+   * broker's old IP address until it times out, so a second attempt is started in parallel.
    * @internal
    */
   redial(brokerId: number): void {

@@ -24,7 +24,8 @@ export async function handOver(broker: Broker): Promise<void> {
   let fewest = leadersToMove(broker)
   let hasWarned = false
   while (broker.epoch >= 0 && clock.monotonicMs() < endMs) {
-    // A restart of a ZooKeeper server interrupts the connection only briefly.
+    // Wait briefly for ZooKeeper to reconnect, because the cause may only be the restart of one ZooKeeper
+    // server.
     for (let waitedMs = 0; !zookeeper.isConnected && waitedMs < reconnectMs; waitedMs += pollMs)
       await sleep(clock, pollMs)
     if (!zookeeper.isConnected) {
@@ -44,7 +45,10 @@ export async function handOver(broker: Broker): Promise<void> {
   }
 }
 
-/** How many partitions this broker leads that have a replica on a possible successor. */
+/**
+ * Counts the partitions that this broker leads and that have a replica on a broker for which `isSuccessor` is
+ * true.
+ */
 export function leadersToMove(
   { id, replicas }: Broker,
   isSuccessor = (other: number) => other !== id,

@@ -2,7 +2,7 @@ import { describeLogDirs, errorCode, errorName } from '@vivarium/kafka-protocol'
 import { partitionKey } from '../coordination/topic-partitions.ts'
 import type { BrokerChannels } from './broker-channels.ts'
 
-/** Asks a broker for the bytes of its replicas, by `partitionKey`. */
+/** Asks a broker for the size in bytes of each of its replicas. The result is keyed by `partitionKey`. */
 export async function replicaSizes(channels: BrokerChannels, id: number): Promise<Map<string, number>> {
   const options = { timeoutMs: 5_000, purpose: 'sizes' }
   const response = await channels.request(id, describeLogDirs, 3, { topics: null }, options)

@@ -1,3 +1,23 @@
+/**
+ * Finds intact copies of damaged batches on the other replicas and in remote storage.
+ *
+ * Truncating a log at its first damaged batch would discard the intact batches after it, which may be the
+ * last copy. Instead, a log keeps its intact batches and replaces only the damaged offset ranges (Alagappan
+ * et al., "Protocol-Aware Recovery for Consensus-Based Storage", 2018). `PartitionLog.repair` decides whether
+ * a copy fits, and rewrites the segment. This module supplies the copies, first from each replica
+ * (ReadReplica) and then from remote storage, and retries with backoff for as long as the log is damaged.
+ *
+ * Invariants:
+ * - Only one log is repaired at a time, which bounds the disk and network load of repairs.
+ * - A copy is marked as committed only if it lies below the high watermark of an in-sync replica, because
+ *   other replicas may have diverged. ISR membership is waived only if the local leader epochs may themselves
+ *   be corrupt.
+ * - A source that does not respond may still have the records. Offsets are reported as lost only after all
+ *   sources have responded, or after `overdueRetries` retries.
+ * - Lost offsets are never skipped automatically. They block readers until a copy appears, or until an
+ *   operator runs `vivarium skip-damaged`.
+ */
+
 import { BatchCursor, errorCode } from '@vivarium/kafka-protocol'
 import { readReplica } from '@vivarium/kafka-protocol/internal'
 import type { PartitionLog } from '@vivarium/log-storage'
@@ -18,9 +38,12 @@ type Sources = Parameters<PartitionLog['repair']>[0]
 type Range = NonNullable<Sources['skipped']>
 
 const retrying = { initialMs: 500, maxMs: 15_000 }
-/** After this many retries, offsets count as lost although a replica has not responded. The search goes on. */
+/**
+ * After this many retries, damaged offsets are reported as lost even if some replica has not responded. The
+ * repair is still retried afterwards.
+ */
 const overdueRetries = 6
-/** The other replica verifies its whole segment first. */
+/** The timeout is long because the other replica verifies its whole segment before it responds. */
 const requestOptions = { timeoutMs: 20_000, purpose: 'repair' }
 const remoteOptions = { maxBytes: 1024 * 1024, wantsAborted: false }
 
@@ -55,7 +78,10 @@ export class Repairs {
     }
   }
 
-  /** Resolves to the number of lost offsets that no longer block readers. */
+  /**
+   * Skips the lost offsets in a range, after a final repair attempt. Resolves to the number of offsets that
+   * were skipped.
+   */
   async skip(partition: Partition, skipped: Range): Promise<number> {
     const lostAfter = async (range?: Range) => {
       await this.#repair(partition, { isOverdue: true, skipped: range })
@@ -111,7 +137,9 @@ export class Repairs {
         continue
       }
       if (copy.isDoubtful && log.leaderEpochs.epochOf(range.offset) === -1) continue
-      // After an unclean election, a replica outside the ISR may have other committed records. But wrong epochs here keep it outside.
+      // Normally only in-sync replicas are trusted, because other replicas may have diverged after an unclean
+      // election. The exception is when the local leader epochs may be corrupt, since that alone can keep a
+      // healthy follower out of the ISR.
       const isTrusted = hasDoubts || metadata.partition(topic, partition)?.isr.includes(peer) === true
       const committedEnd = Math.min(
         copy.highWatermark,

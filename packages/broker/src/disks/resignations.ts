@@ -7,8 +7,9 @@ import type { Partition } from '../replication/partition.ts'
 const requestOptions = { timeoutMs: 5_000, purpose: 'resignation' }
 
 /**
- * Gives up the roles that this broker's disks cannot serve. A leader hands over to a replica that is fit,
- * and a follower without space leaves the ISR at once, so that producers do not wait for `replica.lag.time.max.ms`.
+ * Resigns the replicas that are damaged or on a full disk. A leader hands leadership to a healthy follower. A
+ * follower without disk space leaves the ISR immediately, so that producers do not wait for
+ * `replica.lag.time.max.ms`.
  */
 export async function resignWhereUnfit(broker: Broker): Promise<void> {
   const { id, replicas, metadata, controlChannels, features } = broker
@@ -23,7 +24,8 @@ export async function resignWhereUnfit(broker: Broker): Promise<void> {
   const successorOf = (replica: Partition) => {
     const candidates = fit.get(replica) ?? []
     if (replica.isLeader) return candidates.length >= neededSuccessors(replica) ? candidates[0] : undefined
-    // Followers learn of ISR changes only from the metadata.
+    // Read the ISR from the metadata cache, because a follower's own partition state is not updated when the
+    // ISR changes.
     const isr = metadata.partition(replica.topic, replica.partition)?.isr ?? []
     return replica.lacksSpace && isr.includes(id) && isr.length > replica.effectiveMinIsr
       ? replica.state.leader
@@ -46,13 +48,19 @@ export async function resignWhereUnfit(broker: Broker): Promise<void> {
   if (code !== errorCode.NONE) throw new Error(`the controller returned ${errorName(code)}`)
 }
 
-/** How many fit followers it takes for a change of leader to help; 0 if this leader is fit. */
+/**
+ * Returns how many healthy followers are required before it is useful for this leader to resign. Returns 0 if
+ * the leader has no reason to resign.
+ */
 function neededSuccessors(replica: Partition): number {
   if (replica.log.isDamaged) return 1
   return rejectsProducers(replica.log) ? replica.effectiveMinIsr : 0
 }
 
-/** The in-sync followers that are fit to lead. A follower that does not respond counts as unfit. */
+/**
+ * Returns, for each partition, the in-sync followers that are undamaged and have enough disk space to lead.
+ * Followers that do not respond are excluded.
+ */
 async function fitFollowers(
   { features, channels }: Broker,
   led: readonly Partition[],
@@ -66,7 +74,7 @@ async function fitFollowers(
     for (const [at, replica] of partitions.entries()) if (areFit[at]) fit.get(replica)!.push(peer)
   }
   await Promise.allSettled(features.peers.keys().map(ask))
-  // The order of the assignment spreads the leaders over the brokers.
+  // List the candidates in assignment order, so that the new leaders are spread across the brokers.
   return new Map(
     led.map(replica => [replica, replica.state.replicas.filter(id => fit.get(replica)!.includes(id))]),
   )

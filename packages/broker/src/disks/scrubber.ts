@@ -26,9 +26,9 @@ import type { Broker } from '../broker.ts'
 import { resignWhereUnfit } from './resignations.ts'
 
 const spotCheckBytes = 1024 * 1024
-/** The cost of the seeks for a segment. */
+/** The bytes that are charged to the I/O budget for each segment, to account for disk seeks. */
 const seekBytes = 64 * 1024
-/** After each pass the disks rest this many times as long, but at most a day. */
+/** After each pass, the scrubber sleeps for this multiple of the pass's duration, up to `maxRestMs`. */
 const restRatio = 100
 const maxRestMs = 24 * 3_600_000
 
@@ -40,7 +40,8 @@ export function startScrubbing(broker: Broker): void {
   const throttle = new Throttle(clock, () => bytesPerSecond || Number.POSITIVE_INFINITY)
   let earlierReads = new Map<PartitionLog, number>()
 
-  // Batches go to their readers unchecked (sendfile). A reader that rejects one stops advancing, and then its offset is checked.
+  // The broker sends batches without verifying them (sendfile). A reader that receives a corrupt batch stops
+  // advancing, so verify the batches at every offset where a reader is stuck.
   disks.repeat('Checking stalled reads', 1_000, async () => {
     const stalled = [...disks.reads].filter(([log, offset]) => offset <= (earlierReads.get(log) ?? offset))
     earlierReads = new Map(disks.reads)
@@ -53,7 +54,8 @@ export function startScrubbing(broker: Broker): void {
   disks.repeat('Scrubbing', Math.max(1_000, settings.values['log.initial.task.delay.ms']), async () => {
     let readBytes = 0
     const logs = Array.from(replicas.partitions(), ({ log }) => log)
-    // A broker that restarts often would otherwise never reach the last ones.
+    // Start at a random log. Otherwise a broker that restarts often would never scrub the logs at the end of
+    // the list.
     logs.push(...logs.splice(0, random.below(logs.length + 1)))
     for (const log of logs)
       for (const info of log.segments) {

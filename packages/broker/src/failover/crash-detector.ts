@@ -13,8 +13,9 @@ export function heartbeatIntervalMs({ settings: { values } }: Broker): number {
 }
 
 /**
- * Notices failures of the other brokers. It holds a connection to each, which the operating system closes when that process exits,
- * and sends heartbeats on it. If those are missed or the next connection is refused, this broker acts as an observer (`verdicts.ts`).
+ * Detects failures of the other brokers. The detector keeps a connection to each broker and sends heartbeats
+ * on it. If a broker misses heartbeats, or its connection closes and the next attempt is refused, the
+ * detector reports that broker as suspected (`verdicts.ts`).
  */
 export class CrashDetector {
   readonly #broker: Broker
@@ -68,7 +69,8 @@ export class CrashDetector {
       const counts = missedAfterInterval(watches, { isObserverSlow })
       for (const [at, watch] of watches.entries()) watch.count(counts[at]!)
       reachability.check()
-      // This broker's ZooKeeper server may run on the machine that has gone silent, and a suspicion will need it.
+      // This broker's ZooKeeper server may be on the same machine as the silent peer. Switch servers early if
+      // so, because reporting the peer requires ZooKeeper.
       if (counts.includes(2)) zookeeper.leaveServerIfSilent(2 * intervalMs)
       this.#sendHeartbeats()
     })

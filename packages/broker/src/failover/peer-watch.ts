@@ -1,3 +1,21 @@
+/**
+ * The observer's side of fast failover: watches one other broker, and reports its failure in ZooKeeper.
+ * `verdicts.ts` describes the protocol.
+ *
+ * The watch keeps a connection to the peer open. If the peer's process exits, the operating system closes
+ * that connection and refuses the next attempt. If the peer freezes or loses power, its heartbeats go
+ * unanswered. While either symptom lasts, the watch advances the peer's suspicion znode towards `fenced`.
+ *
+ * Invariants:
+ * - A watch belongs to one broker epoch of the peer, and reports nothing once the peer has registered again.
+ * - The suspicion is read before the registration, and is replaced only if its version is unchanged. In the
+ *   opposite order, the watch could overwrite a suspicion of a newer registration.
+ * - Of all connection errors, only ECONNREFUSED is a symptom. DNS errors, TLS errors and timeouts do not show
+ *   that the process has exited.
+ * - The grace period is measured on this broker's monotonic clock, from the moment it first saw the znode's
+ *   current version. Clock skew between brokers cannot shorten it.
+ */
+
 import { encodeRequest } from '@vivarium/kafka-protocol'
 import { peerHeartbeat } from '@vivarium/kafka-protocol/internal'
 import { type Address, background, backoff, type Connection, type Log, sleep } from '@vivarium/platform'
@@ -17,9 +35,12 @@ const probeMs = 50
 const urgentMs = 2_000
 /** A connection that lasted this long shows that the broker was serving. */
 const stableMs = 1_000
-/** A connection is replaced after this many unanswered heartbeats, because TCP's backoff may outlast an outage. */
+/**
+ * Reconnect after a heartbeat has been unanswered for this many intervals. TCP's retransmission backoff can
+ * keep a connection silent long after the network has recovered.
+ */
 const maxUnanswered = 4 * maxMissed
-/** How long an observer waits for its ZooKeeper connection before it looks at the peer again. */
+/** How long to wait for the ZooKeeper connection to return before checking the peer again. */
 const zooKeeperWaitMs = 1_000
 
 type Outcome = 'closed' | 'replaced' | 'refused' | 'unreachable'
@@ -28,7 +49,7 @@ type Symptom = 'refuses connections' | 'misses heartbeats'
 /** Watches one registration of another broker. */
 export class PeerWatch {
   readonly peer: Peer
-  /** Heartbeats that it has missed in a row; null until it is heard. */
+  /** The number of consecutive heartbeats that the peer has missed. Null until the peer has responded. */
   missed: number | null = null
   readonly #broker: Broker
   readonly #address: Address
@@ -60,12 +81,15 @@ export class PeerWatch {
     this.#connection?.destroy()
   }
 
-  /** Whether it has not responded in this interval. */
+  /** Whether the peer has yet to respond in the current heartbeat interval. */
   get isAwaited(): boolean {
     return !this.#isHeard
   }
 
-  /** Whether the peer responds, or has not had the time to respond yet. */
+  /**
+   * Whether the peer is presumed to be running: either it responds, or this watch is too new to expect a
+   * response.
+   */
   get seemsRunning(): boolean {
     const isRefusing = this.#lastOutcome === 'refused'
     return seemsRunning({ missed: this.missed, intervals: this.#intervals, isRefusing })

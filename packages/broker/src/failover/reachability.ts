@@ -19,7 +19,7 @@ import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { EarlyRequests } from '../requests/early-requests.ts'
 import type { BrokerSettings } from '../settings.ts'
 
-/** The client id of a broker's heartbeats, which tells the receiver who has reached it. */
+/** The client id that a broker uses for heartbeats. The receiver identifies the sending broker by this id. */
 export const heartbeatClientId = (broker: number) => `broker-${broker}`
 
 /** The parts of the broker that `Reachability` uses. */
@@ -47,19 +47,22 @@ export class Reachability {
     this.#onConfirmed = onConfirmed
   }
 
-  /** Whether there are peers that send heartbeats, and some of them may be unable to connect. */
+  /**
+   * Whether this broker is still waiting for confirmation that its peers can connect to it. Always false if
+   * there are no peers or if heartbeats are disabled.
+   */
   get isInDoubt(): boolean {
     const { features } = this.#broker
     return !this.#isConfirmed && features.peers.size > 0 && features.fastFailoverLevel > 1
   }
 
-  /** Call whenever the watched peers have changed. */
+  /** Replaces the set of watched peers. Call this whenever that set changes. */
   follow(watches: Watches): void {
     this.#watches = watches
     this.check()
   }
 
-  /** Call with the client id of each heartbeat. */
+  /** Records that a peer has reached this broker. Call this with the client id of each incoming heartbeat. */
   heardFrom(clientId: string): void {
     if (this.#isConfirmed) return
     for (const id of this.#broker.features.peers.keys())
@@ -67,7 +70,9 @@ export class Reachability {
     this.check()
   }
 
-  /** Call when a peer may have turned out to be down. */
+  /**
+   * Confirms reachability if every running peer has connected. Call this whenever a peer may have gone down.
+   */
   check(): void {
     if (this.#isConfirmed || this.#watches === null || this.#awaitedPeers().length > 0) return
     this.#isConfirmed = true
@@ -81,7 +86,7 @@ export class Reachability {
     const { listeners, interBrokerListener } = this.#broker.settings
     const host = listeners.find(({ name }) => name === interBrokerListener)?.advertisedHost
     return [
-      `Running brokers that have not connected to this broker since it started: ${awaited.join(', ')}. If this lasts, check that they resolve ${host} to this machine, and the firewalls.`,
+      `Running brokers that have not connected to this broker since it started: ${awaited.join(', ')}. If this lasts, check that they resolve ${host} to this machine, and that no firewall blocks them.`,
     ]
   }
 

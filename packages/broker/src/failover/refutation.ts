@@ -1,3 +1,21 @@
+/**
+ * The suspect's side of fast failover: responds when other brokers suspect that this broker has failed.
+ * `verdicts.ts` describes the protocol.
+ *
+ * A firewall or a long pause can make a healthy broker look dead. Each broker therefore watches its own
+ * suspicion znode, and refutes a suspicion by writing to that znode. The broker is then immune for a while:
+ * only the expiry of its session can remove it. The immunity doubles with each repeated suspicion, so that a
+ * lasting network fault cannot make leadership flap.
+ *
+ * Invariants:
+ * - A broker that finds itself fenced stops leading before it registers again with a new broker epoch.
+ * - A broker whose disk hangs neither refutes a suspicion nor registers again, because it cannot serve its
+ *   partitions.
+ * - The broker writes to the suspicion znode only after checking that the registration is its own. After a
+ *   session expiry, another process may have taken the broker id.
+ * - Checks run one at a time, so that one fencing causes only one new registration.
+ */
+
 import type { Log, Timer } from '@vivarium/platform'
 import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
@@ -11,11 +29,16 @@ const retryMs = 5_000
 
 interface Recovery {
   registerAgain(): Promise<void>
-  /** While this is on, clients find their connections closed, and turn to other brokers. */
+  /**
+   * While `isRefusing` is true, the broker closes all connections, so that clients switch to other brokers.
+   */
   refuseConnections(isRefusing: boolean): void
 }
 
-/** Answers suspicions of this broker, which are wrong as long as it runs and its disks work. If it is fenced, it registers again. */
+/**
+ * Refutes other brokers' suspicions that this broker has failed, as long as its disks work. If the broker has
+ * already been fenced, this class registers it again.
+ */
 export class Refutation {
   readonly #broker: Broker
   readonly #recovery: Recovery
@@ -58,7 +81,7 @@ export class Refutation {
         // The next session begins with another check.
         if (this.#isStopped || isCode(error, zooKeeperErrorCode.SESSIONEXPIRED)) return
         this.#log.warn(
-          `Cannot check whether other brokers suspect this one: ${error.message}`,
+          `Cannot check whether other brokers suspect this broker: ${error.message}`,
           onlyIfBug(error),
         )
         this.#checkIn(retryMs)
@@ -85,7 +108,8 @@ export class Refutation {
     if (immuneForMs > 0) this.#checkIn(immuneForMs + 1)
     const answer = answerTo(suspicion, { brokerEpoch, isImmune: immuneForMs > 0 })
     if (this.#isStalled) {
-      // A hung disk does not end the session, so the broker applies that timeout itself where observers cannot fence it.
+      // A hung disk does not make the ZooKeeper session expire. If no other broker has fenced this broker
+      // within the session timeout, it fences itself.
       const isOverdue = replicas.stalledMs > settings.values['zookeeper.session.timeout.ms']
       if (answer === 'register') {
         replicas.isolation.fenced()

@@ -29,7 +29,7 @@
 import { backoff } from '@vivarium/platform'
 import type { Suspicion } from '../metadata/suspicion-znode.ts'
 
-/** How many brokers must have noticed the failure. */
+/** The number of brokers that must observe a failure before the failed broker can be fenced. */
 export const minObservers = 2
 
 /** How long a suspected broker has to refute. */
@@ -38,13 +38,16 @@ export const gracePeriodMs = 200
 /** The longest immunity, and the time without a suspicion after which the next immunity is the shortest again. */
 export const maxImmunityMs = 600_000
 
-/** A broker that misses this many heartbeats in a row is silent. */
+/** A broker that misses this many consecutive heartbeats is suspected of having failed. */
 export const maxMissed = 5
 
 /**
- * The number of heartbeats that each peer has missed, one interval later; null for a peer that must first be heard. Intervals are
- * counted instead of time, so an observer's own pause counts against nobody. Neither does the silence of all peers, which is probably
- * the fault of the observer's network, or of something that they share.
+ * Updates each peer's count of missed heartbeats at the end of an interval. A null count means that counting
+ * starts only when the peer next responds.
+ *
+ * Intervals are counted instead of elapsed time, so that a pause of the observer does not count against its
+ * peers. If all peers are silent, the counts are reset, because the fault is probably in the observer's own
+ * network or in a shared resource.
  */
 export function missedAfterInterval(
   peers: readonly { missed: number | null; isAwaited: boolean }[],
@@ -72,13 +75,16 @@ export function seemsRunning(peer: {
 
 export interface Observation {
   readonly observer: number
-  /** The current registration of the broker that seems to have failed. */
+  /** The current broker epoch of the broker that seems to have failed. */
   readonly brokerEpoch: number
   /** How long the observer has seen the stored suspicion unchanged. */
   readonly unansweredMs: number
 }
 
-/** The suspicion that an observer stores after a refused connection or missed heartbeats; null if the stored one stays. */
+/**
+ * Returns the new suspicion that an observer should store after a refused connection or missed heartbeats.
+ * Returns null if the stored suspicion needs no change.
+ */
 export function afterObservation(
   stored: Suspicion | null,
   { observer, brokerEpoch, unansweredMs }: Observation,

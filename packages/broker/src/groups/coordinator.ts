@@ -437,7 +437,11 @@ export class GroupCoordinator {
     }
   }
 
-  /** @internal Whether the offsets of a deleted topic wait to be dropped, because their partition is still loading. */
+  /**
+   * Whether a deleted topic's committed offsets have yet to be dropped, because a `__consumer_offsets`
+   * partition is still loading.
+   * @internal
+   */
   hasPendingDeletion(topic: string): boolean {
     return [...this.#runtime.all()].some(({ state }) => state.deletedIds.has(topic))
   }

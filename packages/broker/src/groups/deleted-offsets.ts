@@ -4,7 +4,7 @@ import type { KeptOffsets } from '../metadata/kept-topic-znode.ts'
 import type { KeptTopics } from '../undelete/kept-topics.ts'
 import type { GroupsOfPartition } from './groups-of-partition.ts'
 
-/** Drops the offsets that the groups of one offsets partition have committed for deleted topics. */
+/** Drops the committed offsets of deleted topics, for all groups in one `__consumer_offsets` partition. */
 export function dropDeletedOffsets(
   state: GroupsOfPartition,
   keptTopics: KeptTopics,
@@ -21,8 +21,9 @@ export function dropDeletedOffsets(
 }
 
 /**
- * Forgets a group's offsets in deleted partitions at once, because a topic may be re-created at any time. Those of kept topics are
- * saved before `writeTombstones` is called.
+ * Drops a group's committed offsets for deleted partitions. They are removed from memory immediately, because
+ * the topic may be recreated at any time. If the topic can be undeleted, its offsets are saved before
+ * `writeTombstones` is called.
  */
 async function dropOffsetsOfGroup(
   { offsets, deleted, deletedIds }: GroupsOfPartition,
@@ -47,10 +48,12 @@ async function dropOffsetsOfGroup(
 }
 
 /**
- * Call when an offsets partition has been loaded. If a topic was deleted while that partition had no coordinator,
- * nobody has saved the topic's offsets, and they would be lost with the next topic of the same name. If several
- * topics have had the name, the time of a commit decides which topic the offset belongs to. No offset is dropped,
- * because those times come from the clocks of other brokers.
+ * Saves, for a later undelete, the committed offsets of topics that were deleted while this
+ * `__consumer_offsets` partition had no coordinator. Call this after the partition has been loaded.
+ *
+ * If several topics have had the same name, the commit timestamp decides which topic an offset belongs to.
+ * The offsets are only copied and never dropped, because these timestamps come from other brokers' clocks and
+ * may be skewed.
  */
 export function saveMissedOffsets({ offsets }: GroupsOfPartition, keptTopics: KeptTopics, log: Log): void {
   if (!keptTopics.isEnabled) return

@@ -250,7 +250,11 @@ function append(
   })
 }
 
-/** Whether a transactional producer without KIP-890 has abandoned the connection. All batches of a request have one producer. */
+/**
+ * Whether a request from a transactional producer without KIP-890 has arrived on a connection that the
+ * producer has abandoned. Only the first batch is checked, because all batches of a request come from the
+ * same producer.
+ */
 function isStale(
   { transactionalId, topicData }: ProduceRequest,
   context: RequestContext,

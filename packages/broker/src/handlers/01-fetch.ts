@@ -118,8 +118,8 @@ function limitOf({ settings }: Broker, { maxBytes }: FetchRequest, { replicaId }
 }
 
 /**
- * Reads records for every partition, within the request's limits and the available memory. Resolves to the bytes for replicas that
- * are catching up.
+ * Reads records for every partition, within the request's limits and the available memory. Resolves to the
+ * number of bytes that were read for followers that are catching up.
  */
 async function readAll(
   fetched: readonly FetchedPartition[],
@@ -132,7 +132,8 @@ async function readAll(
   let catchUpBytes = 0
   for (const one of fetched) {
     const { isCatchingUp } = one
-    // A session lists the partitions that were left out first next time.
+    // A partition that is skipped here does not starve, because the fetch session serves it first in the next
+    // fetch.
     const isLeftOut = isCatchingUp && session !== null && catchUpBytes >= session.catchUp.bytes
     // A batch larger than the limits is sent if it is the only one. Otherwise its reader would be stuck (KIP-74).
     const reading = one.read(isLeftOut ? 0 : leftBytes, leftBytes === budgetBytes, memory)
@@ -211,7 +212,8 @@ function respond(
     const isChanged = highWatermark !== from.lastHighWatermark || logStartOffset !== from.lastLogStartOffset
     // An incremental response lists only partitions that have changed.
     if (verdict.kind === 'incremental' && one.sizeBytes === 0 && !one.isSettled && !isChanged) continue
-    // A follower that must truncate ignores the high watermark, so it is sent again.
+    // A follower that is told to truncate ignores the high watermark in that response. Record -1, so that the
+    // next response sends the high watermark again.
     from.lastHighWatermark = one.isSettled ? -1 : highWatermark
     from.lastLogStartOffset = logStartOffset
     const key = usesIds ? from.topicId : from.topic

@@ -8,7 +8,10 @@ export const permission: Permission = {
   refuse: (_request, code) => ({ errorCode: code }),
 }
 
-/** A partition leader asks whether its open transactions are hanging (`transactions/hanging-transactions.ts`). */
+/**
+ * Handles TraceProducers, which a partition leader sends to find out whether its open transactions are
+ * hanging (`transactions/hanging-transactions.ts`).
+ */
 const service = handler(traceProducers, [0, 0], ({ producerIds }, _context, { transactions, replicas }) => {
   const wanted = new Set(producerIds)
   const all = []
@@ -16,7 +19,8 @@ const service = handler(traceProducers, [0, 0], ({ producerIds }, _context, { tr
     for (const [producerId, producerEpoch] of partition.log.producers.possibleCommits(wanted))
       all.push({ producerId, producerEpoch, partition: partitionKey(partition) })
   all.sort((a, b) => b.producerEpoch - a.producerEpoch)
-  // Two, because the leader ignores the partition in which the transaction is open.
+  // Return two partitions per producer, because one of them may be the partition with the open transaction,
+  // which the asking leader ignores.
   const commits = [...Map.groupBy(all, one => one.producerId).values()].flatMap(own => own.slice(0, 2))
   return { ...transactions.trace(wanted), commits }
 })

@@ -3,7 +3,10 @@ import { handler, type Service } from '../requests/handler.ts'
 
 export { permission } from './20003-trace-producers.ts'
 
-/** A broker whose disk hangs does not respond, so that the others treat it like a frozen one (`failover/crash-detector.ts`). */
+/**
+ * Answers a heartbeat from another broker. The response waits for the disks, so that the other brokers treat
+ * a hung disk like a frozen process (`failover/crash-detector.ts`).
+ */
 const service = handler(peerHeartbeat, [0, 0], async (_request, { clientId }, { replicas, reachability }) => {
   reachability.heardFrom(clientId)
   await Promise.all(replicas.directories().map(({ progress }) => progress.probe()))

@@ -4,7 +4,10 @@ import { handler, type Service } from '../requests/handler.ts'
 
 export { permission } from './20003-trace-producers.ts'
 
-/** A leader looks for a successor (`disks/resignations.ts`). */
+/**
+ * Handles CheckReplicas, which a leader with a full or damaged disk sends to find a healthy successor
+ * (`disks/resignations.ts`).
+ */
 const service = handler(checkReplicas, [0, 0], ({ partitions }, _context, { replicas }) => ({
   areFit: partitions.map(({ topic, partition }) => {
     const log = replicas.partition(topic, partition)?.log

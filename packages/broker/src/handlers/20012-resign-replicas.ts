@@ -4,7 +4,10 @@ import { handler, type Service } from '../requests/handler.ts'
 
 export { permission } from './20003-trace-producers.ts'
 
-/** A broker gives up roles that its disk cannot serve (`disks/resignations.ts`). */
+/**
+ * Handles ResignReplicas, with which a broker that has a full or damaged disk gives up leadership or leaves
+ * the ISR (`disks/resignations.ts`).
+ */
 const service = handler(
   resignReplicas,
   [0, 0],

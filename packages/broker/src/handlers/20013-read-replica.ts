@@ -4,7 +4,10 @@ import { handler, type Service } from '../requests/handler.ts'
 
 export { permission } from './20003-trace-producers.ts'
 
-/** Another broker repairs its replica (`disks/repairs.ts`). */
+/**
+ * Handles ReadReplica, which another broker sends to get verified batches for repairing its own replica
+ * (`disks/repairs.ts`).
+ */
 const service = handler(readReplica, [0, 0], async (request, _context, { replicas, log: journal }) => {
   const log = replicas.partition(request.topic, request.partition)?.log
   if (log === undefined || (log.topicId ?? '') !== request.topicId)

@@ -10,10 +10,16 @@ import { forOwnTools } from './own-tool-requests.ts'
 export { permission } from './own-tool-requests.ts'
 
 const timeoutMs = 15_000
-/** The index of a segment has 31 bits for the distance from its base offset. */
+/**
+ * Limits the offset gap at the start of a segment, because the segment's index stores relative offsets in 31
+ * bits.
+ */
 const maxLeadingGap = 2 ** 30
 
-/** Fills a partition from a backup. With `max.message.bytes=0` nothing else can append, so all records in the log are the backup's. */
+/**
+ * Appends records from a backup to a partition. The topic must have `max.message.bytes=0`, which blocks
+ * producers, so that the log contains only restored records.
+ */
 export default forOwnTools(
   handler(restoreRecords, [0, 0], async (request, _context, { replicas, metadata, clock }) => {
     const partition = replicas.partition(metadata.topicName(request.topicId) ?? '', request.partition)

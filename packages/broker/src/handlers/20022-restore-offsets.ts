@@ -5,7 +5,10 @@ import { forOwnTools } from './own-tool-requests.ts'
 
 export { permission } from './own-tool-requests.ts'
 
-/** Offsets are stored by topic name, so those of a deleted topic are refused while another one has its name. */
+/**
+ * Restores a group's committed offsets for a topic. Offsets are stored by topic name, so the request is
+ * rejected if a topic with a different id has that name.
+ */
 export default forOwnTools(
   handler(restoreOffsets, [0, 0], async ({ groupId, topic, topicId, offsets }, _context, broker) => {
     if ((broker.metadata.topic(topic)?.topicId ?? topicId) !== topicId)

@@ -10,7 +10,8 @@ export default forOwnTools(
   handler(verifySegments, [0, 0], async (request, _context, { replicas, metadata }) => {
     const log = replicas.partition(metadata.topicName(request.topicId) ?? '', request.partition)?.log
     if (log === undefined) return { errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }
-    // Slow remote storage causes empty responses too, and a scrub of the local segments would not explain those.
+    // If the range starts in remote storage, report that it has records. The caller's empty fetch may be due
+    // to slow remote storage, which verifying local segments cannot rule out.
     if (request.startOffset < log.localLogStartOffset)
       return { hasRecords: true, startOffset: request.startOffset, endOffset: request.endOffset }
     const segments = log.segments.filter(

@@ -11,7 +11,10 @@ export const permission: Permission = {
 
 const maxBrokers = 1_000
 
-/** Serves `vivarium rebalance` and `vivarium drain`. Only the controller accepts it. */
+/**
+ * Handles the request of `vivarium rebalance` and `vivarium drain`. Only the active controller accepts this
+ * request.
+ */
 const service = handler(rebalance, [0, 0], async (request, _context, { controller, rebalancer }) => {
   const { action, brokers: ids, throttle, validateOnly } = request
   if (!controller.isActive) return { errorCode: errorCode.NOT_CONTROLLER }

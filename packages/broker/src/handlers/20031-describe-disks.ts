@@ -3,7 +3,10 @@ import { handler, type Service } from '../requests/handler.ts'
 
 export { permission } from './20003-trace-producers.ts'
 
-/** The controller measures the disks for a rebalance (`rebalance/measure.ts`). */
+/**
+ * Handles DescribeDisks, which the controller sends to measure disk space for a rebalance
+ * (`rebalance/measure.ts`).
+ */
 const service = handler(describeDisks, [0, 0], async (_request, _context, { replicas, disk }) => {
   const working = replicas.directories().filter(({ failure }) => failure === null)
   const directories = working.map(async ({ path }) => ({

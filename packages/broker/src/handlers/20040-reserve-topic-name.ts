@@ -14,7 +14,8 @@ export default forOwnTools(
     ({ name, replacedTopicId, durationMs }, _context, { keptTopics, groups }) => {
       const errorMessage = topicNameProblem(name)
       if (errorMessage !== null) return { errorCode: errorCode.INVALID_TOPIC_EXCEPTION, errorMessage }
-      // The undelete must not read the kept offsets before this coordinator has saved its part of them.
+      // Make the undelete retry until this group coordinator has saved the deleted topic's committed offsets.
+      // Otherwise the undelete would miss them.
       if (durationMs > 0 && groups.hasPendingDeletion(name))
         return { errorCode: errorCode.COORDINATOR_LOAD_IN_PROGRESS }
       return { errorCode: keptTopics.reservations.reserve(name, replacedTopicId, durationMs) }

@@ -120,7 +120,8 @@ async function fetchAll(
       fetched.push({ id, errorCode: errorCode.NONE, delivered })
       for (const { firstOffset, lastOffset } of delivered.acquired)
         leftRecords -= lastOffset - firstOffset + 1
-      // Two last deliveries in one response would be lost together if one of them kills the member.
+      // End the response after a record that is on its final delivery attempt. If that record crashes the
+      // consumer, other records on their final attempt would be lost with it.
       if (delivered.acquired[0]!.deliveryCount >= broker.sharing.settingsOf(id.groupId).maxDeliveries)
         leftRecords = 0
       leftBytes -= delivered.records.length

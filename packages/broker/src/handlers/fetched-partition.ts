@@ -105,12 +105,16 @@ export class FetchedPartition {
     this.#restartIfOutdated(partition)
   }
 
-  /** Tells a follower that may have missed tombstones to discard its log. Returns true if the reader is such a follower. */
+  /**
+   * If the reader is a follower that may have missed expired tombstones, tells the follower to discard its
+   * log and returns true.
+   */
   #restartIfOutdated(partition: Partition): boolean {
     const { replicaId } = this.#reader
     if (replicaId < 0 || !partition.outdatedFollowers.isOutdated(replicaId, this.from)) return false
     if (partition.isr.includes(replicaId)) {
-      // The follower could be elected with an empty log. It retries until it has been removed from the ISR.
+      // A follower must not discard its log while it is in the ISR, because it could be elected leader with
+      // an empty log. Make the follower retry until it has left the ISR.
       this.#errorCode = errorCode.OFFSET_NOT_AVAILABLE
       return true
     }
@@ -191,7 +195,10 @@ export class FetchedPartition {
     return wantsCommittedOnly ? partition.lastStableOffset : partition.highWatermark
   }
 
-  /** Whether the reader is a follower that is behind, so that no producer waits for it. */
+  /**
+   * Whether the reader is a follower that fetches below the high watermark. No producer is waiting for such a
+   * fetch.
+   */
   get isCatchingUp(): boolean {
     const { partition, from } = this
     return this.#reader.replicaId >= 0 && partition !== null && from.fetchOffset < partition.highWatermark
@@ -203,8 +210,9 @@ export class FetchedPartition {
   }
 
   /**
-   * Whether the reader is a follower whose own consumers are waiting for a new high watermark. Without a session, nothing shows what
-   * it already knows.
+   * Whether a follower should be sent the new high watermark immediately, because consumers may be fetching
+   * from that follower. Always false without a fetch session, since only a session records the high watermark
+   * that was last sent.
    */
   get owesHighWatermark(): boolean {
     const { lastHighWatermark } = this.from
@@ -251,7 +259,10 @@ export class FetchedPartition {
     if (from.fetchOffset < this.#seenEnd) return this.#readLocally(partition, limits, memory)
   }
 
-  /** If this log's epochs are damaged, the follower would discard records that the repair needs. */
+  /**
+   * Verifies the leader's log before telling a follower to truncate. If the leader's epochs are corrupt, the
+   * follower would discard the very records that are needed to repair the leader.
+   */
   async #confirmDivergence({ log }: Partition): Promise<void> {
     await log.spotCheck(this.from.fetchOffset - 1, 1)
     const { endOffset } = this.#diverging!
@@ -269,7 +280,7 @@ export class FetchedPartition {
       this.#seenEnd,
     )
     if (slice === null) return
-    // Tombstones may have expired since the request arrived.
+    // Check the follower again, because tombstones may have expired since the request arrived.
     if (this.#restartIfOutdated(partition)) return slice.release()
     if (this.#isRemote(partition)) {
       // The local segment has been deleted in the meantime, and these records may follow a gap.
@@ -280,7 +291,7 @@ export class FetchedPartition {
     this.#endOffset = slice.endOffset
     // The socket refers to the file until the reader has the records. Those that may still be truncated must be copied.
     const staysInFile = slice.endOffset <= partition.highWatermark && !this.#reader.needsConversion
-    // Several small slices are cheaper to send from memory.
+    // Use sendfile only for large slices. Small slices are cheaper to copy into memory and send together.
     const records =
       staysInFile && slice.length >= minSentFromFile ? memory.reserve(slice) : await copyOf(slice, memory)
     if (records === null) return
@@ -366,7 +377,7 @@ export class FetchedPartition {
   }
 }
 
-/** Null if the log has been truncated in the meantime. */
+/** Copies a log slice into memory. Returns null if the log has been truncated since the slice was taken. */
 async function copyOf(slice: LogSlice, memory: ResponseMemory): Promise<Buffer | null> {
   try {
     return await slice.read(sizeBytes => memory.allocate(sizeBytes))

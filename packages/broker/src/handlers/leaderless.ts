@@ -2,8 +2,9 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 
 /**
- * The error code of a list of groups or transactions. While a partition of their topic has no leader, no broker lists its entries,
- * and a client would take the remaining ones for all.
+ * Returns the error code for ListGroups or ListTransactions. While a partition of the coordinators' topic has
+ * no leader, its entries are missing from the list, and the error tells the client that the list is
+ * incomplete.
  */
 export function listError(metadata: MetadataCache, topic: string): number {
   for (const { leader } of metadata.topic(topic)?.partitions.values() ?? [])

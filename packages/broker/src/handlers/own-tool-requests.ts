@@ -1,7 +1,10 @@
 import type { Service } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 
-/** These requests concern the records of every topic. */
+/**
+ * The backup, restore and undelete requests require Alter on the cluster, because they can affect the records
+ * of any topic.
+ */
 export const permission: Permission = {
   needs: ['Alter Cluster'],
   refuse: (_request, code) => ({ errorCode: code }),

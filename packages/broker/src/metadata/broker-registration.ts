@@ -85,10 +85,10 @@ export class BrokerRegistration {
   readonly #mayLackRecords: () => boolean
   readonly #onTaken: () => void
   readonly #isUnreached: () => boolean
-  /** Whether the last version of the znode says that other brokers have not connected to this one. */
+  /** Whether the registration znode, as last written, has the `isUnreached` flag set. */
   #saysUnreached = false
   #isStopping = false
-  /** Why the running broker is not registered; empty if it is. */
+  /** The reasons why the running broker is not registered in ZooKeeper. Empty while it is registered. */
   problems: readonly string[] = []
 
   /** The broker must hold the lock of its log directories, so that no other broker uses the session file. */
@@ -132,7 +132,10 @@ export class BrokerRegistration {
     return this.#registerOnce()
   }
 
-  /** Retries as long as another process has this broker's id. */
+  /**
+   * Registers the broker after its session has expired. Keeps retrying while another process is registered
+   * with the same broker id.
+   */
   async #registerInNewSession(): Promise<void> {
     while (!this.#isStopping) {
       try {
@@ -155,7 +158,8 @@ export class BrokerRegistration {
   }
 
   /**
-   * Tells the controller that the other brokers have connected to this one, so that it may get leaders back.
+   * Tells the controller that the other brokers have connected to this broker, so that the controller may
+   * move leadership back to it.
    * @internal
    */
   announceReached(): void {
@@ -178,7 +182,8 @@ export class BrokerRegistration {
 
   /** Rewrites the registration, because something in it has changed. */
   async update(): Promise<void> {
-    // The znode may belong to another process.
+    // Do not write while this broker is unregistered, because the znode may belong to another process with
+    // the same id.
     if (this.#epoch < 0 || this.problems.length > 0) return
     await this.#broker.zookeeper.setData(paths.broker(this.#broker.id), this.#data())
   }
@@ -267,7 +272,10 @@ export class BrokerRegistration {
     throw this.#taken()
   }
 
-  /** Whether the znode lists this broker's own addresses. This also tells a clone from its original on systems without a boot id. */
+  /**
+   * Whether the registration znode lists this broker's own endpoints. On systems without a boot id, this is
+   * how a cloned machine is distinguished from the original.
+   */
   async #isAtOwnAddress(path: string): Promise<boolean> {
     const { zookeeper, id } = this.#broker
     const entry = await zookeeper.read(path)

@@ -17,11 +17,14 @@ export type FeatureName = keyof typeof newestLevels
 
 const names = Object.keys(newestLevels) as FeatureName[]
 
-/** Concerns only the brokers, so clients are not told of it. Level 2 adds heartbeats. */
+/**
+ * The feature for fast failover. It is internal to the brokers and is not advertised to clients. Level 2 adds
+ * heartbeats.
+ */
 const fastFailover = 'vivarium.fast.failover.version'
-/** The requests with which brokers recover from disk faults. */
+/** The feature that enables the inter-broker requests for recovering from disk faults. */
 const diskRecovery = 'vivarium.disk.recovery.version'
-/** Level 2 adds the request DescribeDisks. */
+/** The feature for rebalancing and draining. Level 2 adds the DescribeDisks request. */
 const rebalancer = 'vivarium.rebalance.version'
 const keptTopics = 'vivarium.kept.topics.version'
 

@@ -75,7 +75,8 @@ export class EntityConfigs {
   }
 
   /**
-   * Like `topicTexts`, with the overrides that follow from other topics.
+   * Like `topicTexts`, but adds the `flush.messages` override that coordinator topics inherit from other
+   * topics (see `synced-topics.ts`).
    * @internal
    */
   logTexts(name: string): ReadonlyMap<string, string> {

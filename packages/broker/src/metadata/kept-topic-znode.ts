@@ -1,26 +1,38 @@
 import { parseObject, ZnodeError } from './zookeeper-layout.ts'
 
-/** Has a child for each kept topic, named by its id. The children of that hold the committed offsets, one group each. */
+/**
+ * The parent znode of the deleted topics that can still be undeleted. Each child is named by topic id, and
+ * has children of its own that store the groups' committed offsets.
+ */
 export const keptTopicsPath = '/admin/kept_topics'
 export const keptTopicPath = (topicId: string): string => `${keptTopicsPath}/${topicId}`
 
-/** Has a child for each topic whose logs every broker must erase, named by the topic id. */
+/** The parent znode of the topics whose logs every broker must erase. Each child is named by topic id. */
 export const purgedTopicsPath = '/admin/purged_topics'
 export const purgedTopicPath = (topicId: string): string => `${purgedTopicsPath}/${topicId}`
 
-/** Has a child for each topic id. The children of that znode hold one `KeptTransaction` each. */
+/**
+ * The parent znode of the transaction outcomes for deleted topics. Each child is named by topic id, and has
+ * one child for each `KeptTransaction`.
+ */
 export const keptTransactionsPath = '/admin/kept_transactions'
 
-/** A deleted topic, as it was just before. */
+/** The state of a deleted topic just before its deletion. */
 export interface KeptTopic {
   readonly version: 1
   readonly name: string
   readonly topicId: string
   readonly deletedMs: number
-  /** 0 if the topic has been purged, and only its znodes are left. */
+  /**
+   * The time at which the topic can no longer be undeleted. 0 if the topic has been purged and only its
+   * znodes remain.
+   */
   readonly expiresMs: number
   readonly config: Record<string, string>
-  /** `replicas` lacks the replicas that a reassignment was adding, but `isr` may have them. */
+  /**
+   * The state of each partition. Replicas that a reassignment was still adding are omitted from `replicas`,
+   * but may appear in `isr`.
+   */
   readonly partitions: { replicas: readonly number[]; isr: readonly number[]; leaderEpoch: number }[]
 }
 
@@ -32,11 +44,13 @@ export interface KeptOffsets {
 
 export interface PurgedTopic {
   readonly version: 1
-  /** If the topic has expired: the leader epoch of each partition at the time of the deletion. */
+  /**
+   * The leader epoch of each partition at the time of the deletion. Set only if the kept topic has expired.
+   */
   readonly leaderEpochs?: readonly number[]
 }
 
-/** The outcome of a transaction that ended while a topic to which it had written was deleted. */
+/** The outcome of a transaction that wrote to a topic and ended after that topic had been deleted. */
 export interface KeptTransaction {
   readonly version: 1
   readonly producerId: number

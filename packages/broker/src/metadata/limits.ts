@@ -34,7 +34,10 @@ export class TooLargeForZooKeeperError extends Error {
   override name = 'TooLargeForZooKeeperError'
 }
 
-/** Throws a TooLargeForZooKeeperError if ZooKeeper cannot store `data`. `what` is as for `znodeSizeProblem`. */
+/**
+ * Throws a TooLargeForZooKeeperError if `data` is too large for a znode. `what` describes the data in the
+ * error message.
+ */
 export function checkZnodeSize(what: string, data: string): void {
   const problem = znodeSizeProblem(what, data)
   if (problem !== null) throw new TooLargeForZooKeeperError(problem)

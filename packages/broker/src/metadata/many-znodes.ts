@@ -8,8 +8,8 @@ import { isCode, type ZooKeeperSession, zooKeeperErrorCode } from './zookeeper-s
 const maxInFlight = 500
 
 /**
- * Maximum size of a transaction that batches many writes, far below ZooKeeper's limit. It costs about as much as
- * a few single-write transactions.
+ * The maximum size of a ZooKeeper multi request that batches writes. It is far below ZooKeeper's limit, so
+ * that a batch costs only about as much as a few single writes.
  */
 export const maxBatchBytes = 64 * 1024
 
@@ -67,7 +67,7 @@ export async function readChildren<T>(
   return found.flat()
 }
 
-/** The transactions that delete these znodes. */
+/** Builds the ZooKeeper multi requests, each of bounded size, that delete these znodes. */
 export function deletionsOf(zookeeper: ZooKeeperSession, paths: readonly string[]): Operation[][] {
   const deletions = paths.map((path): Operation => ({ op: 'delete', path }))
   return inBatches(deletions, deletion => zookeeper.bytesOf(deletion))

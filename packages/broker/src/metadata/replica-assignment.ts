@@ -91,7 +91,7 @@ function byMachine(brokers: readonly AssignableBroker[]): AssignableBroker[] | n
   return count === 1 || count === brokers.length ? null : placed
 }
 
-/** Brokers without racks count as one rack. */
+/** Assigns replicas evenly across brokers and racks. All brokers without a rack are treated as one rack. */
 function spread(
   brokers: readonly AssignableBroker[],
   count: number,

@@ -36,8 +36,9 @@ export class SessionFile {
   }
 
   /**
-   * Identifies the directory that this broker has locked, and the running kernel that grants the lock. Only if the file's writer held
-   * the same lock is it certainly dead. A clone of a machine or volume has the same files and settings as the running original.
+   * Returns an identity for the log directory's lock: the kernel's boot id and the directory's file id. If
+   * the session file records the same identity, its writer must have exited, because this process now holds
+   * the lock. With a different identity, the directory may be a clone of a broker that is still running.
    */
   async #lockIdentity(): Promise<string> {
     const disk = this.#disk

@@ -14,7 +14,7 @@ export interface Suspicion {
   /** The registration that it concerns. It says nothing about any other. */
   readonly brokerEpoch: number
   readonly state: (typeof states)[number]
-  /** The brokers that have noticed it. */
+  /** The brokers that have observed the suspected failure. */
   readonly observers: readonly number[]
 }
 

@@ -128,7 +128,8 @@ export async function storeTopic(broker: TopicHost, name: string, plan: TopicPla
   const configPath = paths.config('topics', name)
   const config = writeConfig(plan.config)
   const topic = writeTopic({ topicId: plan.topicId, partitions })
-  // Brokers without a replica of a synced topic must learn of it, too (synced-topics.ts).
+  // If the topic has flush.messages=1, notify all brokers. Even brokers without a replica of it must start
+  // syncing the coordinator topics (synced-topics.ts).
   const notice = {
     op: 'create',
     path: paths.configChangePrefix,

@@ -187,12 +187,12 @@ export interface BrokerZnode {
   /** Whether its machine went down, so that records may be missing. An extension: Apache's controllers ignore the field. */
   mayLackRecords: boolean
   /**
-   * Set during a graceful shutdown, so that other brokers do not wait for this one.
+   * Set during a graceful shutdown, so that other brokers do not wait for this broker's replicas to catch up.
    * @internal
    */
   isStopping?: boolean
   /**
-   * Set after a start until the other running brokers have connected to this one.
+   * Set from startup until all other running brokers have connected to this broker.
    * @internal
    */
   isUnreached?: boolean

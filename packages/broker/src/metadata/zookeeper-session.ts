@@ -37,16 +37,21 @@ export interface ZooKeeperSessionOptions {
 
 /** Backoff after ZooKeeper has rejected the broker's credentials. Source: ZooKeeperClient of Apache Kafka. */
 const loginRetryMs = 1_000
-/** How often a disconnected broker looks for the cause. */
+/** How often a broker that is disconnected from ZooKeeper checks whether the ensemble has lost data. */
 const diagnosisMs = 10_000
 
 /** The default of the servers' `jute.maxbuffer`. A server closes the connection on a larger request. */
 const defaultMaxRequestBytes = 0xfffff
 /** Allowance for the header and the ACL of an operation. */
 const operationOverheadBytes = 64
-/** Paths contain names that clients choose. This leaves room for two URL-encoded names of 32 KB. */
+/**
+ * The maximum length of a znode path. Paths contain names that clients choose, and this limit allows two
+ * URL-encoded names of 32 KB each.
+ */
 const maxPathBytes = 200_000
-/** A request that has lost its connection this many times is reported, because it may be the cause. */
+/**
+ * If the connection is lost this many times during one request, the request is logged as a possible cause.
+ */
 const suspiciousAttempts = 5
 
 /** The parts of an operation that determine its size. */
@@ -145,7 +150,8 @@ export class ZooKeeperSession {
   }
 
   /**
-   * Moves to another server unless the current one responds in time. The client alone would wait two thirds of the session timeout.
+   * Switches to another ZooKeeper server if the current server does not respond within `timeoutMs`. By
+   * default, the client would wait for two thirds of the session timeout.
    * @internal
    */
   leaveServerIfSilent(timeoutMs: number): void {
@@ -157,7 +163,8 @@ export class ZooKeeperSession {
   }
 
   /**
-   * Resolves to true as soon as the session is connected; to false after `timeoutMs`, or if it has ended.
+   * Resolves to true as soon as the session is connected. Resolves to false if `timeoutMs` passes or the
+   * session ends first.
    * @internal
    */
   isConnectedWithin(timeoutMs: number): Promise<boolean> {
@@ -314,7 +321,10 @@ export class ZooKeeperSession {
     return client
   }
 
-  /** Servers disconnect a client that has seen newer transactions than they have, without a reason. They accept a fresh one. */
+  /**
+   * Checks whether ZooKeeper has lost data. A server silently disconnects a client that has seen a newer zxid
+   * than its own, so this method connects with a new client and compares the zxids.
+   */
   async #diagnose(): Promise<void> {
     const { connect, sessionTimeoutMs, access, network, clock, random } = this.#options
     const seen = this.#client.lastZxid
@@ -322,7 +332,8 @@ export class ZooKeeperSession {
     await fresh.connected(diagnosisMs / 2)
     await fresh.sync('/')
     if (fresh.lastZxid >= seen || this.isConnected) return
-    // Each check is a transaction, and with enough of them the empty ensemble would accept this broker.
+    // Stop checking. Each check opens a session and so advances the ensemble's zxid, until the empty ensemble
+    // would accept this broker again.
     this.#diagnosis?.cancel()
     this.dataLoss =
       `ZooKeeper has lost data: this broker has seen transaction 0x${seen.toString(16)}, which the ensemble no longer has. Fix: mount ` +
@@ -361,7 +372,10 @@ export class ZooKeeperSession {
     }
   }
 
-  /** Retries a request after lost connections, as long as its session lives, unless its size may be the cause. */
+  /**
+   * Runs a request, and retries it after each connection loss while the session is alive. A request is not
+   * retried if its size may have caused the connection loss.
+   */
   async #retry<T>(
     request: (client: ZooKeeper) => Promise<T>,
     operations: readonly SizedOperation[],

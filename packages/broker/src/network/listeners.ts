@@ -92,7 +92,7 @@ export class Listeners {
     this.#isOpen = true
   }
 
-  /** Closes all connections, and new ones until `open`. */
+  /** Closes all connections, and rejects new connections until `open` is called. */
   refuse(reason: string): void {
     if (this.#isOpen) this.#broker.log.error(`Refusing all connections, because ${reason}`)
     this.#isOpen = false

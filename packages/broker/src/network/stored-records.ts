@@ -79,7 +79,10 @@ export async function sendWithStored(
   parts.release()
 }
 
-/** Continues with a slice whenever a full socket drains in time. Resolves to the number of its bytes that the connection has. */
+/**
+ * Keeps sending a log slice after the socket buffer has filled, as long as the buffer drains before the
+ * deadline. Resolves to the total number of the slice's bytes that were handed to the connection.
+ */
 async function sendRest(
   connection: Connection,
   { file, position, length }: LogSlice,

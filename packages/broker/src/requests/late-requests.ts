@@ -18,19 +18,26 @@ interface Sender {
  * them long after the sender has retried them over a newer connection, and they would undo its newer requests.
  */
 export class LateRequests {
-  /** For each sender, the time when the newest connection with its requests was opened. Least recently seen first. */
+  /**
+   * For each sender, the time at which its newest connection was opened. The least recently seen sender comes
+   * first.
+   */
   readonly #newest = new Map<string, number>()
   #nameChars = 0
 
   /**
-   * Closes the connection if the request is stale. A sender that is in fact still using it reconnects. Only brokers can be told
-   * apart by address and client id; other senders need a `name`.
+   * Closes the connection if the request is stale. If the sender was still using the connection, it simply
+   * reconnects. By default the sender is identified by host and client id, which is unique only for brokers,
+   * so pass `name` for other senders.
    */
   refuse({ clientId, client }: Sender, name = `${client.host} ${clientId}`): void {
     if (!this.admit(name, client.connectedMs)) throw new CloseConnection(staleReason)
   }
 
-  /** Returns false if the request is stale. Otherwise its connection becomes the sender's newest. */
+  /**
+   * Returns false if the sender has already used a newer connection. Otherwise records this connection as the
+   * sender's newest and returns true.
+   */
   admit(name: string, connectedMs: number): boolean {
     if (connectedMs < (this.#newest.get(name) ?? 0)) return false
     if (!this.#newest.delete(name)) this.#nameChars += name.length

@@ -25,6 +25,7 @@ export async function isGivenUp(
   if (stored === null || readTopic(topic, stored.data).topicId !== topicId)
     return known?.topicId !== topicId && !(await keptTopics.isNeeded(topicId, topic))
   const config = new Map(Object.entries(await configs.read('topics', topic)))
-  // The configuration is also missing if the topic's deletion has just been completed.
+  // A topic whose deletion has just completed has no configuration either, so also check whether the topic is
+  // kept for undelete.
   return !usesRemoteStorage(config) && !(await keptTopics.isKept(topicId))
 }

@@ -1,10 +1,29 @@
+/**
+ * Lets a backup pause the commits of a transaction coordinator.
+ *
+ * A coordinator writes a transaction's commit markers to its partitions at different moments. A backup that
+ * read the partitions' end offsets in between would contain a partly committed transaction. The backup
+ * therefore pauses all coordinators, waits for the commits in flight, reads the end offsets, and resumes the
+ * coordinators.
+ *
+ * Invariants:
+ * - `pause` succeeds only when no commit is in flight.
+ * - A pause ends by itself after at most `maxPauseMs`, so a backup that crashes cannot block producers.
+ * - `resume` succeeds only if the same pause is still in effect. Otherwise commits may have run, and the
+ *   backup must discard the offsets that it has read.
+ * - At most one pause is in effect at a time, so one backup cannot end the pause of another backup.
+ */
+
 import { type Clock, sleep } from '@vivarium/platform'
 
 /** The longest pause that a backup can request. It is well below the default timeouts of transactions. */
 const maxPauseMs = 5_000
 const pollMs = 2
 
-/** Holds back new commits while a backup takes its cut, so that no transaction has only some of its commit markers. */
+/**
+ * Pauses new transaction commits while a backup records its end offsets, so that the backup contains either
+ * all or none of a transaction's commit markers.
+ */
 export class CommitPause {
   readonly #clock: Clock
   readonly #isCommitting: () => boolean
@@ -35,7 +54,10 @@ export class CommitPause {
     return this.ended === ended
   }
 
-  /** Returns whether this pause has lasted until now. */
+  /**
+   * Ends the pause with this id. Returns false if that pause is no longer in effect, for example because it
+   * has timed out.
+   */
   resume(id: number): boolean {
     if (this.#current?.id !== id) return false
     this.#current.end()

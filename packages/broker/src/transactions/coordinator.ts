@@ -202,7 +202,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Whether this broker coordinates the id, and this is its current producer.
+   * Whether this broker is the coordinator of the transactional id, and `producer` is the id's current
+   * producer.
    * @internal
    */
   isCurrent(id: string, producer: ProducerIdentity): boolean {
@@ -378,7 +379,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * The state of these producers, and the partitions of `__transaction_state` in which they were looked for.
+   * Returns the transaction state of the given producers, and the `__transaction_state` partitions that were
+   * searched.
    * @internal
    */
   trace(producerIds: ReadonlySet<number>): Pick<ProducerTrace, 'statePartitions' | 'transactions'> {

@@ -1,3 +1,24 @@
+/**
+ * Finds hanging transactions, and aborts them when that is provably safe.
+ *
+ * A transaction hangs if it is open in a partition but no coordinator will write its marker, for example
+ * because a batch arrived after the transaction had ended. The last stable offset then stops advancing, which
+ * blocks `read_committed` consumers. Apache Kafka leaves the abort to an operator (KIP-664). Here, each
+ * partition leader checks periodically:
+ *
+ * 1. It lists the transactions that were already open at the previous check.
+ * 2. It asks every live broker what it knows about their producers (TraceProducers).
+ * 3. `hanging-verdicts.ts` decides whether to leave each transaction alone, abort it, or report it to the
+ *    operator.
+ *
+ * A wrong abort would discard committed records, so an abort requires all of these invariants:
+ * - Every live broker has responded, and the responses cover every `__transaction_state` partition.
+ * - After the responses have arrived, ZooKeeper confirms that the coordinators still have the same leader
+ *   epochs. A deposed coordinator would not know about newer transactions.
+ * - The partition's leader epoch and the producer's last offset have not changed since step 1. There must be
+ *   no `await` between this check and the append of the marker.
+ */
+
 import { errorCode, errorName } from '@vivarium/kafka-protocol'
 import { traceProducers } from '@vivarium/kafka-protocol/internal'
 import type { Log } from '@vivarium/platform'
@@ -16,9 +37,12 @@ interface HangingHost extends TransactionHost, MarkerWriter {
   readonly zookeeper: ZooKeeperSession
 }
 
-/** In Apache Kafka, a transaction counts as late this long after the maximum timeout. */
+/**
+ * As in Apache Kafka, a transaction counts as late once it has exceeded `transaction.max.timeout.ms` by this
+ * margin.
+ */
 const lateAfterMs = 5 * 60_000
-/** Limit on the transactions in metrics and in `/health`. */
+/** The maximum number of hanging transactions that are listed in metrics and in `/health`. */
 const maxListed = 20
 
 /** A transaction that is open in a partition that this broker leads. */
@@ -29,19 +53,19 @@ interface Watched extends ProducerIdentity {
   readonly lastOffset: number
   readonly coordinatorEpoch: number
   readonly lastTimestampMs: number
-  /** The last check before this broker first saw it. */
+  /** The time of the last check that did not yet see this transaction. */
   readonly sinceMs: number
   isHanging: boolean
 }
 
 /**
- * Finds transactions that block a partition although no coordinator will end them. Aborts those for which that is safe
- * (hanging-verdicts.ts), and reports the others.
+ * Finds transactions that block a partition and that no coordinator will ever end. Aborts such a transaction
+ * if that is safe (hanging-verdicts.ts), and otherwise reports it.
  */
 export class HangingTransactions {
   readonly #broker: HangingHost
   readonly #log: Log
-  /** By partition and start offset. */
+  /** The open transactions, keyed by partition and start offset. */
   #watched = new Map<string, Watched>()
   #checkedMs: number
   readonly #stopping = new AbortController()
@@ -92,7 +116,8 @@ export class HangingTransactions {
     const before = this.#watched
     this.#watched = this.#findOpen()
     this.#checkedMs = clock.monotonicMs()
-    // Most transactions end within one interval, and cost no request.
+    // Only investigate transactions that were already open at the previous check. Most transactions end
+    // sooner, and so cause no requests.
     const suspects = [...this.#watched].filter(([name]) => before.has(name)).map(([, one]) => one)
     if (suspects.length === 0) return
     const traces = await this.#trace(suspects)
@@ -149,7 +174,10 @@ export class HangingTransactions {
     return { producerId, producerEpoch, key: partitionKey(partition), maxAgeMs, areCommitsVisible }
   }
 
-  /** Whether every partition has a leader among the brokers that were asked. */
+  /**
+   * Whether every partition in the cluster is led by a live broker, so that the TraceProducers responses
+   * cover all partitions.
+   */
   #isAllOnline(): boolean {
     const { metadata, features, id } = this.#broker
     for (const topic of metadata.topics())
@@ -158,7 +186,10 @@ export class HangingTransactions {
     return true
   }
 
-  /** Asks every live broker. Null unless all respond, which Apache's cannot, and every coordinator is among them. */
+  /**
+   * Sends TraceProducers to every live broker. Returns null unless all brokers respond and their responses
+   * cover every `__transaction_state` partition. Apache's brokers do not support this request.
+   */
   async #trace(suspects: readonly Watched[]): Promise<ProducerTrace[] | null> {
     const { channels, metadata, features, settings, id } = this.#broker
     if (features.level('transaction.version') < 2) return null
@@ -180,7 +211,10 @@ export class HangingTransactions {
     }
   }
 
-  /** Whether the coordinators that have responded still lead. A deposed one knows nothing of newer transactions. */
+  /**
+   * Checks in ZooKeeper that the coordinators that responded are still the leaders of their partitions. A
+   * deposed coordinator would not know about newer transactions.
+   */
   async #areCurrent(traces: readonly ProducerTrace[]): Promise<boolean> {
     const { zookeeper } = this.#broker
     const epochs = epochsOf(traces)
@@ -200,7 +234,8 @@ export class HangingTransactions {
   }
 
   async #abort(one: Watched): Promise<void> {
-    // A newer batch may belong to a transaction that began after the coordinator's response.
+    // Do not abort if the producer has written another batch, because that batch may belong to a transaction
+    // that began after the coordinator responded.
     if (this.#stopping.signal.aborted || !isUnchanged(one)) return
     const { partition, producerId, producerEpoch, startOffset } = one
     const coordinatorEpoch = Math.max(0, one.coordinatorEpoch)
@@ -214,7 +249,7 @@ export class HangingTransactions {
   }
 }
 
-/** The newest leader epoch in which each partition of `__transaction_state` was searched. */
+/** Returns the highest leader epoch that the responses report for each `__transaction_state` partition. */
 function epochsOf(traces: readonly ProducerTrace[]): Map<number, number> {
   const all = traces.flatMap(({ statePartitions }) => statePartitions)
   return new Map(all.sort((a, b) => a.leaderEpoch - b.leaderEpoch).map(one => [one.index, one.leaderEpoch]))

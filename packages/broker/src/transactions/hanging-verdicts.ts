@@ -13,22 +13,33 @@ export interface ProducerTrace {
 }
 
 export interface OpenTransaction extends ProducerIdentity {
-  /** As `topic partition`. */
+  /** The partition in which the transaction is open, in the form `topic partition`. */
   readonly key: string
-  /** An upper bound on the age of its first batch. Null if the leader has changed since, so that a marker may be lost. */
+  /**
+   * An upper bound on the age of the transaction's first batch. Null if the partition's leader has changed
+   * since that batch, in which case a marker may have been lost.
+   */
   readonly maxAgeMs: number | null
-  /** Whether a commit marker in any other partition would show in the traces: none is offline or has expired the producer. */
+  /**
+   * Whether the traces would reveal a commit marker in any other partition. False if a partition is offline
+   * or may have expired the producer's state.
+   */
   readonly areCommitsVisible: boolean
 }
 
 /**
- *     tracked    its coordinator will end it
- *     orphaned   no coordinator will ever commit it, and it is committed nowhere else
- *     doubtful   no coordinator will end it, but it may have been committed: aborting it could tear or lose a transaction
+ * The verdict on an open transaction:
+ * - `tracked`: its coordinator will end the transaction.
+ * - `orphaned`: the transaction is not committed anywhere and never will be, so it is safe to abort.
+ * - `doubtful`: no coordinator will end the transaction, but it may have been committed, so an abort could
+ *   discard committed records.
  */
 export type Verdict = 'tracked' | 'orphaned' | 'doubtful'
 
-/** `traces` must cover all of `__transaction_state`, and be younger than the transaction's last batch. */
+/**
+ * Decides whether an open transaction is hanging. `traces` must cover every `__transaction_state` partition,
+ * and must have been collected after the transaction's last batch was written.
+ */
 export function verdictOn(open: OpenTransaction, traces: readonly ProducerTrace[]): Verdict {
   const { producerId, producerEpoch, key, maxAgeMs } = open
   const isOwn = (other: ProducerIdentity) => other.producerId === producerId
@@ -38,11 +49,14 @@ export function verdictOn(open: OpenTransaction, traces: readonly ProducerTrace[
     state => state.producerEpoch > producerEpoch || (state.producerEpoch === producerEpoch && state.hasBegun),
   )
   if (mayHaveEnded) {
-    // If neither the partition nor the coordinator can have lost anything, the batch was never part of a transaction.
+    // If neither the partition's leader nor the coordinator has changed since the batch was written, no
+    // marker or state can have been lost. The batch was then never part of a transaction, and is safe to
+    // abort.
     const isIntact = maxAgeMs !== null && states.every(({ coordinatedForMs }) => coordinatedForMs >= maxAgeMs)
     return isIntact ? 'orphaned' : 'doubtful'
   }
-  // The coordinator has never heard of it, or has lost its state, perhaps while it was writing commit markers.
+  // Either the coordinator never knew this transaction, or it lost its state, possibly while writing commit
+  // markers. Look for a commit marker in the other partitions.
   const mayBeCommitted = traces.some(({ commits }) =>
     commits.some(
       commit => isOwn(commit) && commit.producerEpoch >= producerEpoch && commit.partition !== key,

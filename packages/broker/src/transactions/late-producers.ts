@@ -1,7 +1,10 @@
 import { CloseConnection, LateRequests, staleReason } from '../requests/late-requests.ts'
 import type { ProducerIdentity } from './transaction.ts'
 
-/** Clients may keep a separate connection to one broker for each of its roles, so only requests to the same role are compared. */
+/**
+ * The role in which a broker receives a request. Staleness is tracked per role, because a client may use a
+ * separate connection to the same broker for each role.
+ */
 type Role = 'transaction coordinator' | 'group coordinator' | 'leader'
 
 /** The part of a request's context that identifies its connection. */
@@ -11,8 +14,9 @@ interface Origin {
 }
 
 /**
- * Detects requests that a transactional producer has sent over a connection that it has since abandoned. Without KIP-890, all
- * transactions of a producer have the same epoch, so a delayed request would act on the next one (KAFKA-17754).
+ * Detects requests that arrive on a connection that a transactional producer has already abandoned. Without
+ * KIP-890, all transactions of a producer share one epoch, so a delayed request would affect the producer's
+ * next transaction (KAFKA-17754).
  */
 export class LateProducers {
   readonly #late: Readonly<Record<Role, LateRequests>> = {
@@ -23,14 +27,18 @@ export class LateProducers {
 
   /** Returns false if the request is stale. */
   admit(role: Role, { producerId, producerEpoch }: ProducerIdentity, { client, clientId }: Origin): boolean {
-    // With the principal, no user can have the connections of another one closed.
+    // The key includes the principal, so that one user cannot make the broker close another user's
+    // connections.
     return this.#late[role].admit(
       `${client.principal} ${producerId} ${producerEpoch} ${clientId}`,
       client.connectedMs,
     )
   }
 
-  /** Closes the connection if the request is stale, unless it will fail anyway: then its sender gets the usual error. */
+  /**
+   * Closes the connection if the request is stale. If the request would fail anyway (`mayTakeEffect` is
+   * false), the connection stays open so that the sender gets the usual error.
+   */
   refuse(role: Role, producer: ProducerIdentity, context: Origin, mayTakeEffect = true): void {
     if (!this.admit(role, producer, context) && mayTakeEffect) throw new CloseConnection(staleReason)
   }

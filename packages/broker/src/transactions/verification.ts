@@ -119,7 +119,8 @@ export class TransactionVerification {
   }
 
   #ask(producer: TransactionalProducer, key: string): Promise<number> {
-    // This broker may be the coordinator itself.
+    // If this broker is the transaction coordinator, verify the partition locally instead of sending a
+    // request.
     const open =
       producer.protocol < 2 && this.#host.transactions.openTransaction(producer.transactionalId, producer)
     if (typeof open === 'object' && open.partitions.has(key)) return Promise.resolve(errorCode.NONE)

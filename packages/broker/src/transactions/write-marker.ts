@@ -34,7 +34,10 @@ export async function writeMarker(
   return code
 }
 
-/** Appends each marker to all its partitions. Resolves to the results as a response lists them. */
+/**
+ * Appends each marker to all of its partitions. Resolves to the results in the format of a WriteTxnMarkers
+ * response.
+ */
 export function writeMarkers(
   broker: MarkerWriter,
   markers: readonly (Marker & Pick<WriteTxnMarkersRequest['markers'][number], 'topics'>)[],

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { LiveGroup } from '../../src/groups/consumer/live-group.ts'
 
-test('a group gets an added partition although the first attempt to store it was refused', async () => {
+test('a group is assigned a newly added partition even if the first write of the group’s state fails', async () => {
   const cluster = { partitionCount: 2, isWritable: true }
   const group = new LiveGroup('g', {
     rules: { assignors: ['uniform'], maxSize: 10 },

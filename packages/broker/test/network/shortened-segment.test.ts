@@ -8,7 +8,7 @@ import { until } from '../../../test-support/src/until.ts'
 
 const options = { timeoutMs: 15_000 }
 
-test('a segment that another program has shortened fails its readers, and is reported as damaged', async () => {
+test('reads of a segment that another program has truncated fail, and the segment is reported as damaged', async () => {
   await using cluster = await InspectableCluster.start(1)
   await cluster.createTopic('orders')
   const address = cluster.address(0)

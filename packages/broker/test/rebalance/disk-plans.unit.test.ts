@@ -80,7 +80,7 @@ test('a drain takes several rounds if it needs the space that its first moves fr
   assert.deepEqual([firstRound.length, moves.length], [1, 3])
 })
 
-test('a drain is refused rather than put two replicas into one rack for lack of space', () => {
+test('a drain is rejected if lack of disk space would force two replicas into the same rack', () => {
   const directories = [
     { broker: 1, rack: 'a', free: 0, holds: [0] },
     { broker: 2, rack: 'a', free: 5 },
@@ -90,7 +90,7 @@ test('a drain is refused rather than put two replicas into one rack for lack of 
   assert.throws(() => plan([10], directories, [1]), /different racks/)
 })
 
-test('a file system that reports no size sets no limit', () => {
+test('a file system that reports no size is treated as having unlimited space', () => {
   const directories = [
     { broker: 1, free: 0, holds: [0] },
     { broker: 2, free: null },
@@ -109,7 +109,7 @@ test('brokers get data in proportion to their capacity', () => {
     assert.ok(Math.abs(brokers[index]!.after.bytes / gigabyte - share) <= 3, JSON.stringify(brokers))
 })
 
-test('in random clusters, a drain is refused, or empties its broker with a first round that fits in any order', () => {
+test('in random clusters, every accepted drain empties its broker, and its first round fits on the disks in any order', () => {
   const chance = new Chance(1)
   let accepted = 0
   for (let run = 0; run < 200; run++) {

@@ -46,7 +46,7 @@ const sizes: Record<string, (index: number) => number> = {
 }
 
 for (const [name, bytesOf] of Object.entries(sizes))
-  test(`1,000 partitions of ${name} sizes go from 3 to 6 brokers and back, evenly and without waste`, () => {
+  test(`1,000 partitions of ${name} sizes are rebalanced evenly from 3 to 6 brokers and back, without unnecessary moves`, () => {
     for (const racks of [0, 3])
       for (const factor of [2, 3]) {
         const [three, six] = [brokersIn(3, racks), brokersIn(6, racks)]
@@ -70,7 +70,7 @@ for (const [name, bytesOf] of Object.entries(sizes))
       }
   })
 
-test('plans come to an end even if a balance is impossible', () => {
+test('repeated planning terminates even if the cluster cannot be balanced', () => {
   for (let count = 1; count < 40; count++)
     for (const brokers of [brokersIn(4, 3), brokersIn(5, 0), brokersIn(7, 2)]) {
       let partitions = partitionsOf(count, 1 + (count % 3), index => 1e9 / (index + 1) ** (1 + (count % 2)))
@@ -79,7 +79,7 @@ test('plans come to an end even if a balance is impossible', () => {
     }
 })
 
-test('replicas that share a rack move to a new one', () => {
+test('replicas that share a rack are spread out when a new rack is added', () => {
   const brokers = [0, 1, 2, 3].map(id => ({ id, rack: id < 3 ? 'old' : 'new' }))
   const partitions = partitionsOf(9, 2, () => 1e7)
   for (const { replicas } of applied(partitions, balanced(partitions, brokers)))

@@ -29,12 +29,12 @@ test('catching up over a slow link keeps round trips short, and the link busy', 
   assert.ok(slowestMs < 100 && bytesPerMs > 9_500, `${slowestMs} ms, ${bytesPerMs} bytes/ms`)
 })
 
-test('over a fast link, responses reach their full size, however long its latency is', () => {
+test('over a fast link, fetch responses grow to their maximum size regardless of latency', () => {
   for (const latencyMs of [1, 250])
     assert.equal(catchUpOver({ bytesPerMs: mb, latencyMs }).slowestMs, latencyMs + 10)
 })
 
-test('a follower that is behind gets its partitions in turn, and uncommitted records with each response', async () => {
+test('a lagging follower catches up on its partitions in turn, while every response includes the uncommitted records', async () => {
   const settings = { 'log.segment.bytes': 8 * mb, 'min.insync.replicas': 2 }
   const made = await clusterWithOrders(1, Array(4).fill([1, 3, 2]), settings)
   const { world, cluster, client } = made

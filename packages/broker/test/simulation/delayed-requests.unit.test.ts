@@ -147,7 +147,7 @@ for (const add of ['addPartition', 'addOffsets'] as const)
   )
 
 test(
-  'a delayed batch of an aborted transaction does not join the next one',
+  'a delayed batch of an aborted transaction does not become part of the next transaction',
   withConnections(async (older, newer) => {
     assert.deepEqual(
       [await newer.addPartition(), await newer.produce(0), await newer.end(false)],
@@ -160,7 +160,7 @@ test(
 )
 
 test(
-  'a delayed offset of a transaction does not replace a newer one',
+  'a delayed transactional offset commit does not overwrite a newer offset',
   withConnections(async (older, newer) => {
     assert.deepEqual([await newer.addOffsets(), await newer.sendOffset(2)], [NONE, NONE])
     assert.equal(await older.sendOffset(1), undefined)
@@ -191,7 +191,7 @@ test(
 )
 
 test(
-  'consumers without membership may commit over any connection',
+  'consumers that are not group members may commit offsets over any connection',
   withConnections(async (older, newer) => {
     assert.deepEqual([await newer.commit(1), await older.commit(2)], [NONE, NONE])
   }),
@@ -221,7 +221,7 @@ test(
 )
 
 test(
-  'clients with different ids may share a producer, and an unknown producer gets its error',
+  'clients with different client ids may share a producer id, and an unknown producer gets the usual error',
   withConnections(async (older, newer) => {
     const other = new Connection('other', '10.0.4.4', older.cluster)
     other.producer = older.producer

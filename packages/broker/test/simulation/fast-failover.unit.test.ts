@@ -253,7 +253,7 @@ function hangDisk({ world, client }: Scene, { id, host }: SimulatedBroker): () =
 }
 
 for (const [what, cause] of Object.entries(silentFaults))
-  test(`a broker that ${what} is replaced within 2.5 s, suspects nobody, and returns`, async () => {
+  test(`a broker that ${what} loses leadership within 2.5 s, suspects no other broker, and rejoins afterwards`, async () => {
     for (const isController of [false, true]) {
       const made = await scene(12, { isController })
       const { world, victim, others } = made
@@ -268,7 +268,7 @@ for (const [what, cause] of Object.entries(silentFaults))
     }
   })
 
-test('a pause of all brokers, or of the disk that they share, fences nobody', async () => {
+test('no broker is fenced when all brokers, or the disk that they share, pause at the same time', async () => {
   const made = await scene(13)
   const { world, cluster } = made
   const freeze = (victim: SimulatedBroker) => silentFaults['is frozen']!({ ...made, victim })
@@ -284,7 +284,7 @@ test('a pause of all brokers, or of the disk that they share, fences nobody', as
   for (const { log } of cluster.brokers) assert.doesNotMatch(log, /misses heartbeats/)
 })
 
-test('a hung disk is reported, and costs the leadership after the session timeout if there is only one observer', async () => {
+test('with only one peer to observe it, a broker with a hung disk reports the disk and loses leadership after the session timeout', async () => {
   const made = await scene(14, { isController: true })
   const { world, victim, others } = made
   await during(world, 'it stops', others[1]!.shutDown())

@@ -34,7 +34,7 @@ async function twoRacks() {
   return { world, brokers, client, fetchFromEast }
 }
 
-test('with a selector, a lone record reaches consumers at followers before the followers’ fetches time out', async () => {
+test('with a replica selector, a single record reaches consumers of a follower without waiting for the replica fetch to time out', async () => {
   const { world, cluster, client } = await clusterWithOrders(1, [[1, 2, 3]], {
     ...selector,
     'replica.fetch.wait.max.ms': 500,
@@ -77,7 +77,7 @@ test('consumers are not sent to a follower that has left the ISR (KAFKA-14372)',
   assert.deepEqual([preferredReadReplica, records!.length > 0], [-1, true])
 })
 
-test('a former leader serves consumers itself, and sends none on to another follower (KAFKA-13778)', async () => {
+test('a former leader serves consumers itself instead of redirecting them to another follower (KAFKA-13778)', async () => {
   const { world, brokers, client, fetchFromEast } = await twoRacks()
   const controller = await during(world, 'it is known', client.controller())
   await during(world, 'it is reassigned', client.move(controller!, 'orders', 0, [2, 1, 3]))

@@ -80,7 +80,7 @@ for (const [who, leftBytes] of [
     await writeUntil(errorCode.NONE, 2_000)
   })
 
-test('a broker whose disk fills alone hands over, leaves the ISR, and returns', async () => {
+test('a broker that is the only one with a full disk hands over leadership, leaves the ISR, and later rejoins', async () => {
   const { world, disks, state, write, writeUntil } = await scene()
   disks[0]!.capacityBytes = disks[0]!.usedBytes
   await world.until('another broker leads', 3_000, () => state().leader === 2)
@@ -95,7 +95,7 @@ test('a broker whose disk fills alone hands over, leaves the ISR, and returns', 
 })
 
 for (const remedy of ['retention', 'deletion'])
-  test(`killed brokers start without a free byte or a ballast, and recover through ${remedy}`, async () => {
+  test(`killed brokers restart on completely full disks without a ballast file, and recover through ${remedy}`, async () => {
     const made = await scene()
     const { world, cluster, client, disks, state } = made
     for (const broker of cluster.brokers) broker.kill()
@@ -115,7 +115,7 @@ for (const remedy of ['retention', 'deletion'])
     )
   })
 
-test('a broker without a free byte or a ballast shuts down without an error, and keeps its records', async () => {
+test('a broker with a completely full disk and no ballast file shuts down cleanly and keeps its records', async () => {
   const made = await scene()
   const { world, cluster, disks } = made
   const [broker, disk] = [cluster.brokers[0]!, disks[0]!]
@@ -147,7 +147,7 @@ test('a broker shuts down without an error while a write and the controller wait
   assert.match(broker.log, /too full for a clean shutdown/)
 })
 
-test('a ZooKeeper server on a full disk goes on with its ballast, so that the retention can be lowered', async () => {
+test('a ZooKeeper server on a full disk keeps working by freeing its ballast file, so that retention can be lowered', async () => {
   const made = await scene()
   const [member] = made.cluster.ensemble.members
   const { disk } = made.world.machine(member!.host)

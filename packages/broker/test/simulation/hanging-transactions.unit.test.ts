@@ -85,7 +85,7 @@ async function scene(settings: Record<string, string | number> = {}) {
   return { world, cluster, client, wait, leader, log, write, mark, find, begin, isBlocked, restart }
 }
 
-test('a transaction that no coordinator knows is aborted in all its partitions, unlike a long one', async () => {
+test('a transaction that no coordinator knows is aborted in all its partitions, but a long-running transaction is not', async () => {
   const { client, write, begin, isBlocked, leader, wait } = await scene()
   for (const index of [0, 1]) await write(stranger, index)
   assert.equal(await isBlocked(), false)
@@ -117,7 +117,7 @@ test('a batch that arrives after the end of its transaction is aborted', async (
   assert.equal(await isBlocked(), false)
 })
 
-test('a transaction that is committed in another partition is reported until an operator aborts it', async () => {
+test('a hanging transaction that was committed in another partition is reported until an operator aborts it', async () => {
   const { write, mark, isBlocked, leader } = await scene()
   for (const index of [0, 1]) await write(stranger, index)
   await mark(stranger, 1, true)
@@ -145,7 +145,7 @@ test('a transaction whose commit marker a leader change may have lost is reporte
   assert.equal(leader().hanging.list().length, 1)
 })
 
-test('a later transaction in another partition does not hide a commit there', async () => {
+test('a commit in another partition is still detected after a later transaction has written to that partition', async () => {
   const { write, mark, isBlocked } = await scene()
   for (const index of [0, 1]) await write(stranger, index)
   await mark(stranger, 1, true)
@@ -153,7 +153,7 @@ test('a later transaction in another partition does not hide a commit there', as
   assert.equal(await isBlocked(), true)
 })
 
-test('earlier commits in the same partition do not prevent an abort', async () => {
+test('earlier commits in the same partition do not prevent a hanging transaction from being aborted', async () => {
   const { write, mark, isBlocked } = await scene()
   await write(stranger)
   await mark(stranger, 0, true)
@@ -161,7 +161,7 @@ test('earlier commits in the same partition do not prevent an abort', async () =
   assert.equal(await isBlocked(), false)
 })
 
-test('a reported transaction is not aborted when the other partition expires its producer', async () => {
+test('a hanging transaction that was committed in another partition is not aborted when that partition expires the producer', async () => {
   const { write, mark, isBlocked, leader } = await scene({
     'producer.id.expiration.ms': 2_000,
     'log.retention.ms': -1,
@@ -212,7 +212,7 @@ test('a transaction is reported if its coordinator may have lost one of its part
   assert.deepEqual([leader().hanging.list().length, leader().hanging.abortedCount], [1, 0])
 })
 
-test('while a coordinator is down, nothing is aborted, and lists say that they are incomplete', async () => {
+test('while a coordinator is down, no transaction is aborted, and list requests report that their results are incomplete', async () => {
   const { cluster, client, wait, write, find, isBlocked } = await scene(singleCopies)
   for (const keyType of [0, 1]) await find(keyType)
   const codes = async () => [
@@ -228,7 +228,7 @@ test('while a coordinator is down, nothing is aborted, and lists say that they a
   assert.deepEqual(await codes(), [NONE, NONE])
 })
 
-test('the producer of old records is kept for an hour, through restarts and leader changes', async () => {
+test('producer state is kept for an hour even if its records have old timestamps, across restarts and leader changes', async () => {
   const { world, cluster, write, log, restart } = await scene({
     'producer.id.expiration.check.interval.ms': 200,
     'log.initial.task.delay.ms': 200,

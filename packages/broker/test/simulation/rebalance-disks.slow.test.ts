@@ -97,7 +97,7 @@ test('the automatic rebalance waits for space instead of filling the disks with 
   assertNeverFull()
 })
 
-test('a drain whose space vanishes reverts its copies, says why, and continues when there is space again', async () => {
+test('a drain that runs out of disk space reverts its reassignments, reports why, and resumes when space is available', async () => {
   const { world, controller, ask, leaveFree, writeToAll, waitsFor, done, replicasOn, assertNeverFull } =
     await scene(4)
   await ask({ action: 'start', brokers: [4], throttle: 5_000 })
@@ -112,7 +112,7 @@ test('a drain whose space vanishes reverts its copies, says why, and continues w
   assertNeverFull()
 })
 
-test('the reassignments of another tool pause before they fill a disk, and the broker says so', async () => {
+test('reassignments started by another tool pause before they fill a disk, and the broker reports the pause', async () => {
   const { world, cluster, controller, leaveFree, assertNeverFull } = await scene(3)
   leaveFree(100_000, [4])
   await world.pass(1_500)
@@ -144,7 +144,7 @@ for (const full of [[1], [2, 3]])
     await writeToAll()
   })
 
-test('a small new broker gets only its share', async () => {
+test('a new broker with a small disk receives data in proportion to its capacity', async () => {
   const { ask, leaveFree, done, replicasOn, assertNeverFull } = await scene(3)
   leaveFree(400_000, [1, 2, 3])
   leaveFree(280_000, [4])
@@ -154,7 +154,7 @@ test('a small new broker gets only its share', async () => {
   assertNeverFull()
 })
 
-test('a drain says so if producers write faster than its throttle allows it to copy', async () => {
+test('a drain reports when producers write faster than the throttle lets it copy', async () => {
   const { world, ask, writeToAll, done } = await scene(4)
   await ask({ action: 'start', brokers: [4], throttle: 1_000 })
   for (let second = 0; second < 40; second += 2) {
@@ -184,7 +184,7 @@ test('a bug stops the rebalancer and fails the simulation, but the broker keeps 
   await writeToAll()
 })
 
-test('brokers report an invalid stored goal, restart with it, and let the operator replace it', async () => {
+test('brokers report an invalid stored rebalance goal, can still restart, and let the operator replace the goal', async () => {
   const { world, cluster, controller, ask, done } = await scene(3)
   const path = '/brokers/rebalance'
   await during(world, 'it is created', controller().zookeeper.create(path, ''))

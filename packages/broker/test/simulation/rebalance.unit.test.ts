@@ -35,7 +35,7 @@ async function scene(settings = {}) {
   }
 }
 
-test('a throttled rebalance survives its controller, and leaves no throttle and nothing to move', async () => {
+test('a throttled rebalance completes despite a controller failover, and removes its throttle', async () => {
   const { world, brokers, added, ask, controller, done, replicas, partitions } = await scene()
   assert.notDeepEqual((await ask({ action: 'start', validateOnly: true })).moves, [])
   await world.pass(2_000)
@@ -60,7 +60,7 @@ test('a throttled rebalance survives its controller, and leaves no throttle and 
   assert.deepEqual((await during(world, 'it is planned', again)).moves, [])
 })
 
-test('a drained broker gets no new partitions until that is undone', async () => {
+test('a drained broker gets no new partitions until the drain is undone', async () => {
   const { world, client, ask, done, replicas, controller } = await scene()
   await ask({ action: 'start', brokers: [1] })
   await done()
@@ -91,7 +91,7 @@ test('an impossible drain is refused, and changes nothing', async () => {
   assert.deepEqual((await ask({})).drained, [])
 })
 
-test('a rebalance names a target that has died, and goes on when that is drained', async () => {
+test('a rebalance reports a target broker that has died, and continues once that broker is drained', async () => {
   const { world, ask, added, done, replicas } = await scene()
   await ask({ action: 'start', throttle: 1_000 })
   await world.pass(2_000)
@@ -116,7 +116,7 @@ test('a rebalance can be cancelled, and ends if its topic is deleted', async () 
   await done()
 })
 
-test('unattended, a new broker gets replicas, and loses them only if it stays down', async () => {
+test('with automatic rebalancing, a new broker gets replicas, and loses them only if it stays down', async () => {
   const { world, added, replicas } = await scene({
     'vivarium.auto.rebalance.enable': 'true',
     'vivarium.auto.rebalance.broker.timeout.ms': 10_000,

@@ -86,7 +86,7 @@ async function scene(settings: Record<string, string | number> = {}) {
   return { ...made, flip, consume, first, second, third, bytes: storedBytes(cluster, first) }
 }
 
-test('a flipped bit delays consumers for seconds, is reported, and is kept for inspection', async () => {
+test('a flipped bit is reported and delays consumers only for seconds, and the damaged data is kept for inspection', async () => {
   const { world, cluster, flip, consume, first, bytes } = await scene()
   flip(first, '<51>')
   assert.deepEqual(await consume(5_000), all)
@@ -97,7 +97,7 @@ test('a flipped bit delays consumers for seconds, is reported, and is kept for i
   assert.ok(files.some(([path, kept]) => path.endsWith('.damaged') && kept.includes('=51>')))
 })
 
-test('a follower with a new disk rejoins a damaged leader', async () => {
+test('a follower with an empty disk rejoins the ISR although the leader’s log is damaged', async () => {
   const { world, cluster, flip, first, third, bytes } = await scene()
   flip(first, '<51>')
   third.kill()
@@ -110,7 +110,7 @@ test('a follower with a new disk rejoins a damaged leader', async () => {
   )
 })
 
-test('a healthy replica leads while the repair has to wait', async () => {
+test('leadership moves to a healthy replica while the repair of the damaged replica is delayed', async () => {
   const { world, cluster, flip, consume, first } = await scene({ 'vivarium.disk.reserve.bytes': 0 })
   const { disk } = world.machine(first.host)
   flip(first, '<51>')
@@ -119,7 +119,7 @@ test('a healthy replica leads while the repair has to wait', async () => {
   assert.notEqual(leaderOf(cluster), first)
 })
 
-test('without a good copy, consumers wait, also after a restart, until the named offsets are skipped', async () => {
+test('if no replica has an intact copy, consumers wait until the damaged offsets are skipped, even across a restart', async () => {
   const { world, cluster, client, flip, consume, first } = await scene()
   for (const broker of cluster.brokers) flip(broker, '<51>')
   flip(first, '<20>')
@@ -139,7 +139,7 @@ test('without a good copy, consumers wait, also after a restart, until the named
   assert.deepEqual(await consume(5_000), all.toSpliced(51, 1))
 })
 
-test('remote storage repairs what all replicas have lost', async () => {
+test('records that are damaged on all replicas are repaired from remote storage', async () => {
   const { world, cluster, client, flip, consume, first } = await scene(tieredSettings)
   await during(
     world,

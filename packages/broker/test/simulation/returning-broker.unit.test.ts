@@ -42,7 +42,7 @@ async function scene(settings = {}) {
 }
 
 for (const version of ['3.9', '3.4'])
-  test(`a broker that returns unreachable holds back no write, with the protocol of Kafka ${version}`, async () => {
+  test(`a restarted broker that its peers cannot reach does not delay writes, with the protocol of Kafka ${version}`, async () => {
     const { world, controller, returning, stateOf, writeAll } = await scene({
       'inter.broker.protocol.version': version,
     })
@@ -66,7 +66,7 @@ for (const version of ['3.9', '3.4'])
     assert.equal(stateOf(returning.id - 1).isr.length, 3)
   })
 
-test('a broker that one peer cannot reach is not ready, and gets no leaders back until it can', async () => {
+test('a restarted broker is not ready and regains no leadership until every peer can reach it', async () => {
   const { world, returning, third, stateOf, writeAll } = await scene()
   await during(world, 'it is down', returning.shutDown())
   world.network.makeUnreachable(returning.host, 9_000, [third.host])

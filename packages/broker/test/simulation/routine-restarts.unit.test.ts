@@ -79,7 +79,7 @@ test('a clone of a running broker’s machine is refused', async () => {
   assert.equal(brokers[0].broker!.epoch, epoch)
 })
 
-test('a broker whose id was taken during a pause says so, and registers when the id is free again', async () => {
+test('a broker whose id another process took while it was paused reports this, and registers again once the id is free', async () => {
   const {
     world,
     brokers: [original],

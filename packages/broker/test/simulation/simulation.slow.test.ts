@@ -46,7 +46,7 @@ test('every planted bug still applies to the code', () => {
   assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })
 
-test('repairs notice a lost transaction index without a snapshot, and a damaged epoch without a checkpoint', async t => {
+test('repairs detect a lost transaction index without a producer snapshot, and a corrupt leader epoch without a checkpoint', async t => {
   t.after(() => delete process.env.ONLY)
   process.env.ONLY = 'damage'
   for (const seed of [99, 139, 256]) await live(seed)

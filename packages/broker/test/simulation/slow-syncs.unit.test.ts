@@ -67,7 +67,7 @@ test('writes do not wait for syncs while segments roll and expire', async () => 
   assert.ok(leader.log.logStartOffset > 0)
 })
 
-test('writes do not wait while a follower stores a new start offset, but the deletion does', async () => {
+test('while a follower persists a new log start offset, record deletion waits but writes do not', async () => {
   const { world, cluster, leader, longestWriteMs, endCongestion } = await clusterWithSlowSyncs([2])
   const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: 1 }] }]
   const operator = new Administrator('10.0.4.2', cluster, new Set())

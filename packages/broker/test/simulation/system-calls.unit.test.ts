@@ -79,7 +79,7 @@ test('a fetch at the end of the log costs one read of the log, and one write to 
   assert.deepEqual(await callsOf(() => client.fetch(leader, 'orders', 0, 10, 0)), ['write'])
 })
 
-test('a fetch further back also reads the headers that show where its batches end', async t => {
+test('a fetch of older records additionally reads batch headers to find where the response ends', async t => {
   const { client, callsOf } = await countingCluster(t)
   assert.deepEqual(await callsOf(() => client.fetch(leader, 'orders', 0, 1)), ['pread', 'pread', 'write'])
 })

@@ -113,7 +113,8 @@ export class Authorizer {
     for (;;) {
       const found = await zookeeper.read(path)
       const entries = next(found === null ? [] : readAcls(path, found.data))
-      // A znode that is already over the limit shows that the operator has raised jute.maxbuffer.
+      // Skip the size check if the znode already exceeds the default limit, because the operator must have
+      // raised jute.maxbuffer.
       if ((found?.data?.length ?? 0) <= maxZnodeBytes)
         checkZnodeSize('The list of ACLs of this resource', path + writeAcls(entries))
       try {

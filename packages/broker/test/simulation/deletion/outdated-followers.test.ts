@@ -31,7 +31,7 @@ test('a follower catches up although the last batch of the log has expired', asy
   assert.deepEqual(await site.read(), ['kept=1'])
 })
 
-test('a restarted leader that has only copied the compacted log still recognizes an outdated follower', async () => {
+test('a leader that copied an already compacted log still detects an outdated follower after a restart', async () => {
   const site = await afterMissedTombstone()
   await site.run(site.admin.alterPartitionReassignments([{ ...firstPartition, replicas: [1, 2, 3] }]))
   await site.untilInSync([1, 2])
@@ -76,7 +76,7 @@ test('a follower keeps its log if the leader has compacted, but no tombstone has
   assert.doesNotMatch(site.server(2).log, /Truncating/)
 })
 
-test('a slow copy finishes although tombstones keep expiring, and they are removed afterwards', async () => {
+test('a slow follower finishes copying a log while tombstones keep expiring, and the tombstones are removed afterwards', async () => {
   const site = await scene(2, { 'replica.fetch.max.bytes': 1_000 })
   await site.create([1], { ...quicklyCompacted, 'follower.replication.throttled.replicas': '*' })
   await site.run(

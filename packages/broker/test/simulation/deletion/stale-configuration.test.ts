@@ -5,7 +5,7 @@ import { hostOf } from '../../../../test-support/src/simulation/ensemble.ts'
 import { writeConfig } from '../../../src/metadata/zookeeper-layout.ts'
 import { scene } from './scene.ts'
 
-test('a new topic does not get the configuration that a lagging ZooKeeper server has for a deleted namesake', async () => {
+test('a recreated topic does not inherit the deleted topic’s configuration from a lagging ZooKeeper server', async () => {
   const { world, run, server } = await scene(1, { 'zookeeper.connect': `${hostOf(1)}:2181` }, 3)
   const { configs, zookeeper: lagging } = server(1).broker!
   const current = clientOn('10.0.9.3', world, `${hostOf(3)}:2181`)

@@ -49,7 +49,7 @@ test('a replica that returns to a drained broker starts empty, and its old log i
   assert.deepEqual(site.filesWith(3, 'secret'), [])
 })
 
-test('an old log stays while its partition lacks a full ISR', async () => {
+test('a stray log is kept while its partition does not have a full ISR', async () => {
   const site = await afterDrain()
   await site.kill(2)
   await site.boot(3)
@@ -60,7 +60,7 @@ test('an old log stays while its partition lacks a full ISR', async () => {
   assert.deepEqual(site.filesWith(3, 'secret'), [])
 })
 
-test('a purge erases the old log of a drained broker before it returns', async () => {
+test('a purge completes only after a drained broker has erased its stray log', async () => {
   const site = await afterDrain()
   await site.boot(3)
   await site.delete()
@@ -68,7 +68,7 @@ test('a purge erases the old log of a drained broker before it returns', async (
   assert.deepEqual(site.filesWith(3, 'secret'), [])
 })
 
-test('a purge names a drained broker that is down, which erases its old log when it returns', async () => {
+test('a purge reports a drained broker that is down, and that broker erases its stray log when it restarts', async () => {
   const site = await afterDrain()
   await site.delete()
   assert.deepEqual(await site.run(purge(site.cluster, (await site.kept())[0]!)), [3])
@@ -77,7 +77,7 @@ test('a purge names a drained broker that is down, which erases its old log when
   assert.deepEqual(site.filesWith(3, 'secret'), [])
 })
 
-test('brokers that were down erase a deleted topic that is not kept, whether they are drained or not', async () => {
+test('drained and undrained brokers that were down during a permanent topic deletion erase the topic when they return', async () => {
   const site = await afterDrain({ 'vivarium.deleted.topic.retention.ms': 0 })
   await site.kill(2)
   await site.delete()
@@ -99,7 +99,7 @@ test('a topic that ZooKeeper has lost keeps its log, and is served again when it
   assert.deepEqual(await site.read(), ['only=copy'])
 })
 
-test('the only copy stays if a restored ZooKeeper shows a full ISR on a broker that lacks the records', async () => {
+test('the only copy of a log is kept if ZooKeeper, restored from a backup, lists an ISR that lacks the records', async () => {
   const site = await scene(2)
   await site.create([1])
   const restore = await backUp(site, topicZnodes)
@@ -111,7 +111,7 @@ test('the only copy stays if a restored ZooKeeper shows a full ISR on a broker t
   assert.match(site.server(2).log, /is not erased, because the leader of its partition, broker 1, may lack/)
 })
 
-test('the only copy stays if a restored ZooKeeper has forgotten an undelete, and lets the topic expire', async () => {
+test('the only copy of a log is kept if ZooKeeper, restored to before an undelete, lets the deleted topic expire', async () => {
   const site = await scene(1, { 'vivarium.deleted.topic.retention.ms': 10_000 })
   await site.create([1])
   await site.delete()

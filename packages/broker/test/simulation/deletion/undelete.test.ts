@@ -5,7 +5,7 @@ import { errorCode, metadata } from '@vivarium/kafka-protocol'
 import { reserveTopicName } from '@vivarium/kafka-protocol/internal'
 import { firstPartition, type Scene, scene } from './scene.ts'
 
-test('a deletion stops waiting for a lost broker once it is drained, and the topic returns without it', async () => {
+test('a topic deletion stops waiting for a dead broker once that broker is drained, and an undelete works without the broker', async () => {
   const site = await scene(3)
   await site.create([1, 3])
   await site.write({ a: '1' })
@@ -20,7 +20,7 @@ test('a deletion stops waiting for a lost broker once it is drained, and the top
   assert.deepEqual(await site.read(), ['a=1'])
 })
 
-test('a topic whose only replica was on a drained broker frees its name, and can be undeleted when that broker returns', async () => {
+test('a topic whose only replica is on a drained broker can be deleted, and undeleted when that broker returns', async () => {
   const site = await scene(2)
   await site.create([2])
   await site.write({ a: '1' })
@@ -48,14 +48,14 @@ async function afterDeletionDuringReassignment() {
   return site
 }
 
-test('a topic that is deleted during a reassignment returns with its original replicas', async () => {
+test('a topic that is deleted during a reassignment is undeleted with its original replicas', async () => {
   const site = await afterDeletionDuringReassignment()
   await site.undelete()
   assert.deepEqual(site.state()!.replicas, [1, 2])
   assert.deepEqual(site.state()!.isr.toSorted(), [1, 2])
 })
 
-test('a replica that was being added replaces an original replica if no other broker has the records', async () => {
+test('an undelete uses a replica that a reassignment was adding if no original replica has the records', async () => {
   const site = await afterDeletionDuringReassignment()
   for (const id of [1, 2]) await site.kill(id)
   await site.undelete()
@@ -92,7 +92,7 @@ test('an undelete does not replace a topic that has had a record, even if that r
   await assert.rejects(site.undelete(), /another topic has its name, and has had records/)
 })
 
-test('a reservation keeps a topic empty until it expires, and is refused once the topic has a record', async () => {
+test('a name reservation blocks writes to an empty topic until it expires, and is rejected if the topic has a record', async () => {
   const site = await scene(1)
   await site.create([1])
   const request = { name: 't', replacedTopicId: site.logOn(1).topicId!, durationMs: 5_000 }
@@ -153,7 +153,7 @@ test('a log with the kept.json of release 0.1 is undeleted', async () => {
   assert.deepEqual(await site.read(), ['a=1'])
 })
 
-test('offsets return although their coordinator was down during the deletion, and the name was reused', async () => {
+test('an undelete restores committed offsets even if their coordinator missed the deletion and the topic name was reused', async () => {
   const site = await scene(2, { 'offsets.topic.replication.factor': 1 })
   const offsets = [{ ...firstPartition, offset: 1, metadata: '' }]
   const { id: coordinator } = await site.run(
@@ -171,7 +171,7 @@ test('offsets return although their coordinator was down during the deletion, an
   assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), offsets)
 })
 
-test('offsets return although the clock of their coordinator was ahead of the deletion that it missed', async () => {
+test('an undelete restores committed offsets even if their coordinator missed the deletion and its clock was ahead', async () => {
   const site = await scene(2, { 'offsets.topic.replication.factor': 1 })
   const offsets = [{ ...firstPartition, offset: 1, metadata: '' }]
   const { id: coordinator, host } = await site.run(

@@ -8,7 +8,7 @@ function assertNeverDisconnected({ brokers }: Scene): void {
   for (const { broker } of brokers) assert.equal(broker!.metrics.zookeeperDisconnects, 0)
 }
 
-test('a kept topic with 15,000 groups expires without a request that is too large', async () => {
+test('a deleted topic with offsets of 15,000 groups expires without exceeding ZooKeeper’s request size limit', async () => {
   const site = await scene(2, { 'vivarium.deleted.topic.retention.ms': 20_000 })
   await site.create([1, 2])
   const { topicId } = site.logOn(1)
@@ -25,7 +25,7 @@ test('a kept topic with 15,000 groups expires without a request that is too larg
   assertNeverDisconnected(site)
 })
 
-test('a group with more than 1 MB of offsets gets all of them back', async () => {
+test('an undelete restores all committed offsets of a group that has more than 1 MB of them', async () => {
   const site = await scene(2, { 'offset.metadata.max.bytes': 32_000 })
   await site.run(site.admin.createTopics([{ name: 't', partitions: 36, replicationFactor: 1 }]))
   const offsets = Array.from({ length: 36 }, (_, partition) => ({

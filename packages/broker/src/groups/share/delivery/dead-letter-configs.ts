@@ -10,7 +10,10 @@ export function isCompacted(values: BrokerValues, policy: string | undefined): b
   return `${policy ?? values['log.cleanup.policy']}`.includes('compact')
 }
 
-/** Returns why a group cannot change to the dead-letter topic in `changed`, or null. */
+/**
+ * Validates the dead-letter topic in a group's new configuration. Returns an error message, or null if the
+ * topic is acceptable.
+ */
 export async function deadLetterTopicProblem(
   { settings, configs }: { settings: { values: BrokerValues }; configs: EntityConfigs },
   changed: Config,

@@ -79,9 +79,11 @@ const readBytes = 1024 * 1024
 const overheadBytes = 100
 
 /**
- * Writes records that a share group has rejected, or that reached the delivery limit, to its dead letter queue, with headers that
- * identify the record and the reason (KIP-1191). While the topic is unavailable, they wait. If it is misconfigured or refuses
- * them, they are archived, as in Apache Kafka, and reported as dropped.
+ * Writes records that a share group has rejected, or that have reached the delivery limit, to the group's
+ * dead-letter topic (KIP-1191). Headers identify the original record and the reason.
+ *
+ * While the topic is unavailable, the write is retried. If the topic is misconfigured or rejects the records,
+ * they are archived, as in Apache Kafka, and reported as dropped.
  */
 export class DeadLetterWriter {
   readonly #broker: DeadLetterHost
@@ -94,7 +96,10 @@ export class DeadLetterWriter {
     this.#log = log
   }
 
-  /** The groups whose dead letters wait, or were dropped recently, each with a description of its problem. */
+  /**
+   * The share groups whose dead-letter writes are being retried or were recently dropped, each with a
+   * description of the problem.
+   */
   get failures(): ReadonlyMap<string, string> {
     const nowMs = this.#broker.clock.monotonicMs()
     for (const [groupId, { untilMs }] of this.#drops) if (untilMs <= nowMs) this.#drops.delete(groupId)
@@ -171,7 +176,8 @@ export class DeadLetterWriter {
   ): Promise<number> {
     const { settings, configs } = this.#broker
     const { maxMessageBytes } = topicLogConfig(settings.values, configs.topicTexts(topic))
-    // Such a topic is refused for new groups, but its policy may have changed since.
+    // A compacted topic requires keys. A group cannot be configured with a compacted dead-letter topic, but
+    // the topic's cleanup policy may have changed afterwards.
     const needsKeys = isCompacted(settings.values, configs.topicTexts(topic).get('cleanup.policy'))
     let waiting: Letter[] = []
     let waitingBytes = overheadBytes
@@ -219,7 +225,10 @@ export class DeadLetterWriter {
     return null
   }
 
-  /** Drops letters that the topic will never take, or they would stall their group for good. Returns other errors. */
+  /**
+   * Appends dead letters to the topic. Records that the topic rejects permanently are dropped, because
+   * retrying them would stall the group forever. Returns the code of any other error.
+   */
   async #send(from: Source, topic: string, letters: readonly Letter[]): Promise<number> {
     const counts = this.#broker.metrics.shareGroups.deadLettersOf(from.id.groupId)
     counts.writes++
