@@ -92,7 +92,7 @@ test('every workload uses a loaded image, requests resources, has a probe, and k
   }
 })
 
-test('the chart has the version of the project', () => {
+test('the Helm chart has the same version as the project', () => {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8'))
   assert.partialDeepStrictEqual(parse(read('helm/Chart.yaml')), { version, appVersion: version })
 })

@@ -64,7 +64,7 @@ test('the index of the manual links to every page of docs/', () => {
   assert.deepEqual(unlinked, [])
 })
 
-test('every page that a message, a comment or a configuration file names exists', () => {
+test('every documentation page that is referenced in a message, comment or configuration file exists', () => {
   const args = ['grep', '-IoE', 'docs/[a-z/-]+\\.md', '--', 'packages/*/src/*', 'conf', 'config', 'deploy']
   const mentions = execFileSync('git', args, { encoding: 'utf8' }).trim().split('\n')
   assert.deepEqual(
@@ -73,7 +73,7 @@ test('every page that a message, a comment or a configuration file names exists'
   )
 })
 
-test('the pages that alerts and messages of release 0.1 name still exist', () => {
+test('the documentation pages that the alerts and messages of release 0.1 refer to still exist', () => {
   const names = [
     'alerts',
     'backup',
@@ -96,7 +96,7 @@ test('the pages that alerts and messages of release 0.1 name still exist', () =>
   assert.match(pages.get('docs/alerts.md')!, /^## Receivers$/m)
 })
 
-test('the tutorials print each of their programs as it is', () => {
+test('each program listed in a tutorial matches its source file', () => {
   const tutorials = [...pages].filter(([page]) => page.startsWith('docs/tutorials/'))
   const printed = tutorials.flatMap(([, text]) => [...text.matchAll(fence)].map(([, , code]) => code))
   const programs = files.filter(path => path.startsWith('examples/tutorials/'))

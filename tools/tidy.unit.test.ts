@@ -241,7 +241,7 @@ test('the dashboard imports values only from the entry points that the monitor s
     assert.deepEqual(forbiddenMonitorImports(path, importsOf(path, { withTypes: false })), [], path)
 })
 
-test('the check of the dashboard’s imports rejects the monitor itself, other subpaths, and server code in the page', () => {
+test('the dashboard’s import check rejects the monitor’s main entry point, its unshared subpaths, and server code in the browser', () => {
   const neverAllowed = ['@vivarium/monitor', '@vivarium/monitor/main', '@vivarium/monitor/internal/analysis']
   assert.deepEqual(forbiddenMonitorImports('packages/dashboard/src/main.ts', neverAllowed), neverAllowed)
   const ofServer = importsOf('packages/dashboard/src/server/dashboard.ts', { withTypes: false })
@@ -300,7 +300,7 @@ test('every export is named', () => {
   }
 })
 
-test('only the test of the deprecated names imports them', () => {
+test('deprecated names are imported only by the test that covers them', () => {
   const aliases = /@deprecated.*?\*\/\s+(?:export (?=type ))?(?:type )?(?:\w+ as )?(\w+)(?:,| = \w+\n)/g
   const deprecated = new Set(
     sources.flatMap(path =>
@@ -320,7 +320,7 @@ test('only the test of the deprecated names imports them', () => {
   assert.deepEqual(found, [], 'Use the replacement that the comment of each name gives')
 })
 
-test('documents and examples import only the five libraries, by one name', () => {
+test('documents and examples import only the five public libraries, each under a single name', () => {
   const other =
     /@vivarium\/[\w-]+|(from |require\()'vivarium\/(?!(kafka|kafkajs|zookeeper|streams|testing)['/])/
   for (const [path, text] of textOf)

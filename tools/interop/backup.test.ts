@@ -17,7 +17,7 @@ const skip = without('apache-3.9', 'seaweedfs')
 const backups = Number(process.env.BACKUPS ?? 10)
 const placeAt = (endpoint: string) => ['--backup', 's3://records/prod', '--s3-endpoint', endpoint]
 
-test(`${backups} backups of a bank whose brokers are killed restore to balanced accounts`, {
+test(`${backups} backups of a bank workload, taken while brokers are killed, each restore to consistent balances`, {
   skip,
 }, async t => {
   await using parts = new AsyncDisposableStack()
@@ -49,7 +49,9 @@ test(`${backups} backups of a bank whose brokers are killed restore to balanced 
   }
 })
 
-test(`${megabytes} MB survive the loss of all disks, and Java continues at its offset`, { skip }, async t => {
+test(`${megabytes} MB are restored after the loss of all disks, and a Java consumer resumes at its committed offset`, {
+  skip,
+}, async t => {
   await using parts = new AsyncDisposableStack()
   const endpoint = await startSeaweed(parts)
   const [place, bucket] = [placeAt(endpoint), await openBucket(endpoint)]
@@ -123,7 +125,9 @@ test(`${megabytes} MB survive the loss of all disks, and Java continues at its o
   assert.deepEqual(await consume(site.options.bootstrapServers), [...'def'])
 })
 
-test('an Apache broker without transactions can be backed up, but is no target', { skip }, async () => {
+test('an Apache broker without transactions can be backed up, but a restore to it is rejected', {
+  skip,
+}, async () => {
   await using parts = new AsyncDisposableStack()
   const place = placeAt(await startSeaweed(parts))
   await using apache = await startSite([1], 'startApache')

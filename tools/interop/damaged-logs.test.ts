@@ -20,7 +20,9 @@ async function damage(host: Host, offset: number): Promise<void> {
   closeSync(file)
 }
 
-test('replicas repair each other, and a command skips what none of them has', { skip }, async () => {
+test('replicas repair each other, and skip-damaged skips the records that are damaged on all replicas', {
+  skip,
+}, async () => {
   await using site = await Site.start()
   const brokers = (await deploy(site, 'systemd', { start: ['zookeeper', 'broker'] })).all('broker')
   const log = () => brokers.map(one => one.log.slice(-3_000)).join('\n')

@@ -92,6 +92,6 @@ test('delayed requests cause no anomaly on a Vivarium broker', { skip }, async t
   assert.deepEqual((await run(t, 'ours')).flat(), [])
 })
 
-test('the same run causes anomalies on an Apache Kafka broker', { skip }, async t => {
+test('delayed requests cause anomalies on an Apache Kafka broker', { skip }, async t => {
   assert.notDeepEqual((await run(t, 'apache')).flat(), [])
 })

@@ -55,7 +55,7 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
   })
   after(() => sandbox?.[Symbol.asyncDispose]())
 
-  test('a declared user reaches a declared topic through the node ports, once the user has ACLs', async () => {
+  test('a user declared in the Helm values can access a declared topic through the node ports after getting ACLs', async () => {
     const kcat = `kcat -m 60 -b ${nodeAddress}:30094 -t orders -X security.protocol=SASL_SSL -X ssl.ca.location=ca.crt \
       -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=billing -X sasl.password=${quote(password)}`
     await assert.rejects(sandbox.run(`echo refused | ${kcat} -P`), /authorization failed/)
@@ -66,7 +66,7 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
     assert.equal(await sandbox.run(`${kcat} -C -e | sort`), '0\n1\n2')
   })
 
-  test('brokers take their rack from the node, and the monitor gets the protected logs', async () => {
+  test('brokers take their rack from the Kubernetes node, and the monitor can read the access-protected logs', async () => {
     assert.equal((await tool('kafka-broker-api-versions')).match(/rack: zone-a/g)?.length, 3)
     assert.match(
       await tool('kafka-console-consumer --topic zookeeper-logs --from-beginning --max-messages 1'),

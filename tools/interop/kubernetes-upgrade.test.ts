@@ -37,7 +37,7 @@ const upgrades: Record<string, (sandbox: Sandbox, release: Release) => Promise<u
 
 describe(`a cluster from the manifests of ${commit}`, { skip }, () => {
   for (const [command, upgrade] of Object.entries(upgrades))
-    test(`${command} upgrades the cluster with its data, and fails no write`, async t => {
+    test(`${command} upgrades the cluster without losing data or failing a write`, async t => {
       const earlierImage = await imageArchive(commit)
       await using sandbox = await startKubernetes()
       await loadImage(sandbox, earlierImage)

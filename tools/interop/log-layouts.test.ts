@@ -120,7 +120,7 @@ function analyze(file: string, logPattern?: string) {
 }
 
 for (const [name, { peers, layouts, configure }] of Object.entries(libraries))
-  test(`${name}: every layout raises the same alerts, with and without its pattern as a setting`, {
+  test(`${name}: every log layout raises the same alerts, whether or not its pattern is configured`, {
     skip: without(...peers),
   }, async t => {
     const config = { maxClientCnxns: 4, 'fsync.warningthresholdms': -1 }

@@ -48,7 +48,9 @@ for (const [kind, secure] of [
   ['kubernetes', true],
   ['systemd', false],
 ] as const)
-  test(`${kind}: a log rule pages once, with no edit but the receiver`, { skip }, async () => {
+  test(`${kind}: a log rule sends exactly one notification when only the receiver has been configured`, {
+    skip,
+  }, async () => {
     await using site = await Site.start()
     await using pager = await Pager.start()
     const deployment = await deploy(site, kind, {
@@ -171,7 +173,7 @@ function report(t: TestContext, what: string, latenciesMs: number[]): void {
 for (const kind of ['ours', 'apache'] as const) {
   const options = { skip: skip || (kind === 'apache' && without('apache-3.9')) }
 
-  test(`${kind}: through ${kills} kills, every line is published, in order`, options, async t => {
+  test(`${kind}: every log line is published in order despite ${kills} process kills`, options, async t => {
     await using parts = new AsyncDisposableStack()
     const { deployment, sources, monitors } = await setUp(parts, kind)
     const babbling = setInterval(() => sources.map(({ host }) => babble(host)), 100)
@@ -204,7 +206,7 @@ for (const kind of ['ours', 'apache'] as const) {
   })
 
   test(
-    `${kind}: each line pages once, also without Kafka and with either monitor killed`,
+    `${kind}: each matching log line notifies once, even if Kafka is down or either monitor is killed`,
     options,
     async t => {
       await using parts = new AsyncDisposableStack()

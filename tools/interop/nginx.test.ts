@@ -25,7 +25,7 @@ const blocks = {
 } as const
 
 for (const [name, [path, block]] of Object.entries(blocks))
-  test(`with ${name}, a refusal names publicUrl, and with that pages, links, updates and changes work`, {
+  test(`with ${name}, the error suggests setting publicUrl, and the dashboard works fully once it is set`, {
     skip,
   }, async () => {
     await using cluster = await startCluster()
@@ -83,7 +83,7 @@ for (const [name, [path, block]] of Object.entries(blocks))
   })
 
 for (const file of globSync('packages/cli/test/*.browser.test.ts'))
-  test(`${file} passes through nginx, below a path`, { skip }, async () => {
+  test(`${file} passes when the dashboard is behind nginx under a path prefix`, { skip }, async () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env
     const { exitCode, stdout } = await runProgram(process.execPath, ['--conditions=source', '--test', file], {
       env: { ...env, NGINX_PROGRAM: nginx },

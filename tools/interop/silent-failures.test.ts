@@ -76,7 +76,7 @@ for (const [what, cause] of Object.entries(faults))
     assert.match(brokers.map(({ log }) => log).join(), /Fenced broker \d: it misses heartbeats/)
   })
 
-test('an overloaded machine fences nobody', { skip }, async t => {
+test('no broker is fenced when the machine is overloaded', { skip }, async t => {
   await using site = await Site.start()
   const brokers = (await deploy(site, 'systemd', { start: ['zookeeper', 'broker'] })).all('broker')
   using orders = new Orders()

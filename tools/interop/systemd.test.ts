@@ -103,25 +103,25 @@ describe('the units under systemd', { skip, timeout: 2 * 3_600_000 }, () => {
     }
   })
 
-  test('a unit with a wrong setting fails instead of restarting', async () => {
+  test('a systemd unit with an invalid setting fails instead of restarting in a loop', async () => {
     await machine.write('/etc/vivarium/zoo.cfg', [...zooCfg, 'tickTime=soon'])
     await assert.rejects(machine.run('systemctl start vivarium-zookeeper-server'))
     await assertState('zookeeper-server', 'failed', '78')
   })
 
-  test('a ZooKeeper server is ready when its start or restart returns', async () => {
+  test('a ZooKeeper server is ready by the time systemctl start or restart returns', async () => {
     await machine.write('/etc/vivarium/zoo.cfg', zooCfg)
     await startAndRestart('zookeeper-server', get(8080, '/ready'))
   })
 
-  test('a broker with a disk of its own asks for ReadWritePaths=', async () => {
+  test('a broker whose log directory is on a separate disk tells the operator to set ReadWritePaths=', async () => {
     await machine.run('mount --mkdir -t tmpfs -o size=2G disk /mnt/kafka; chown vivarium /mnt/kafka')
     await assert.rejects(machine.run('systemctl start vivarium-broker'))
     assert.match(await journalOf('broker'), /log.dirs=\/mnt\/kafka\/data .*ReadWritePaths=/)
     await assertState('broker', 'failed', '78')
   })
 
-  test('a broker is ready when its start or restart returns, and serves records', async () => {
+  test('a broker is ready and serves records by the time systemctl start or restart returns', async () => {
     await machine.write('/etc/systemd/system/vivarium-broker.service.d/disk.conf', [
       '[Service]',
       'ReadWritePaths=/mnt/kafka',

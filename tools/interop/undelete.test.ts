@@ -10,7 +10,7 @@ import { fill, megabytes, startSite, vivarium } from './recovery-site.ts'
 
 const keeping = ['vivarium.deleted.topic.retention.ms=86400000']
 
-test(`a deleted topic of ${megabytes} MB is back after all brokers have restarted`, async t => {
+test(`a deleted topic of ${megabytes} MB can be undeleted after all brokers have restarted`, async t => {
   await using site = await startSite([1, 2, 3], 'startOurs', keeping)
   const admin = new Admin(site.cluster)
   await fill(site.cluster, megabytes)
@@ -27,7 +27,7 @@ test(`a deleted topic of ${megabytes} MB is back after all brokers have restarte
   assert.deepEqual(await admin.listConsumerGroupOffsets('g'), offsets)
 })
 
-test('an Apache broker starts beside kept logs, and leaves them alone', {
+test('an Apache broker starts on a directory with the kept logs of deleted topics, and does not touch these logs', {
   skip: without('apache-3.9'),
 }, async () => {
   await using site = await startSite([1], 'startOurs', keeping)

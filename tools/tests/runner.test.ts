@@ -47,7 +47,7 @@ test('a failed test, a file that cannot be loaded and a unit test that ends its 
   assert.deepEqual([code, totals], [1, '1 passed, 3 failed, 0 skipped'])
 })
 
-test('other flags go to Node, and a filter that leaves no test is an error', async () => {
+test('unknown flags are passed to Node, and a filter that matches no test is an error', async () => {
   const some = await npmTest(passing, ['--test-name-pattern', 'tea'])
   assert.deepEqual([some.code, some.totals], [0, '2 passed, 0 failed, 0 skipped'])
   const none = await npmTest(passing, ['--test-name-pattern=beer'])
@@ -62,7 +62,7 @@ test('tests see the user’s time zone, but not the user’s settings for our pr
   assert.match((await npmTest({ 'a.test.ts': shown }, [], env)).output, /^Asia\/Shanghai,,$/m)
 })
 
-test('the tests of installed packages and of interop are left out, also if the clone has brackets in its path', async t => {
+test('installed-package tests and interop tests are excluded, even if the repository’s path contains brackets', async t => {
   await using folder = await temporaryFolder()
   const clone = join(folder.path, '[work]')
   for (const file of ['own.test.ts', 'interop/a.test.ts', 'node_modules/b/b.test.ts']) {

@@ -359,7 +359,7 @@ export class KafkaBroker implements Broker {
     losses.onNoted = () =>
       background(registration.update(), error =>
         log.warn(
-          `Controllers will be told again that records may be missing: ${error.message}`,
+          `Could not update the registration, so it still tells controllers that records may be missing: ${error.message}`,
           onlyIfBug(error),
         ),
       )
