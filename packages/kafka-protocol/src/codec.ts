@@ -107,7 +107,7 @@ interface InlineField {
 function compileRead(fields: Fields, inline: readonly InlineField[]): Codec['read'] {
   const given: Record<string, unknown> = {}
   const values = Object.entries(fields).map(([name, field], at) => {
-    const codec = inline.find(one => one.name === name)?.codec
+    const codec = inline.find(candidate => candidate.name === name)?.codec
     if (codec !== undefined) {
       given[`codec${at}`] = codec
       return `${name}: codec${at}.read(reader)`

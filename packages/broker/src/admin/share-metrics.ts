@@ -77,7 +77,8 @@ function eachPartition(
     name: `kafka_server_sharepartitionmetrics_${name}`,
     kind: 'gauge',
     about,
-    read: ({ broker }) => Array.from(broker.sharing.partitions.all(), one => [labelsOf(one), read(one)]),
+    read: ({ broker }) =>
+      Array.from(broker.sharing.partitions.all(), partition => [labelsOf(partition), read(partition)]),
   }
 }
 

@@ -61,7 +61,7 @@ class MemoryConnection implements Connection {
       this.peer.#receive(Buffer.from(bytes))
     }
     if (onDone !== undefined) queueMicrotask(onDone)
-    this.#awaitsDrain ||= this.pendingBytes >= highWaterBytes
+    if (this.pendingBytes >= highWaterBytes) this.#awaitsDrain = true
     return !this.#awaitsDrain
   }
 

@@ -50,7 +50,7 @@ export function* replicasStopped(
 ): Deciding<void> {
   if (isOutdated(context, run)) return
   const codes = new Map(
-    answer.partitionErrors.map(one => [`${one.topicName} ${one.partitionIndex}`, one.errorCode]),
+    answer.partitionErrors.map(result => [`${result.topicName} ${result.partitionIndex}`, result.errorCode]),
   )
   const removed: ControlledPartition[] = []
   const failed: ControlledPartition[] = []

@@ -38,9 +38,9 @@ export function* loadTopics(
   }
   const named = loaded
     .filter(({ topic }) => topic.topicId === null || topic.topicId === ZERO_UUID)
-    .map(one => {
-      one.topic = { ...one.topic, topicId: context.newTopicId() }
-      return one
+    .map(entry => {
+      entry.topic = { ...entry.topic, topicId: context.newTopicId() }
+      return entry
     })
   yield* write(
     named.map(({ name, topic }) => ({

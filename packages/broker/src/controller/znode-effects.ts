@@ -49,7 +49,7 @@ export class ZnodeEffects {
       const together = group.length > 1 ? await this.#transact(group.flatMap(stepsOf)) : null
       if (Array.isArray(together)) results.push(...together)
       // One failure has rolled back the whole group.
-      else results.push(...(await inWindows(group, one => this.#writeOne(one))))
+      else results.push(...(await inWindows(group, write => this.#writeOne(write))))
     }
     return results
   }
@@ -66,8 +66,8 @@ export class ZnodeEffects {
     return { data: found.data, version, czxid, mzxid }
   }
 
-  async #writeOne(one: Write): Promise<WriteResult> {
-    const outcome = await this.#transact(stepsOf(one))
+  async #writeOne(write: Write): Promise<WriteResult> {
+    const outcome = await this.#transact(stepsOf(write))
     return Array.isArray(outcome) ? outcome[0]! : outcome
   }
 
@@ -94,17 +94,17 @@ export class ZnodeEffects {
   }
 }
 
-function stepsOf(one: Write): readonly SingleWrite[] {
-  return one.op === 'all' ? one.writes : [one]
+function stepsOf(write: Write): readonly SingleWrite[] {
+  return write.op === 'all' ? write.writes : [write]
 }
 
-function operation(one: SingleWrite): Operation {
-  switch (one.op) {
+function operation(write: SingleWrite): Operation {
+  switch (write.op) {
     case 'create':
-      return { op: 'create', path: one.path, data: one.data }
+      return { op: 'create', path: write.path, data: write.data }
     case 'set':
-      return { op: 'setData', path: one.path, data: one.data, version: one.version }
+      return { op: 'setData', path: write.path, data: write.data, version: write.version }
     case 'delete':
-      return { op: 'delete', path: one.path, version: one.version }
+      return { op: 'delete', path: write.path, version: write.version }
   }
 }

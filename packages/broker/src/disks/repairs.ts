@@ -124,7 +124,7 @@ export class Repairs {
   ) {
     const { id, channels, features, metadata, tiered } = this.#broker
     const request = { topic, partition, topicId: log.topicId ?? '', ...range }
-    const hasDoubts =
+    const mayHaveCorruptEpochs =
       log.hasRebuiltEpochs ||
       log.damage.values().some(({ parts }) => parts.some(({ kind }) => kind === 'doubtful'))
     for (const peer of state.replicas) {
@@ -140,7 +140,8 @@ export class Repairs {
       // Normally only in-sync replicas are trusted, because other replicas may have diverged after an unclean
       // election. The exception is when the local leader epochs may be corrupt, since that alone can keep a
       // healthy follower out of the ISR.
-      const isTrusted = hasDoubts || metadata.partition(topic, partition)?.isr.includes(peer) === true
+      const isTrusted =
+        mayHaveCorruptEpochs || metadata.partition(topic, partition)?.isr.includes(peer) === true
       const committedEnd = Math.min(
         copy.highWatermark,
         state.leader === id ? log.logEndOffset : log.highWatermark,

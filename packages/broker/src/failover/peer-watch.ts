@@ -163,7 +163,7 @@ export class PeerWatch {
     this.#connection = connection
     failovers.delete(this.peer.id)
     if (this.#lastOutcome === 'unreachable')
-      for (const one of new Set([channels, controlChannels])) one.redial(this.peer.id)
+      for (const pool of new Set([channels, controlChannels])) pool.redial(this.peer.id)
     this.#lastOutcome = null
     this.#unanswered = null
     connection.onData = () => {
@@ -185,7 +185,7 @@ export class PeerWatch {
   /** Takes this observer's next step. Resolves to whether a decision is pending. */
   async #report(symptom: Symptom): Promise<boolean> {
     try {
-      const isUrgent = await this.#testify(symptom)
+      const isUrgent = await this.#advanceSuspicion(symptom)
       this.#hasWarned = false
       return isUrgent
     } catch (error) {
@@ -199,7 +199,7 @@ export class PeerWatch {
     }
   }
 
-  async #testify(symptom: Symptom): Promise<boolean> {
+  async #advanceSuspicion(symptom: Symptom): Promise<boolean> {
     const { id: observer, zookeeper, clock, controller } = this.#broker
     const { id, epoch: brokerEpoch } = this.peer
     // The ZooKeeper leader may have failed together with the peer. By the time the ensemble is back, this

@@ -302,7 +302,7 @@ export class Group {
 
   #assign(assignments: readonly { memberId: string; assignment: Buffer }[], nowMs: number): void {
     for (const member of this.members) {
-      const given = assignments.find(one => one.memberId === member.id)
+      const given = assignments.find(entry => entry.memberId === member.id)
       member.assignment = given === undefined ? nothing : Buffer.from(given.assignment)
     }
     const { generation } = this

@@ -57,7 +57,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   context.waitedMs = 0
   for (;;) {
     const catchUpBytes = await readAll(fetched, limitOf(broker, request, reader), session, memory)
-    const remoteWaitMs = fetched.some(one => one.awaitsRemote)
+    const remoteWaitMs = fetched.some(entry => entry.awaitsRemote)
       ? broker.settings.values['remote.fetch.max.wait.ms']
       : 0
     const readMs = clock.monotonicMs()
@@ -69,21 +69,21 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
     memory.finish()?.release()
     await somethingMoved(fetched, session, { clock, leftMs, onExpected })
     context.waitedMs += clock.monotonicMs() - readMs
-    for (const one of fetched) one.recheck()
+    for (const entry of fetched) entry.recheck()
     if (session === null) continue
     const known = new Set(fetched.map(({ from }) => from))
     for (const from of session.awake)
       if (!known.has(from)) fetched.push(new FetchedPartition(broker, reader, from))
   }
-  for (const one of fetched) {
-    if (reader.wantsCommittedOnly) await one.findAborted()
-    if (reader.needsConversion) await one.downConvert(apiVersion)
-    one.count()
+  for (const entry of fetched) {
+    if (reader.wantsCommittedOnly) await entry.findAborted()
+    if (reader.needsConversion) await entry.downConvert(apiVersion)
+    entry.count()
   }
   const response = respond(verdict, fetched, reader.usesIds)
-  for (const one of fetched)
-    if (session !== null && one.partition !== null && one.isRead)
-      session.rest(one.from, one.partition, reader)
+  for (const entry of fetched)
+    if (session !== null && entry.partition !== null && entry.isRead)
+      session.rest(entry.from, entry.partition, reader)
   return response
 })
 
@@ -130,16 +130,16 @@ async function readAll(
   const budgetBytes = Math.min(limitBytes, memory.fairBytes)
   let leftBytes = budgetBytes
   let catchUpBytes = 0
-  for (const one of fetched) {
-    const { isCatchingUp } = one
+  for (const entry of fetched) {
+    const { isCatchingUp } = entry
     // A partition that is skipped here does not starve, because the fetch session serves it first in the next
     // fetch.
     const isLeftOut = isCatchingUp && session !== null && catchUpBytes >= session.catchUp.bytes
     // A batch larger than the limits is sent if it is the only one. Otherwise its reader would be stuck (KIP-74).
-    const reading = one.read(isLeftOut ? 0 : leftBytes, leftBytes === budgetBytes, memory)
+    const reading = entry.read(isLeftOut ? 0 : leftBytes, leftBytes === budgetBytes, memory)
     if (reading !== undefined) await reading
-    leftBytes -= one.sizeBytes
-    if (isCatchingUp) catchUpBytes += one.sizeBytes
+    leftBytes -= entry.sizeBytes
+    if (isCatchingUp) catchUpBytes += entry.sizeBytes
   }
   return catchUpBytes
 }
@@ -151,9 +151,9 @@ function mustWait(
 ): boolean {
   if (fetched.length === 0 && (session?.size ?? 0) === 0) return false
   let sizeBytes = 0
-  for (const one of fetched) {
-    if (one.isSettled || one.owesHighWatermark) return false
-    sizeBytes += one.sizeBytes
+  for (const entry of fetched) {
+    if (entry.isSettled || entry.owesHighWatermark) return false
+    sizeBytes += entry.sizeBytes
   }
   return sizeBytes < minBytes
 }
@@ -185,10 +185,10 @@ function somethingMoved(
       // A partition may have changed while the others were read.
       if (session.awakeCount > fetched.length) return settle()
     }
-    for (const one of fetched) {
+    for (const entry of fetched) {
       // Records may have arrived while the other partitions were read.
-      if (one.hasMoved) return settle()
-      if (one.partition !== null) ends.push(one.partition.onChange(() => one.hasMoved && settle()))
+      if (entry.hasMoved) return settle()
+      if (entry.partition !== null) ends.push(entry.partition.onChange(() => entry.hasMoved && settle()))
     }
   })
 }
@@ -205,16 +205,16 @@ function respond(
   usesIds: boolean,
 ): { sessionId: number; responses: TopicResponse[] } {
   const topics = new Map<string, TopicResponse>()
-  for (const one of fetched) {
-    const { from } = one
-    const response = one.response()
+  for (const entry of fetched) {
+    const { from } = entry
+    const response = entry.response()
     const { highWatermark, logStartOffset } = response
     const isChanged = highWatermark !== from.lastHighWatermark || logStartOffset !== from.lastLogStartOffset
     // An incremental response lists only partitions that have changed.
-    if (verdict.kind === 'incremental' && one.sizeBytes === 0 && !one.isSettled && !isChanged) continue
+    if (verdict.kind === 'incremental' && entry.sizeBytes === 0 && !entry.isSettled && !isChanged) continue
     // A follower that is told to truncate ignores the high watermark in that response. Record -1, so that the
     // next response sends the high watermark again.
-    from.lastHighWatermark = one.isSettled ? -1 : highWatermark
+    from.lastHighWatermark = entry.isSettled ? -1 : highWatermark
     from.lastLogStartOffset = logStartOffset
     const key = usesIds ? from.topicId : from.topic
     const topic = topics.get(key) ?? { topic: from.topic, topicId: from.topicId, partitions: [] }

@@ -22,11 +22,12 @@ export default handler(deleteTopics, [0, 6], async (request, context, broker) =>
   // Apache Kafka rejects the whole request in this case.
   const isAmbiguous = asked.some(({ name, topicId }) => name !== null && topicId !== ZERO_UUID)
   const responses = await Promise.all(
-    asked.map(async one => {
-      const name = one.name ?? broker.metadata.topicName(one.topicId)
+    asked.map(async requested => {
+      const name = requested.name ?? broker.metadata.topicName(requested.topicId)
       const answer = (code: number, errorMessage: string | null = null) => ({
         name: code === errorCode.UNKNOWN_TOPIC_ID ? null : name,
-        topicId: name === null ? one.topicId : (broker.metadata.topic(name)?.topicId ?? one.topicId),
+        topicId:
+          name === null ? requested.topicId : (broker.metadata.topic(name)?.topicId ?? requested.topicId),
         errorCode: code,
         errorMessage,
       })
@@ -39,16 +40,16 @@ export default handler(deleteTopics, [0, 6], async (request, context, broker) =>
       }
       if (isAmbiguous)
         return {
-          name: one.name,
-          topicId: one.topicId,
+          name: requested.name,
+          topicId: requested.topicId,
           errorCode: errorCode.INVALID_REQUEST,
           errorMessage: 'You may not specify both topic name and topic id.',
         }
       if (name === null) return answer(errorCode.UNKNOWN_TOPIC_ID)
       if (!client.may('Delete', 'Topic', name)) {
         // Return the name of a topic that was given by id only to clients that may see it.
-        const isShown = one.name !== null || client.sees('Describe', 'Topic', name)
-        const { topicId } = one
+        const isShown = requested.name !== null || client.sees('Describe', 'Topic', name)
+        const { topicId } = requested
         return {
           name: isShown ? name : null,
           topicId,

@@ -21,7 +21,7 @@ const service = handler(traceProducers, [0, 0], ({ producerIds }, _context, { tr
   all.sort((a, b) => b.producerEpoch - a.producerEpoch)
   // Return two partitions per producer, because one of them may be the partition with the open transaction,
   // which the asking leader ignores.
-  const commits = [...Map.groupBy(all, one => one.producerId).values()].flatMap(own => own.slice(0, 2))
+  const commits = [...Map.groupBy(all, commit => commit.producerId).values()].flatMap(own => own.slice(0, 2))
   return { ...transactions.trace(wanted), commits }
 })
 

@@ -22,7 +22,7 @@ export default handler(deleteAcls, [0, 3], async (request, _context, { security:
     }
     const found = [...matchingAcls(authorizer.all(), filter)]
     for (const { pattern, entry } of found)
-      await authorizer.change(pattern, entries => entries.filter(one => !isSameEntry(one, entry)))
+      await authorizer.change(pattern, entries => entries.filter(existing => !isSameEntry(existing, entry)))
     const fine = { errorCode: errorCode.NONE as number, errorMessage: null }
     filterResults.push({ ...fine, matchingAcls: found.map(acl => ({ ...acl, ...fine })) })
   }

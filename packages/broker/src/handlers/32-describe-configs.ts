@@ -48,7 +48,10 @@ const configType: Record<ConfigKey<unknown>['type'], number> = {
  *  v3   adds type and documentation (KIP-569)
  */
 export default handler(describeConfigs, [0, 4], async (request, { apiVersion }, broker) => {
-  const resources = withFewRepeats(request.resources, one => `${one.resourceType} ${one.resourceName}`)
+  const resources = withFewRepeats(
+    request.resources,
+    resource => `${resource.resourceType} ${resource.resourceName}`,
+  )
   if (resources.some(({ resourceType: type }) => type !== resourceType.topic)) await broker.configs.catchUp()
   // A topic's configuration is loaded together with its replicas, so it is missing on brokers that have none.
   for (const { resourceType: type, resourceName } of resources.slice(0, maxResources)) {
@@ -71,7 +74,7 @@ export default handler(describeConfigs, [0, 4], async (request, { apiVersion }, 
           isSensitive,
           ...(apiVersion === 0 ? { isDefault: source === configSource.default } : { configSource: source }),
           ...(apiVersion >= 1 && request.includeSynonyms
-            ? { synonyms: synonyms.map(one => (isSensitive ? { ...one, value: null } : one)) }
+            ? { synonyms: synonyms.map(synonym => (isSensitive ? { ...synonym, value: null } : synonym)) }
             : {}),
           ...(apiVersion >= 3
             ? {

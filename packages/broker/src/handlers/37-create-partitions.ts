@@ -75,7 +75,9 @@ async function grow(
   if (found === null || broker.controller.isDeleting(name)) return unknown
   const topic = readTopic(name, found.data)
   const present = topic.partitions.size
-  const moving = [...topic.partitions.values()].some(one => one.adding.length + one.removing.length > 0)
+  const moving = [...topic.partitions.values()].some(
+    assignment => assignment.adding.length + assignment.removing.length > 0,
+  )
   if (moving) {
     return {
       code: errorCode.REASSIGNMENT_IN_PROGRESS,

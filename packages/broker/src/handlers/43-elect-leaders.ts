@@ -33,8 +33,11 @@ export default handler(electLeaders, [0, 2], async (request, { apiVersion }, bro
   // Apache Kafka leaves the top-level error empty; only KRaft controllers use it.
   const outcomes =
     (await broker.controller.electLeaders(asked, isUnclean)) ??
-    (asked ?? allPartitions(broker.metadata)).map(one => ({ ...one, errorCode: errorCode.NOT_CONTROLLER }))
-  const elected = outcomes.filter(one => one.errorCode === errorCode.NONE)
+    (asked ?? allPartitions(broker.metadata)).map(partition => ({
+      ...partition,
+      errorCode: errorCode.NOT_CONTROLLER,
+    }))
+  const elected = outcomes.filter(outcome => outcome.errorCode === errorCode.NONE)
   const isVisible = () =>
     elected.every(({ topic, index }) => {
       const partition = broker.metadata.partition(topic, index)

@@ -30,7 +30,7 @@ const operation = { set: 0, delete: 1, append: 2, subtract: 3 } as const
  */
 export default handler(incrementalAlterConfigs, [0, 1], async (request, _context, broker) => {
   const responses = []
-  const keyOf = (one: Resource) => `${one.resourceType} ${one.resourceName}`
+  const keyOf = (resource: Resource) => `${resource.resourceType} ${resource.resourceName}`
   const duplicates = duplicatesIn(request.resources.map(keyOf))
   for (const resource of request.resources) {
     const { resourceType: type, resourceName } = resource
@@ -58,7 +58,7 @@ async function alter(
       code: errorCode.INVALID_REQUEST,
       message: `Error due to duplicate config keys : ${twice.join(',')}`,
     }
-  const empty = configs.find(one => one.value === null && one.configOperation !== operation.delete)
+  const empty = configs.find(config => config.value === null && config.configOperation !== operation.delete)
   if (empty !== undefined)
     return { code: errorCode.INVALID_REQUEST, message: `Null value not supported for : ${empty.name}` }
   if (type === resourceType.brokerLogger)

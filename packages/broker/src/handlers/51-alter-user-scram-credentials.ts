@@ -85,7 +85,7 @@ const unknownMechanism: Refusal = {
 }
 
 function nameOf(id: number) {
-  return scramMechanisms.find(one => one.id === id)?.name ?? null
+  return scramMechanisms.find(mechanism => mechanism.id === id)?.name ?? null
 }
 
 function iterationsProblem(iterations: number): Refusal | null {

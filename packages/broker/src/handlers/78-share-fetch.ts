@@ -165,7 +165,7 @@ const noRecords = Buffer.alloc(0)
 
 function combined(fetched: readonly Fetched[], acknowledged: readonly Acknowledged[]) {
   const keyOf = ({ topicId, partition }: SharePartitionId) => `${topicId} ${partition}`
-  const outcomes = new Map(acknowledged.map(one => [keyOf(one.id), one]))
+  const outcomes = new Map(acknowledged.map(outcome => [keyOf(outcome.id), outcome]))
   const answered = new Set(fetched.map(({ id }) => keyOf(id)))
   const rest = acknowledged
     .filter(({ id }) => !answered.has(keyOf(id)))

@@ -86,7 +86,7 @@ export class BrokerRegistration {
   readonly #onTaken: () => void
   readonly #isUnreached: () => boolean
   /** Whether the registration znode, as last written, has the `isUnreached` flag set. */
-  #saysUnreached = false
+  #isMarkedUnreached = false
   #isStopping = false
   /** The reasons why the running broker is not registered in ZooKeeper. Empty while it is registered. */
   problems: readonly string[] = []
@@ -163,7 +163,7 @@ export class BrokerRegistration {
    * @internal
    */
   announceReached(): void {
-    if (!this.#saysUnreached) return
+    if (!this.#isMarkedUnreached) return
     background(this.update(), error =>
       this.#log.info(
         `The controller was not told that this broker is reachable: ${error.message}`,
@@ -190,7 +190,7 @@ export class BrokerRegistration {
 
   #data(): string {
     const { clock, settings } = this.#broker
-    this.#saysUnreached = this.#isUnreached()
+    this.#isMarkedUnreached = this.#isUnreached()
     return writeBroker(
       {
         endpoints: this.#endpoints(),
@@ -198,7 +198,7 @@ export class BrokerRegistration {
         features: featuresOf(settings),
         mayLackRecords: this.#mayLackRecords(),
         isStopping: this.#isStopping,
-        isUnreached: this.#saysUnreached,
+        isUnreached: this.#isMarkedUnreached,
       },
       clock.wallMs(),
     )

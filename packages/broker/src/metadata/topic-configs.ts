@@ -37,8 +37,8 @@ function topicKey(
 ): TopicKey {
   return {
     key,
-    synonyms: synonyms.map(one =>
-      typeof one === 'string' ? { key: one, scale: 1 } : { key: one[0], scale: one[1] },
+    synonyms: synonyms.map(synonym =>
+      typeof synonym === 'string' ? { key: synonym, scale: 1 } : { key: synonym[0], scale: synonym[1] },
     ),
   }
 }
@@ -116,13 +116,13 @@ export function topicSetting(
   const text = own.get(name)
   if (text !== undefined) synonyms.push({ name, value: text, source: configSource.topic })
   // Only the default of the last synonym applies.
-  for (const one of ofBroker) synonyms.push(...brokerSynonyms(settings, one.key).slice(0, -1))
+  for (const synonym of ofBroker) synonyms.push(...brokerSynonyms(settings, synonym.key).slice(0, -1))
   const last = ofBroker.at(-1)?.key
   const fallback =
     (last === undefined ? null : (brokerKeys[last] as ConfigKey<unknown>).default) ?? key.default
   synonyms.push({ name: last ?? name, value: configText(fallback), source: configSource.default })
   const { name: from, value, source } = synonyms[0]!
-  const scale = ofBroker.find(one => one.key === from)?.scale ?? 1
+  const scale = ofBroker.find(synonym => synonym.key === from)?.scale ?? 1
   return { value: value === null ? null : scaled(value, scale), source, synonyms }
 }
 

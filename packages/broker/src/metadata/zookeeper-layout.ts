@@ -120,7 +120,7 @@ export function integer(path: string, json: Json, key: string, fallback?: number
 }
 
 function isIntegers(value: unknown): value is number[] {
-  return Array.isArray(value) && value.every(one => Number.isSafeInteger(one))
+  return Array.isArray(value) && value.every(item => Number.isSafeInteger(item))
 }
 
 export function integers(path: string, json: Json, key: string): number[] {
@@ -287,13 +287,17 @@ export function writeTopic(topic: TopicZnode): string {
   const entries = [...topic.partitions]
   const pick = (list: (assignment: PartitionAssignment) => readonly number[]) =>
     Object.fromEntries(
-      entries.filter(([, one]) => list(one).length > 0).map(([index, one]) => [String(index), list(one)]),
+      entries
+        .filter(([, assignment]) => list(assignment).length > 0)
+        .map(([index, assignment]) => [String(index), list(assignment)]),
     )
   return JSON.stringify({
-    partitions: Object.fromEntries(entries.map(([index, one]) => [String(index), one.replicas])),
+    partitions: Object.fromEntries(
+      entries.map(([index, assignment]) => [String(index), assignment.replicas]),
+    ),
     ...(topic.topicId === null ? {} : { topic_id: topic.topicId }),
-    adding_replicas: pick(one => one.adding),
-    removing_replicas: pick(one => one.removing),
+    adding_replicas: pick(assignment => assignment.adding),
+    removing_replicas: pick(assignment => assignment.removing),
     version: 3,
   })
 }
@@ -424,11 +428,11 @@ export function readFeature(data: Buffer | null): { version: number; status: num
 export function readPartitionList(path: string, data: Buffer | null): TopicPartition[] {
   const { partitions } = parseObject(path, data)
   if (!Array.isArray(partitions)) throw new ZnodeError(path, 'has no list in partitions')
-  return partitions.map(one => {
-    if (!isObject(one) || typeof one.topic !== 'string' || !Number.isSafeInteger(one.partition)) {
+  return partitions.map(entry => {
+    if (!isObject(entry) || typeof entry.topic !== 'string' || !Number.isSafeInteger(entry.partition)) {
       throw new ZnodeError(path, 'has an invalid entry in partitions')
     }
-    return { topic: one.topic, partition: one.partition as number }
+    return { topic: entry.topic, partition: entry.partition as number }
   })
 }
 
@@ -438,11 +442,11 @@ export function readReassignment(data: Buffer | null): (TopicPartition & { repli
     const { partitions } = parseObject(paths.reassignPartitions, data)
     if (!Array.isArray(partitions)) return []
     return partitions.filter(
-      one =>
-        isObject(one) &&
-        typeof one.topic === 'string' &&
-        Number.isSafeInteger(one.partition) &&
-        isIntegers(one.replicas),
+      entry =>
+        isObject(entry) &&
+        typeof entry.topic === 'string' &&
+        Number.isSafeInteger(entry.partition) &&
+        isIntegers(entry.replicas),
     )
   } catch (error) {
     if (error instanceof ZnodeError) return []

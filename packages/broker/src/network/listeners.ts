@@ -142,7 +142,8 @@ export class Listeners {
   #closeIdlest(exceptListener: string): void {
     const clients = [...this.#connections].filter(({ listenerName }) => listenerName !== exceptListener)
     const idlest = clients.reduce<RequestConnection | null>(
-      (found, one) => (found !== null && found.lastActiveMs <= one.lastActiveMs ? found : one),
+      (found, connection) =>
+        found !== null && found.lastActiveMs <= connection.lastActiveMs ? found : connection,
       null,
     )
     idlest?.close('the broker has reached max.connections, and another broker needs a connection')

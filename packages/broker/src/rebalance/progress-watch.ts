@@ -9,7 +9,7 @@ const maxStallMs = 30_000
 export class ProgressWatch {
   #progressMs: number
   /** The ongoing moves by `partitionKey`, each with the fewest bytes that it has ever had left to copy. */
-  #closest = new Map<string, Move>()
+  #leastRemaining = new Map<string, Move>()
 
   constructor(nowMs: number) {
     this.#progressMs = nowMs
@@ -21,12 +21,12 @@ export class ProgressWatch {
 
   /** Takes the ongoing moves with the bytes that they have left. A move has made progress if it is closer than ever, or has ended. */
   observe(ongoing: readonly Move[], nowMs: number): void {
-    const before = this.#closest
-    this.#closest = new Map(ongoing.map(move => [partitionKey(move), move]))
+    const before = this.#leastRemaining
+    this.#leastRemaining = new Map(ongoing.map(move => [partitionKey(move), move]))
     for (const [key, earlier] of before) {
-      const move = this.#closest.get(key)
+      const move = this.#leastRemaining.get(key)
       if (move === undefined || move.bytes < earlier.bytes) this.noteProgress(nowMs)
-      else this.#closest.set(key, { ...move, bytes: earlier.bytes })
+      else this.#leastRemaining.set(key, { ...move, bytes: earlier.bytes })
     }
   }
 
@@ -34,7 +34,7 @@ export class ProgressWatch {
   problem(nowMs: number, throttle: number): string {
     if (nowMs - this.#progressMs < maxStallMs) return ''
     const duration = `${maxStallMs / 1_000} s`
-    const move = this.#closest.values().find(move => addedBrokers(move).length > 0)
+    const move = this.#leastRemaining.values().find(move => addedBrokers(move).length > 0)
     if (move === undefined)
       return `The controller has not been able to reassign a partition for ${duration}. Fix: check its connection to ZooKeeper with vivarium doctor`
     return `The new replica of ${partitionName(move)} on broker ${addedBrokers(move).join(', ')} has not come closer to its leader for ${duration}. Fix: if producers write more than the throttle of ${formatSize(throttle)}/s, run the command again with a higher --throttle; otherwise see /health of that broker`

@@ -116,7 +116,7 @@ export class ControlRequests {
       return {
         errorCode: errorCode.NONE,
         topics: answers,
-        partitionErrors: answers.flatMap(one => one.partitionErrors),
+        partitionErrors: answers.flatMap(answer => answer.partitionErrors),
       }
     })
   }

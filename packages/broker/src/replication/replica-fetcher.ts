@@ -206,11 +206,11 @@ export class ReplicaFetcher {
         topics: byTopicId(
           planned.named,
           ({ partition }) => partition,
-          one => this.#positionOf(one),
+          followed => this.#positionOf(followed),
         ),
         forgottenTopicsData: byTopicId(
           planned.forgotten,
-          one => one,
+          partition => partition,
           ({ partition }) => partition,
         ),
       },
@@ -255,16 +255,16 @@ export class ReplicaFetcher {
     const uses: Promise<void>[] = []
     for (const { topic, topicId, partitions } of response.responses) {
       for (const fetched of partitions) {
-        const one = this.#plan.find(topicId === ZERO_UUID ? topic : topicId, fetched.partitionIndex)
-        if (one === null) {
+        const followed = this.#plan.find(topicId === ZERO_UUID ? topic : topicId, fetched.partitionIndex)
+        if (followed === null) {
           // The leader's session still holds a partition that is not followed any more.
           this.#plan.restartSession()
-        } else if (isAwaited(one) && this.#take(one, fetched)) {
-          writes.push(this.#write(one, fetched))
+        } else if (isAwaited(followed) && this.#take(followed, fetched)) {
+          writes.push(this.#write(followed, fetched))
         }
         // Also after an error: the batches before a corrupt one have been appended.
-        if (one !== null && fetched.records !== null && fetched.records.length > 0)
-          uses.push(one.partition.log.written())
+        if (followed !== null && fetched.records !== null && fetched.records.length > 0)
+          uses.push(followed.partition.log.written())
       }
     }
     void Promise.all(uses).then(
@@ -285,30 +285,30 @@ export class ReplicaFetcher {
   }
 
   /** Appends the fetched records. Returns true if some are still being written. */
-  #take(one: FollowedPartition, fetched: Fetched): boolean {
-    const { partition } = one
+  #take(followed: FollowedPartition, fetched: Fetched): boolean {
+    const { partition } = followed
     const { log } = partition
     switch (fetched.errorCode) {
       case errorCode.NONE:
         break
       case errorCode.OFFSET_OUT_OF_RANGE:
-        this.#plan.suspend(one)
-        background(this.#findRange(one), error => this.#delay(one, error))
+        this.#plan.suspend(followed)
+        background(this.#findRange(followed), error => this.#delay(followed, error))
         return false
       case errorCode.OFFSET_MOVED_TO_TIERED_STORAGE:
-        this.#plan.suspend(one)
-        background(this.#startAfterRemotePart(one), error => this.#delay(one, error))
+        this.#plan.suspend(followed)
+        background(this.#startAfterRemotePart(followed), error => this.#delay(followed, error))
         return false
       case errorCode.FENCED_LEADER_EPOCH:
-        this.#plan.fail(one)
+        this.#plan.fail(followed)
         return false
       default:
-        this.#delay(one, null)
+        this.#delay(followed, null)
         return false
     }
     const { divergingEpoch, records, highWatermark, logStartOffset } = fetched
     if (divergingEpoch.epoch >= 0) {
-      this.#cut(one, () => log.truncateDiverging(truncationOffset(log, divergingEpoch)))
+      this.#cut(followed, () => log.truncateDiverging(truncationOffset(log, divergingEpoch)))
       return false
     }
     try {
@@ -317,7 +317,7 @@ export class ReplicaFetcher {
         if (hasNewGaps(partition, records, highWatermark)) {
           // The checkpoint must be written first, so these records are fetched again. The high watermark
           // covers all further gaps, too.
-          this.#cut(one, () => log.expiredTombstones.raiseTo(highWatermark))
+          this.#cut(followed, () => log.expiredTombstones.raiseTo(highWatermark))
           return false
         }
         log.appendAsFollower(plausibleBatches(partition, records))
@@ -329,12 +329,12 @@ export class ReplicaFetcher {
     } catch (error) {
       if (!(error instanceof LogError || error instanceof CorruptBatchError)) throw error
       // The batches before the bad one are appended. The leader may send a good copy next time.
-      this.#delay(one, error)
+      this.#delay(followed, error)
       return false
     }
     partition.followHighWatermark(highWatermark)
-    const hasChanged = log.logEndOffset !== one.fetchOffset || logStartOffset > one.startOffset
-    if (partition.lacksSpace && !hasChanged) this.#delay(one, null)
+    const hasChanged = log.logEndOffset !== followed.fetchOffset || logStartOffset > followed.startOffset
+    if (partition.lacksSpace && !hasChanged) this.#delay(followed, null)
     return hasChanged
   }
 
@@ -345,19 +345,19 @@ export class ReplicaFetcher {
   }
 
   /** A request for the next offset tells the leader that this broker has all earlier records. So write them first. */
-  async #write(one: FollowedPartition, leader: LeaderOffsets): Promise<void> {
-    const { log } = one.partition
-    this.#plan.suspend(one)
+  async #write(followed: FollowedPartition, leader: LeaderOffsets): Promise<void> {
+    const { log } = followed.partition
+    this.#plan.suspend(followed)
     try {
       const hasStartMoved = Math.max(leader.logStartOffset, log.logStartOffset) > log.storedStartOffset
-      if (hasStartMoved && leader.logStartOffset <= log.logEndOffset) await this.#raiseStart(one, leader)
+      if (hasStartMoved && leader.logStartOffset <= log.logEndOffset) await this.#raiseStart(followed, leader)
       await log.written()
-      this.#plan.moveToEnd(one)
-      this.#resumeAtRate(one)
+      this.#plan.moveToEnd(followed)
+      this.#resumeAtRate(followed)
     } catch (error) {
       // The log has already reported a failure of its disk.
       if (isBug(error)) this.#log.error(`${this.#name} stopped following ${log.name}`, error)
-      this.#plan.fail(one)
+      this.#plan.fail(followed)
     }
   }
 
@@ -365,62 +365,67 @@ export class ReplicaFetcher {
    * Deletes what the leader has deleted. A replica that lags stores that before it can join the ISR. One that is in sync does not wait
    * for a slow checkpoint, because producers with `acks=all` would wait, too, whenever retention has run.
    */
-  async #raiseStart(one: FollowedPartition, { logStartOffset, highWatermark }: LeaderOffsets): Promise<void> {
-    const isNew = logStartOffset > one.partition.log.logStartOffset
-    const stored = one.partition.log.deleteRecordsBefore(logStartOffset)
-    if (one.fetchOffset < highWatermark) return stored
+  async #raiseStart(
+    followed: FollowedPartition,
+    { logStartOffset, highWatermark }: LeaderOffsets,
+  ): Promise<void> {
+    const isNew = logStartOffset > followed.partition.log.logStartOffset
+    const stored = followed.partition.log.deleteRecordsBefore(logStartOffset)
+    if (followed.fetchOffset < highWatermark) return stored
     // The log reports a failure of its disk.
-    const reported = stored.then(() => this.#plan.noteChange(one)).catch(() => this.#plan.fail(one))
+    const reported = stored.then(() => this.#plan.noteChange(followed)).catch(() => this.#plan.fail(followed))
     if (isNew) await this.#waitBriefly(reported)
   }
 
   /** Asks for more when the throttle allows it. */
-  #resumeAtRate(one: FollowedPartition): void {
+  #resumeAtRate(followed: FollowedPartition): void {
     const { throttle, broker, clock } = this.#options
-    const waitMs = throttle.waitMs(one.partition, broker.id)
-    if (waitMs === 0) return this.#resume(one)
+    const waitMs = throttle.waitMs(followed.partition, broker.id)
+    if (waitMs === 0) return this.#resume(followed)
     clock.after(waitMs, () => {
-      if (!this.#isStopped && this.#plan.isFollowed(one)) this.#resumeAtRate(one)
+      if (!this.#isStopped && this.#plan.isFollowed(followed)) this.#resumeAtRate(followed)
     })
   }
 
-  #resume(one: FollowedPartition): void {
-    this.#plan.resume(one)
+  #resume(followed: FollowedPartition): void {
+    this.#plan.resume(followed)
     this.#wake?.()
   }
 
-  #delay(one: FollowedPartition, error: Error | null): void {
+  #delay(followed: FollowedPartition, error: Error | null): void {
     const { clock, backoffMs } = this.#options
     if (error !== null)
-      this.#log.error(`${this.#name} ${one.partition.log.name}: ${error.message}`, onlyIfBug(error))
+      this.#log.error(`${this.#name} ${followed.partition.log.name}: ${error.message}`, onlyIfBug(error))
     const delayMs =
-      error === null ? backoff({ initialMs: initialBackoffMs, maxMs: backoffMs }, one.retries++) : backoffMs
-    this.#plan.delay(one, clock.monotonicMs() + delayMs)
+      error === null
+        ? backoff({ initialMs: initialBackoffMs, maxMs: backoffMs }, followed.retries++)
+        : backoffMs
+    this.#plan.delay(followed, clock.monotonicMs() + delayMs)
     this.#wake?.()
   }
 
   // ---- truncation -------------------------------------------------------------------------------------------------------------
 
   /** Truncates a log. The partition gets no new role until that is complete. */
-  #cut(one: FollowedPartition, task: () => Promise<void>): void {
-    const { partition } = one
-    this.#plan.suspend(one)
+  #cut(followed: FollowedPartition, task: () => Promise<void>): void {
+    const { partition } = followed
+    this.#plan.suspend(followed)
     const done = task().then(
-      () => this.#resume(one),
-      error => this.#delay(one, error),
+      () => this.#resume(followed),
+      error => this.#delay(followed, error),
     )
     this.#cuts.set(partition, done)
     void done.then(() => this.#cuts.delete(partition))
   }
 
   /** Handles a leader whose log ends before this one, or begins after it. */
-  async #findRange(one: FollowedPartition): Promise<void> {
-    const { partition } = one
+  async #findRange(followed: FollowedPartition): Promise<void> {
+    const { partition } = followed
     const { log } = partition
-    const latest = await this.#leaderOffset(one, latestOffset)
-    const earliest = await this.#leaderOffset(one, earliestOffset)
-    if (!this.#plan.isFollowed(one)) return
-    this.#cut(one, async () => {
+    const latest = await this.#leaderOffset(followed, latestOffset)
+    const earliest = await this.#leaderOffset(followed, earliestOffset)
+    if (!this.#plan.isFollowed(followed)) return
+    this.#cut(followed, async () => {
       if (latest < log.logEndOffset) {
         await log.truncateTo(latest)
       } else if (earliest > log.logEndOffset) {
@@ -433,17 +438,17 @@ export class ReplicaFetcher {
   }
 
   /** Handles a leader that has the next records only in remote storage. This replica skips them, too. */
-  async #startAfterRemotePart(one: FollowedPartition): Promise<void> {
-    const { partition } = one
-    const localStartOffset = await this.#leaderOffset(one, earliestLocalOffset)
-    const startOffset = await this.#leaderOffset(one, earliestOffset)
+  async #startAfterRemotePart(followed: FollowedPartition): Promise<void> {
+    const { partition } = followed
+    const localStartOffset = await this.#leaderOffset(followed, earliestLocalOffset)
+    const startOffset = await this.#leaderOffset(followed, earliestOffset)
     const { findRemotePart } = this.#options
     const { endOffset, ...remote } = await findRemotePart(partition, {
       leader: this.#leader,
       localStartOffset,
     })
-    if (!this.#plan.isFollowed(one)) return
-    this.#cut(one, async () => {
+    if (!this.#plan.isFollowed(followed)) return
+    this.#cut(followed, async () => {
       await partition.log.truncateFullyAndStartAt(endOffset, { startOffset, ...remote })
       partition.followHighWatermark(endOffset)
     })

@@ -85,7 +85,7 @@ export class ReplicationThrottle {
     if (listed === undefined) return false
     return listed
       .split(',')
-      .map(one => one.trim())
-      .some(one => one === '*' || one === `${partition}:${id}`)
+      .map(entry => entry.trim())
+      .some(entry => entry === '*' || entry === `${partition}:${id}`)
   }
 }

@@ -62,9 +62,9 @@ function isTrusted({ certificates }: TlsIdentity, trusted: TlsIdentity['trusted'
   const chain = certificates.map(pem => new X509Certificate(pem))
   for (let last = chain.shift(); last !== undefined; ) {
     const current = last
-    const isKnown = (one: X509Certificate) => one.fingerprint256 === current.fingerprint256
-    if (authorities.some(one => isKnown(one) || hasSigned(one, current))) return true
-    const signer = chain.findIndex(one => hasSigned(one, current))
+    const isKnown = (certificate: X509Certificate) => certificate.fingerprint256 === current.fingerprint256
+    if (authorities.some(authority => isKnown(authority) || hasSigned(authority, current))) return true
+    const signer = chain.findIndex(certificate => hasSigned(certificate, current))
     last = signer < 0 ? undefined : chain.splice(signer, 1)[0]
   }
   return false

@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 /** Reads `max.connections.per.ip.overrides`, such as `10.0.0.1:200,::1:50`. Errors continue the sentence "key=value …". */
 export function connectionsPerAddress(text: string): ReadonlyMap<string, number> {
   const limits = new Map<string, number>()
-  for (const entry of text.split(',').map(one => one.trim())) {
+  for (const entry of text.split(',').map(part => part.trim())) {
     if (entry === '') continue
     const colon = entry.lastIndexOf(':')
     const host = entry.slice(0, colon).replace(/^\[(.*)\]$/, '$1')

@@ -98,7 +98,7 @@ export function refuseContradictions(
   given: ReadonlyMap<string, Property>,
 ): void {
   for (const { keys, problem, fix } of brokenRules(values)) {
-    const key = keys.find(one => given.has(one)) ?? keys[0]!
+    const key = keys.find(candidate => given.has(candidate)) ?? keys[0]!
     throw new ConfigError({ key, value: values[key], where: given.get(key)?.where ?? file, problem, fix })
   }
 }

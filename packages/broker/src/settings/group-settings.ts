@@ -150,7 +150,7 @@ export function groupConfigProblem(
   config: Readonly<Record<string, string>>,
 ): string | null {
   for (const [name, text] of Object.entries(config)) {
-    const known = groupKeys.find(one => one.name === name)
+    const known = groupKeys.find(setting => setting.name === name)
     if (known === undefined) return `Unknown group config name: ${name}`
     try {
       const value = known.key.parse(text.trim())
@@ -176,7 +176,7 @@ export function groupValue<K extends keyof GroupValues>(
   own: ReadonlyMap<string, string>,
   name: K,
 ): GroupValues[K] {
-  const { key, ofBroker } = groupKeys.find(one => one.name === name)!
+  const { key, ofBroker } = groupKeys.find(setting => setting.name === name)!
   const text = own.get(name)
   const isUsable = text !== undefined && groupConfigProblem(values, { [name]: text }) === null
   const value = isUsable ? key.parse(text.trim()) : ofBroker === null ? key.default : values[ofBroker]

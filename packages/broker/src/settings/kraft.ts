@@ -22,7 +22,7 @@ const maxBrokerId = 1000
 
 /** Returns the properties of a broker in ZooKeeper mode. Throws a ConfigError for a KRaft configuration of several nodes. */
 export function withoutKraft(file: string, properties: Properties): Properties {
-  const key = ['process.roles', ...quorumKeys].find(one => listIn(properties, one).length > 0)
+  const key = ['process.roles', ...quorumKeys].find(candidate => listIn(properties, candidate).length > 0)
   if (key === undefined) return properties
   const changes = changesFor(properties)
   const obstacle = singleNodeObstacle(properties)
@@ -65,7 +65,7 @@ function singleNodeObstacle(properties: Properties): string | null {
     return 'controller.listener.names is missing'
   if (
     listIn(properties, 'listeners').length > 0 &&
-    listIn(properties, 'listeners').every(one => isControllerListener(properties, one))
+    listIn(properties, 'listeners').every(listener => isControllerListener(properties, listener))
   )
     return 'listeners has no listener for clients'
 
@@ -79,10 +79,12 @@ function singleNodeObstacle(properties: Properties): string | null {
     '127.0.0.1',
     '[::1]',
     hostname(),
-    ...listeners.map(one => addressOf(one).host),
+    ...listeners.map(listener => addressOf(listener).host),
   ])
   const ports = new Set(
-    listeners.filter(one => isControllerListener(properties, one)).map(one => addressOf(one).port),
+    listeners
+      .filter(listener => isControllerListener(properties, listener))
+      .map(listener => addressOf(listener).port),
   )
   const servers = listIn(properties, 'controller.quorum.bootstrap.servers').map(addressOf)
   return servers.every(({ host, port }) => hosts.has(host) && ports.has(port))
@@ -116,7 +118,7 @@ function refusal(
 
 function isControllerListener(properties: Properties, listener: string): boolean {
   const name = listener.split('://')[0]!.toUpperCase()
-  return listIn(properties, 'controller.listener.names').some(one => one.toUpperCase() === name)
+  return listIn(properties, 'controller.listener.names').some(candidate => candidate.toUpperCase() === name)
 }
 
 /** Splits `NAME://host:port` or `host:port`. */

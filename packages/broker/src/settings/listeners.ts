@@ -116,7 +116,7 @@ export async function withOwnName(
       `Only clients on this machine can connect, because its host name cannot be resolved: ${(error as Error).message}. Fix: set advertised.listeners`,
     )
   }
-  return listeners.map(one => (one.hasOwnName ? { ...one, advertisedHost: host } : one))
+  return listeners.map(listener => (listener.hasOwnName ? { ...listener, advertisedHost: host } : listener))
 }
 
 /** Reads addresses such as `PLAINTEXT://:9092,INTERNAL://10.0.0.1:9093`. */

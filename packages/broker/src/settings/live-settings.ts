@@ -178,7 +178,7 @@ function liveValueProblem(
     return `${name} cannot be updated dynamically: set it in server.properties and restart the broker`
   if (isShared && key.dynamic === 'per-broker')
     return `${name} can only be updated per broker: specify a broker id`
-  if (own !== null && !listeners.some(one => one.name.toLowerCase() === own.listener))
+  if (own !== null && !listeners.some(listener => listener.name.toLowerCase() === own.listener))
     return `${name} is for a listener that this broker does not have`
   if (key.type === 'password' && values['password.encoder.secret'] === null)
     return `${name} cannot be stored safely: set password.encoder.secret in server.properties and restart the broker`

@@ -40,7 +40,9 @@ export const protections: Readonly<Record<string, readonly [harmless: readonly s
 /** Refuses to run with weaker security than the operator configured. */
 export function refuseMissingProtection(properties: ReadonlyMap<string, Property>): void {
   for (const [name, given] of properties) {
-    const key = Object.keys(protections).find(one => name === one || isForListener(name, one))
+    const key = Object.keys(protections).find(
+      candidate => name === candidate || isForListener(name, candidate),
+    )
     if (key === undefined) continue
     const [harmless, problem] = protections[key]!
     if (harmless.some(value => value.toLowerCase() === given.value.trim().toLowerCase())) continue

@@ -19,7 +19,7 @@ export function gzipLevelProblem(level: number): string | null {
 
 /** Checks `listener.security.protocol.map`, such as `INTERNAL:PLAINTEXT,EXTERNAL:SSL`. */
 export function protocolMapProblem(text: string | null): string | null {
-  for (const entry of (text ?? '').split(',').map(one => one.trim())) {
+  for (const entry of (text ?? '').split(',').map(part => part.trim())) {
     const colon = entry.lastIndexOf(':')
     const protocol = entry
       .slice(colon + 1)

@@ -168,7 +168,11 @@ export class RemoteReads {
       // Without this segment, aborted records would count as committed.
       if (segment === null) throw new Error(`${metadataTopic} lists no segment that has offset ${at}`)
       const { aborted, firstOpenOffset } = await this.#reader.indexes(segment)
-      found.push(...aborted.filter(one => one.lastOffset >= fromOffset && one.firstOffset < upTo))
+      found.push(
+        ...aborted.filter(
+          transaction => transaction.lastOffset >= fromOffset && transaction.firstOffset < upTo,
+        ),
+      )
       if (firstOpenOffset === null || firstOpenOffset >= upTo) return found
       at = segment.endOffset + 1
     }

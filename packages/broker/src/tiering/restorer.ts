@@ -80,7 +80,9 @@ export class Restorer {
 
   /** Lists the partitions in remote storage of all topics that have had this name. */
   async partitionsOf(topic: string): Promise<RemotePartition[]> {
-    const segments = (await listSegments(this.#parts.store, `${topic}-`)).filter(one => one.topic === topic)
+    const segments = (await listSegments(this.#parts.store, `${topic}-`)).filter(
+      segment => segment.topic === topic,
+    )
     return [...new Map(segments.map(segment => [folderOf(segment), segment])).values()]
   }
 
@@ -163,7 +165,7 @@ export class Restorer {
     try {
       check()
       await topic.announce(segments)
-      for (const one of added) await this.#upload(one, check, restore)
+      for (const addition of added) await this.#upload(addition, check, restore)
       const { epochs, producers } = await reader.indexes(last)
       check()
       if (!(await topic.advance(segments, 'copied')))
@@ -198,7 +200,7 @@ export class Restorer {
     // The leader is about to delete unfinished uploads of its own partition.
     const isUsable = ({ id }: SegmentName) => !isInPlace || remote.stateOf(id) === 'copied'
     const { lineages } = await this.lineagesOf({ ...source, partition: log.partition }, isUsable)
-    const lineage = lineages.find(one => one.leaderEpoch === source.leaderEpoch)
+    const lineage = lineages.find(candidate => candidate.leaderEpoch === source.leaderEpoch)
     if (lineage?.endOffset !== source.endOffset)
       throw new RestoreError(
         errorCode.OFFSET_OUT_OF_RANGE,

@@ -217,7 +217,9 @@ export class TieredStorage {
 
   #tasksDue(): Map<string, () => Promise<void>> {
     return new Map([
-      ...this.#tieredPartitions().map(one => [one.log.name, () => this.#maintain(one)] as const),
+      ...this.#tieredPartitions().map(
+        partition => [partition.log.name, () => this.#maintain(partition)] as const,
+      ),
       ...this.#ledLists().map(
         index => [`${metadataTopic}-${index}`, () => this.#deleteUnused(index)] as const,
       ),

@@ -106,7 +106,7 @@ export class HangingTransactions {
     return [
       ...this.#watched
         .values()
-        .filter(one => one.isHanging && isOpen(one))
+        .filter(transaction => transaction.isHanging && isOpen(transaction))
         .take(maxListed),
     ]
   }
@@ -118,22 +118,24 @@ export class HangingTransactions {
     this.#checkedMs = clock.monotonicMs()
     // Only investigate transactions that were already open at the previous check. Most transactions end
     // sooner, and so cause no requests.
-    const suspects = [...this.#watched].filter(([name]) => before.has(name)).map(([, one]) => one)
+    const suspects = [...this.#watched]
+      .filter(([name]) => before.has(name))
+      .map(([, transaction]) => transaction)
     if (suspects.length === 0) return
     const traces = await this.#trace(suspects)
     if (traces === null) {
       const limitMs = clock.monotonicMs() - settings.values['transaction.max.timeout.ms'] - lateAfterMs
-      for (const one of suspects) if (one.sinceMs < limitMs) this.#report(one)
+      for (const transaction of suspects) if (transaction.sinceMs < limitMs) this.#report(transaction)
       return
     }
     const isAllOnline = this.#isAllOnline()
-    const verdicts = suspects.map(one => verdictOn(this.#factsOf(one, isAllOnline), traces))
+    const verdicts = suspects.map(transaction => verdictOn(this.#factsOf(transaction, isAllOnline), traces))
     if (verdicts.some(verdict => verdict !== 'tracked') && !(await this.#areCurrent(traces))) return
     await Promise.all(
-      suspects.map(async (one, i) => {
-        if (verdicts[i] === 'tracked') one.isHanging = false
-        else if (verdicts[i] === 'doubtful') this.#report(one)
-        else await this.#abort(one)
+      suspects.map(async (transaction, i) => {
+        if (verdicts[i] === 'tracked') transaction.isHanging = false
+        else if (verdicts[i] === 'doubtful') this.#report(transaction)
+        else await this.#abort(transaction)
       }),
     )
   }
@@ -164,12 +166,12 @@ export class HangingTransactions {
     return found
   }
 
-  #factsOf(one: Watched, isAllOnline: boolean): OpenTransaction {
+  #factsOf(transaction: Watched, isAllOnline: boolean): OpenTransaction {
     const { clock, settings } = this.#broker
-    const { partition, producerId, producerEpoch, startOffset } = one
-    const hasKeptLeader = partition.log.leaderEpochs.epochOf(startOffset) === one.leaderEpoch
-    const maxAgeMs = hasKeptLeader ? clock.monotonicMs() - one.sinceMs : null
-    const ageMs = maxAgeMs ?? clock.wallMs() - one.lastTimestampMs
+    const { partition, producerId, producerEpoch, startOffset } = transaction
+    const hasKeptLeader = partition.log.leaderEpochs.epochOf(startOffset) === transaction.leaderEpoch
+    const maxAgeMs = hasKeptLeader ? clock.monotonicMs() - transaction.sinceMs : null
+    const ageMs = maxAgeMs ?? clock.wallMs() - transaction.lastTimestampMs
     const areCommitsVisible = isAllOnline && ageMs < settings.values['producer.id.expiration.ms']
     return { producerId, producerEpoch, key: partitionKey(partition), maxAgeMs, areCommitsVisible }
   }
@@ -227,21 +229,21 @@ export class HangingTransactions {
     return (await Promise.all([...epochs].map(isCurrent))).every(Boolean)
   }
 
-  #report(one: Watched): void {
-    if (one.isHanging || !isUnchanged(one)) return
-    one.isHanging = true
-    this.#log.warn(describe(one))
+  #report(transaction: Watched): void {
+    if (transaction.isHanging || !isUnchanged(transaction)) return
+    transaction.isHanging = true
+    this.#log.warn(describe(transaction))
   }
 
-  async #abort(one: Watched): Promise<void> {
+  async #abort(transaction: Watched): Promise<void> {
     // Do not abort if the producer has written another batch, because that batch may belong to a transaction
     // that began after the coordinator responded.
-    if (this.#stopping.signal.aborted || !isUnchanged(one)) return
-    const { partition, producerId, producerEpoch, startOffset } = one
-    const coordinatorEpoch = Math.max(0, one.coordinatorEpoch)
+    if (this.#stopping.signal.aborted || !isUnchanged(transaction)) return
+    const { partition, producerId, producerEpoch, startOffset } = transaction
+    const coordinatorEpoch = Math.max(0, transaction.coordinatorEpoch)
     const marker = { producerId, producerEpoch, coordinatorEpoch, transactionResult: false }
     const code = await writeMarker(this.#broker, marker, partition.topic, partition.partition)
-    if (code !== errorCode.NONE) return this.#report(one)
+    if (code !== errorCode.NONE) return this.#report(transaction)
     this.abortedCount++
     this.#log.warn(
       `Aborted the hanging transaction of producer ${producerId} at offset ${startOffset} of ${partition.log.name}, which no coordinator could commit`,
@@ -252,7 +254,11 @@ export class HangingTransactions {
 /** Returns the highest leader epoch that the responses report for each `__transaction_state` partition. */
 function epochsOf(traces: readonly ProducerTrace[]): Map<number, number> {
   const all = traces.flatMap(({ statePartitions }) => statePartitions)
-  return new Map(all.sort((a, b) => a.leaderEpoch - b.leaderEpoch).map(one => [one.index, one.leaderEpoch]))
+  return new Map(
+    all
+      .sort((a, b) => a.leaderEpoch - b.leaderEpoch)
+      .map(partition => [partition.index, partition.leaderEpoch]),
+  )
 }
 
 function stateOf({ partition, producerId, startOffset }: Watched) {
@@ -260,12 +266,15 @@ function stateOf({ partition, producerId, startOffset }: Watched) {
   return producers.find(({ id, transactionStart }) => id === producerId && transactionStart === startOffset)
 }
 
-function isOpen(one: Watched): boolean {
-  return stateOf(one) !== undefined
+function isOpen(transaction: Watched): boolean {
+  return stateOf(transaction) !== undefined
 }
 
-function isUnchanged(one: Watched): boolean {
-  return one.partition.leaderEpoch === one.leaderEpoch && stateOf(one)?.lastOffset === one.lastOffset
+function isUnchanged(transaction: Watched): boolean {
+  return (
+    transaction.partition.leaderEpoch === transaction.leaderEpoch &&
+    stateOf(transaction)?.lastOffset === transaction.lastOffset
+  )
 }
 
 function describe({ partition: { topic, partition }, producerId, startOffset }: Watched): string {

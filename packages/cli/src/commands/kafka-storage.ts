@@ -52,7 +52,9 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
     const directories = logDirs.map(path => ({ path, isFormatted: formatted.includes(path) }))
     out.result(
       { directories },
-      directories.map(one => `${one.path} is ${one.isFormatted ? '' : 'not '}formatted.\n`).join(''),
+      directories
+        .map(directory => `${directory.path} is ${directory.isFormatted ? '' : 'not '}formatted.\n`)
+        .join(''),
     )
   } else throw new UsageError('Command must include exactly one action: random-uuid, format, info')
 })

@@ -30,7 +30,7 @@ export const run = tool(spec, async (options, io, out) => {
       ? options.words
       : (await new Admin(cluster).listGroups()).map(({ groupId }) => groupId)
   const found = (await Promise.all(ids.map(id => inspectApplication(cluster, id)))).filter(
-    one => one !== null,
+    application => application !== null,
   )
   for (const application of found) out.result(application, '')
   out.text(found.length === 0 ? 'No stream application is running.\n' : asTable(found, io))

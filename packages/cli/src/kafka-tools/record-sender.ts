@@ -17,7 +17,9 @@ export type RecordSender = (records: readonly RecordToSend[]) => Promise<void>
 export function senderTo(topic: string, cluster: Cluster, producer: Producer): RecordSender {
   return async records => {
     const partition = Math.floor(Math.random() * (await countPartitions(cluster, topic)))
-    await producer.send(records.map(one => ({ ...one, topic, ...(one.key === null && { partition }) })))
+    await producer.send(
+      records.map(record => ({ ...record, topic, ...(record.key === null && { partition }) })),
+    )
   }
 }
 

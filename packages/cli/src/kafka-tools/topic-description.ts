@@ -67,7 +67,10 @@ const conditions = {
   unavailable: ({ leader }, _, liveBrokers) => leader === null || !liveBrokers.has(leader),
   'under-min-isr': ({ isr }, minIsr) => isr.length < minIsr,
   'at-min-isr': ({ isr }, minIsr) => isr.length === minIsr,
-} satisfies Record<string, (one: PartitionDescription, minIsr: number, live: ReadonlySet<number>) => boolean>
+} satisfies Record<
+  string,
+  (partition: PartitionDescription, minIsr: number, live: ReadonlySet<number>) => boolean
+>
 export type PartitionFilter = keyof typeof conditions
 export const partitionFilters = Object.keys(conditions) as PartitionFilter[]
 

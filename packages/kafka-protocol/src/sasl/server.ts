@@ -121,7 +121,7 @@ export class ScramServer implements SaslServerExchange {
         refused:
           'Authentication failed: Client requested an authorization id that is different from username',
       }
-    this.#isToken = match[6]!.split(',').some(one => one.toLowerCase() === 'tokenauth=true')
+    this.#isToken = match[6]!.split(',').some(extension => extension.toLowerCase() === 'tokenauth=true')
     this.#identity = this.#options.credentialOf(name, this.#isToken)
     const { credential } = this.#identity
     const nonce = match[5]! + this.#options.nonce

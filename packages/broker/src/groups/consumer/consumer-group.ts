@@ -109,7 +109,9 @@ function findMember(group: ConsumerGroup, request: Heartbeat): ConsumerMember | 
   const isJoining = memberEpoch === joining
   const known = group.members.get(memberId)
   const former =
-    instanceId === null ? undefined : [...group.members.values()].find(one => one.instanceId === instanceId)
+    instanceId === null
+      ? undefined
+      : [...group.members.values()].find(candidate => candidate.instanceId === instanceId)
   if (former !== undefined && former !== known) {
     if (!isJoining) return errorCode.FENCED_INSTANCE_ID
     // The new process replaces the old one and inherits its partitions. Classic members do not announce a temporary leave.

@@ -140,9 +140,10 @@ export class Authorizer {
         const { children } = await this.#broker.zookeeper.getChildren(`${aclRoots[patternType]}/${type}`)
         const known = [...this.#acls.all()].map(([pattern]) => pattern)
         const gone = known.filter(
-          one => one.type === type && one.patternType === patternType && !children.includes(one.name),
+          pattern =>
+            pattern.type === type && pattern.patternType === patternType && !children.includes(pattern.name),
         )
-        for (const name of [...children, ...gone.map(one => one.name)])
+        for (const name of [...children, ...gone.map(pattern => pattern.name)])
           await this.#load({ type, name, patternType })
       }
     }

@@ -32,7 +32,7 @@ export function readEntity(path: string): QuotaEntity | null {
   const parts = path.split('/')
   const entity = new Map<string, string | null>()
   for (let at = 0; at < parts.length; at += 2) {
-    const type = Object.keys(folders).find(one => folders[one] === parts[at])
+    const type = Object.keys(folders).find(candidate => folders[candidate] === parts[at])
     if (type === undefined) return null
     entity.set(type, parts[at + 1] === defaultEntity ? null : decodeURIComponent(parts[at + 1] ?? ''))
   }

@@ -93,7 +93,7 @@ export class Quotas {
     const texts = new Map(this.#broker.configs.clientTexts())
     const text = [`ips/${host}`, `ips/${defaultEntity}`]
       .map(path => texts.get(path)?.get(key))
-      .find(one => one !== undefined)
+      .find(value => value !== undefined)
     if (text === undefined) return 0
     return this.#rate(`${key} ${host}`).use(
       1,

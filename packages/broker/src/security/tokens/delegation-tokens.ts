@@ -145,7 +145,7 @@ export class DelegationTokens {
 
   async #findFor(hmac: Buffer, principal: string): Promise<Found> {
     await this.catchUp()
-    const token = [...this.#tokens.values()].find(one => this.hmacOf(one).equals(hmac))
+    const token = [...this.#tokens.values()].find(candidate => this.hmacOf(candidate).equals(hmac))
     if (token === undefined) return errorCode.DELEGATION_TOKEN_NOT_FOUND
     if (token.owner !== principal && !token.renewers.includes(principal))
       return errorCode.DELEGATION_TOKEN_OWNER_MISMATCH

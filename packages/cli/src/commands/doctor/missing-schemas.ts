@@ -55,7 +55,8 @@ async function missingIn(
     offsetsOf(cluster, partitions, 'latest'),
   ])
   const places = first.flatMap(({ topic, partition, offset }) => {
-    const end = ends.find(one => one.topic === topic && one.partition === partition)?.offset ?? offset
+    const end =
+      ends.find(candidate => candidate.topic === topic && candidate.partition === partition)?.offset ?? offset
     const newest = Math.max(offset, end - maxRecords)
     return offset === end ? [] : [{ topic, partition, from: [...new Set([offset, newest])] }]
   })

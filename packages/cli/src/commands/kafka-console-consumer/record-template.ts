@@ -29,7 +29,7 @@ export class RecordTemplate {
         if (escaped !== undefined) return () => escapes[escaped]!
         if (letter === undefined) return () => text
         if (Object.hasOwn(pieces, letter)) return pieces[letter]!
-        const known = Object.keys(pieces).map(one => `%${one}`)
+        const known = Object.keys(pieces).map(name => `%${name}`)
         throw new UsageError(`--format does not support ${text}. It supports ${known.join(' ')}`)
       },
     )

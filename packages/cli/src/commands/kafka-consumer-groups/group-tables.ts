@@ -21,9 +21,9 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
   for (const entry of await committedOffsets(cluster, group.id))
     rows.set(partitionName(entry), { ...entry, consumerId: '-', host: '-', clientId: '-' })
   for (const { memberId, host, clientId, assignment } of group.members)
-    for (const one of assignment) {
-      const offset = rows.get(partitionName(one))?.offset ?? null
-      rows.set(partitionName(one), { ...one, offset, consumerId: memberId, host, clientId })
+    for (const assigned of assignment) {
+      const offset = rows.get(partitionName(assigned))?.offset ?? null
+      rows.set(partitionName(assigned), { ...assigned, offset, consumerId: memberId, host, clientId })
     }
   const sorted = [...rows.values()].sort(byTopicAndPartition)
   if (sorted.length === 0) return
@@ -34,15 +34,15 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
     return { group: group.id, ...position, end, lag, consumerId, host, clientId }
   })
   printTable(out, items, [
-    ['GROUP', { min: 15 }, one => one.group],
-    ['TOPIC', { min: 15 }, one => one.topic],
-    ['PARTITION', 10, one => one.partition],
-    ['CURRENT-OFFSET', 15, one => one.offset],
-    ['LOG-END-OFFSET', 15, one => one.end],
-    ['LAG', 15, one => one.lag],
-    ['CONSUMER-ID', { min: 15 }, one => one.consumerId],
-    ['HOST', { min: 15 }, one => one.host],
-    ['CLIENT-ID', 0, one => one.clientId],
+    ['GROUP', { min: 15 }, row => row.group],
+    ['TOPIC', { min: 15 }, row => row.topic],
+    ['PARTITION', 10, row => row.partition],
+    ['CURRENT-OFFSET', 15, row => row.offset],
+    ['LOG-END-OFFSET', 15, row => row.end],
+    ['LAG', 15, row => row.lag],
+    ['CONSUMER-ID', { min: 15 }, row => row.consumerId],
+    ['HOST', { min: 15 }, row => row.host],
+    ['CLIENT-ID', 0, row => row.clientId],
   ])
 }
 
@@ -69,12 +69,12 @@ export function printMembers(groups: readonly GroupDescription[], isVerbose: boo
     const items = members.map(member => ({ group: id, ...member }))
     printTable(out, items, [
       ['GROUP', columnWidth(15, [id]), () => id],
-      ['CONSUMER-ID', { min: 15 }, one => one.memberId],
-      hasInstances && ['GROUP-INSTANCE-ID', { min: 17 }, one => one.instanceId ?? ''],
-      ['HOST', { min: 15 }, one => one.host],
-      ['CLIENT-ID', { min: 15 }, one => one.clientId],
-      ['#PARTITIONS', 15, one => one.assignment.length],
-      isVerbose ? ['ASSIGNMENT', 0, one => assignmentText(one.assignment)] : ['', 0, () => ''],
+      ['CONSUMER-ID', { min: 15 }, member => member.memberId],
+      hasInstances && ['GROUP-INSTANCE-ID', { min: 17 }, member => member.instanceId ?? ''],
+      ['HOST', { min: 15 }, member => member.host],
+      ['CLIENT-ID', { min: 15 }, member => member.clientId],
+      ['#PARTITIONS', 15, member => member.assignment.length],
+      isVerbose ? ['ASSIGNMENT', 0, member => assignmentText(member.assignment)] : ['', 0, () => ''],
     ])
   }
 }

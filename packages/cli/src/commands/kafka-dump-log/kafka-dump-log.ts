@@ -60,7 +60,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
     for (const [heading, details] of Object.entries(await dump(file, dumpOptions, check, out)))
       if (details.length > 0) problems.push({ problem: `${heading}${file}`, details })
   }
-  for (const one of problems) out.event(one, `${[one.problem, ...one.details].join('\n')}\n`)
+  for (const finding of problems) out.event(finding, `${[finding.problem, ...finding.details].join('\n')}\n`)
 })
 
 function dumpOptionsOf(options: Options): DumpOptions {

@@ -65,7 +65,7 @@ export async function verifyDirectories(
     )
     const isThere = places.some(({ path, isFuture }) => path === move.directory && !isFuture)
     const isOnItsWay = places.some(({ path, isFuture }) => path === move.directory && isFuture)
-    isMoving ||= isOnItsWay
+    if (isOnItsWay) isMoving = true
     const text = isThere
       ? 'completed successfully'
       : isOnItsWay

@@ -15,14 +15,14 @@ export function printProgress(
   if (progress.length === 0) return out.text(`\nShare group '${group}' has no offset information.\n`)
   const items = progress
     .toSorted(byTopicAndPartition)
-    .map(one => ({ group, ...one, offset: one.offset < 0 ? null : one.offset }))
+    .map(row => ({ group, ...row, offset: row.offset < 0 ? null : row.offset }))
   printTable(out, items, [
     ['GROUP', { min: 15 }, () => group],
-    ['TOPIC', { min: 15 }, one => one.topic],
-    ['PARTITION', 10, one => one.partition],
-    isVerbose && ['LEADER-EPOCH', 13, one => (one.leaderEpoch < 0 ? null : one.leaderEpoch)],
-    ['START-OFFSET', 13, one => one.offset],
-    ['LAG', 0, one => one.lag],
+    ['TOPIC', { min: 15 }, row => row.topic],
+    ['PARTITION', 10, row => row.partition],
+    isVerbose && ['LEADER-EPOCH', 13, row => (row.leaderEpoch < 0 ? null : row.leaderEpoch)],
+    ['START-OFFSET', 13, row => row.offset],
+    ['LAG', 0, row => row.lag],
   ])
   out.text('\n')
 }
@@ -52,12 +52,12 @@ export function printMembers({ groupId, members }: ShareGroupInfo, isVerbose: bo
   items.sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
   printTable(out, items, [
     ['GROUP', { min: 15 }, () => groupId],
-    ['CONSUMER-ID', { min: 15 }, one => one.memberId],
-    ['HOST', { min: 15 }, one => one.host],
-    ['CLIENT-ID', { min: 15 }, one => one.clientId],
-    ['#PARTITIONS', 12, one => one.partitions.length],
-    isVerbose && ['MEMBER-EPOCH', 13, one => one.epoch],
-    ['ASSIGNMENT', 0, one => assignmentText(one.partitions)],
+    ['CONSUMER-ID', { min: 15 }, member => member.memberId],
+    ['HOST', { min: 15 }, member => member.host],
+    ['CLIENT-ID', { min: 15 }, member => member.clientId],
+    ['#PARTITIONS', 12, member => member.partitions.length],
+    isVerbose && ['MEMBER-EPOCH', 13, member => member.epoch],
+    ['ASSIGNMENT', 0, member => assignmentText(member.partitions)],
   ])
   out.text('\n')
 }

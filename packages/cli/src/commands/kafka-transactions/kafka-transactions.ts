@@ -108,11 +108,11 @@ async function list(cluster: Cluster, options: Options, out: Output): Promise<vo
   const olderThanMs = options.integer('duration-filter', largest)
   const filter = olderThanMs === null ? {} : { olderThanMs }
   const found = await new Admin(cluster).listTransactions(filter)
-  printRows(out, found, one => one, {
-    TransactionalId: one => one.transactionalId,
-    Coordinator: one => one.coordinator,
-    ProducerId: one => one.producerId,
-    TransactionState: one => one.state,
+  printRows(out, found, transaction => transaction, {
+    TransactionalId: transaction => transaction.transactionalId,
+    Coordinator: transaction => transaction.coordinator,
+    ProducerId: transaction => transaction.producerId,
+    TransactionState: transaction => transaction.state,
   })
 }
 
@@ -171,12 +171,12 @@ async function listProducers(cluster: Cluster, options: Options, out: Output): P
   const tp = topicPartitionOf(options)
   const producers = await new Admin(cluster).describeProducers([tp], { broker })
   printRows(out, producers, dataOf, {
-    ProducerId: one => one.producerId,
-    ProducerEpoch: one => one.producerEpoch,
-    LatestCoordinatorEpoch: one => one.coordinatorEpoch,
-    LastSequence: one => one.lastSequence,
-    LastTimestamp: one => one.lastTimestampMs,
-    CurrentTransactionStartOffset: one => one.openSince ?? 'None',
+    ProducerId: producer => producer.producerId,
+    ProducerEpoch: producer => producer.producerEpoch,
+    LatestCoordinatorEpoch: producer => producer.coordinatorEpoch,
+    LastSequence: producer => producer.lastSequence,
+    LastTimestamp: producer => producer.lastTimestampMs,
+    CurrentTransactionStartOffset: producer => producer.openSince ?? 'None',
   })
 }
 
@@ -189,14 +189,14 @@ async function findHanging(cluster: Cluster, options: Options, out: Output): Pro
   const longestTransactionMs = (minutes + 5) * 60_000
   const hanging = await hangingTransactions(cluster, partitions, { broker, longestTransactionMs })
   printRows(out, hanging, dataOf, {
-    Topic: one => one.topic,
-    Partition: one => one.partition,
-    ProducerId: one => one.producerId,
-    ProducerEpoch: one => one.producerEpoch,
-    CoordinatorEpoch: one => one.coordinatorEpoch,
-    StartOffset: one => one.openSince!,
-    LastTimestamp: one => one.lastTimestampMs,
-    'Duration(min)': one => Math.floor((Date.now() - one.lastTimestampMs) / 60_000),
+    Topic: transaction => transaction.topic,
+    Partition: transaction => transaction.partition,
+    ProducerId: transaction => transaction.producerId,
+    ProducerEpoch: transaction => transaction.producerEpoch,
+    CoordinatorEpoch: transaction => transaction.coordinatorEpoch,
+    StartOffset: transaction => transaction.openSince!,
+    LastTimestamp: transaction => transaction.lastTimestampMs,
+    'Duration(min)': transaction => Math.floor((Date.now() - transaction.lastTimestampMs) / 60_000),
   })
 }
 

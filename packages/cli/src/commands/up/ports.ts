@@ -58,11 +58,11 @@ export async function sparePort(
 /** Finds two processes that the options send to the same port. */
 function sharedPort(ports: readonly Wanted[]): string | null {
   const known = new Map<number, Wanted>()
-  for (const one of ports) {
-    const other = known.get(one.port)
+  for (const wanted of ports) {
+    const other = known.get(wanted.port)
     if (other !== undefined)
-      return `${other.process} (option ${shown(other)}) and ${one.process} (option ${shown(one)}) would share port ${one.port}. Fix: choose ports that are further apart`
-    known.set(one.port, one)
+      return `${other.process} (option ${shown(other)}) and ${wanted.process} (option ${shown(wanted)}) would share port ${wanted.port}. Fix: choose ports that are further apart`
+    known.set(wanted.port, wanted)
   }
   return null
 }

@@ -34,7 +34,9 @@ export async function discoverKafka(client: ClusterOptions): Promise<FoundKafka>
   const served = await Promise.all(
     brokers.map(({ id }) => orError(cluster.broker(id, apiVersions, software))),
   )
-  const keys = served.flatMap(one => (one instanceof Error ? [] : one.apiKeys.map(({ apiKey }) => apiKey)))
+  const keys = served.flatMap(response =>
+    response instanceof Error ? [] : response.apiKeys.map(({ apiKey }) => apiKey),
+  )
   const live = brokers.find((_, index) => !(served[index] instanceof Error))
   const unreachable = brokers.flatMap((broker, index) => {
     const error = served[index]

@@ -187,6 +187,6 @@ function apply(tree: DataTree, { header, txn }: Entry, isWanted: Query['isWanted
   tree.apply(header, txn, null)
   const origin = { timeMs: Number(header.time), zxid: hex(header.zxid), session: hex(header.clientId) }
   return touched
-    .map(one => ({ ...one, ...origin, after: read(one.path) }))
-    .filter(one => one.before ?? one.after)
+    .map(change => ({ ...change, ...origin, after: read(change.path) }))
+    .filter(change => change.before ?? change.after)
 }

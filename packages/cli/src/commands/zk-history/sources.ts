@@ -57,11 +57,13 @@ async function historyInBackups(
     const wanted = (await repository.znodesOf(backup)).filter(({ path }) => isWanted(path))
     const tree = new Map(wanted.map(znode => [znode.path, znode]))
     const covers = (path: string) => isSaved(path, chroot, znodes.excluded)
-    for (const one of differences(history.tree, tree).filter(({ path }) => listsChanges && covers(path))) {
-      const isWritten = one.after !== undefined && one.after.data !== one.before?.data
+    for (const difference of differences(history.tree, tree).filter(
+      ({ path }) => listsChanges && covers(path),
+    )) {
+      const isWritten = difference.after !== undefined && difference.after.data !== difference.before?.data
       history.changes.push({
-        ...one,
-        timeMs: isWritten ? one.after!.modifiedMs : timeMs,
+        ...difference,
+        timeMs: isWritten ? difference.after!.modifiedMs : timeMs,
         zxid: znodes.zxid,
         session: null,
       })

@@ -54,7 +54,7 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   const ensemble = await openEnsemble(options)
   await using zk = ensemble.zk
   const root = (ensemble.chroot + path).replace(/(?<=.)\/$/, '')
-  const isWanted = (one: string) => isWithin(one, root) && !isWithin(one, '/zookeeper')
+  const isWanted = (znodePath: string) => isWithin(znodePath, root) && !isWithin(znodePath, '/zookeeper')
   const reporter = reporterOn(io)
   const query = { isWanted, untilMs, listsChanges: false, warn: reporter.warn }
   await zk.sync()
@@ -72,11 +72,11 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
     )
   if (!options.has('exact')) undoUnfinishedDeletions(history, reporter.warn)
   if (root !== '/' && !tree.has(root)) throw new ToolError(`The history has no znode ${root} at ${iso(toMs)}`)
-  const live = await zk.walk(root, one => isWanted(one) && covers(one))
+  const live = await zk.walk(root, znodePath => isWanted(znodePath) && covers(znodePath))
   // Never restore Kafka's own znodes: epochs and producer ids must not decrease, and running brokers would
   // not notice changes to the other znodes.
   const chroots: string[] = []
-  for (const chroot of new Set([...live.keys()].flatMap(one => kafkaFolder.exec(one)?.[1] ?? [])))
+  for (const chroot of new Set([...live.keys()].flatMap(znodePath => kafkaFolder.exec(znodePath)?.[1] ?? [])))
     if ((await zk.exists(chroot + paths.controllerEpoch)) !== null) chroots.push(chroot)
   for (const chroot of chroots) reporter.warn(`Kafka's own znodes in ${chroot || '/'} are left as they are`)
   let changes = plan(live, tree, chroots, reporter.warn)

@@ -66,7 +66,7 @@ export function deadLetterSettings(
 
 const retryBackoff = { initialMs: 100, maxMs: 10_000 }
 /** Errors that are caused by the records, so that no retry can succeed. */
-const refusals: ReadonlySet<number> = new Set([
+const permanentErrors: ReadonlySet<number> = new Set([
   errorCode.INVALID_RECORD,
   errorCode.INVALID_TIMESTAMP,
   errorCode.MESSAGE_TOO_LARGE,
@@ -236,7 +236,7 @@ export class DeadLetterWriter {
     const code = await this.#append(from, topic, records)
     if (code === errorCode.NONE) counts.records += records.length
     else counts.failedWrites++
-    if (!refusals.has(code)) return code
+    if (!permanentErrors.has(code)) return code
     if (letters.length === 1) {
       const { offset } = letters[0]!
       this.#drop(from, offset, offset, `${topic} refuses them with ${errorName(code)}`)

@@ -266,7 +266,7 @@ export class SharePartition {
     this.#watchLocks()
     if (acquired.length === 0) return null
     const first = batches.find(({ last }) => last >= acquired[0]!.firstOffset)!
-    const last = batches.findLast(one => one.first <= acquired.at(-1)!.lastOffset)!
+    const last = batches.findLast(batch => batch.first <= acquired.at(-1)!.lastOffset)!
     return { records: records.subarray(first.start, last.end), acquired }
   }
 

@@ -52,7 +52,7 @@ export function sharedTargets(
   for (const { id, topicIds } of members) {
     if (owned.get(id)!.size > 0) continue
     const readable = [...topicIds].flatMap(topicId => byTopic.get(topicId) ?? [])
-    const partition = minBy(readable, one => readerCounts.get(one)!)
+    const partition = minBy(readable, candidate => readerCounts.get(candidate)!)
     if (partition !== null) give(id, partition)
   }
   return owned

@@ -80,13 +80,17 @@ export function merged(
     const [x, y] = [a[i], b[j]]
     if (x === undefined && y === undefined) return result
     const firstOffset = Math.max(offset, Math.min(x?.firstOffset ?? Infinity, y?.firstOffset ?? Infinity))
-    const holding = [x, y].filter(one => one !== undefined && one.firstOffset <= firstOffset) as StateBatch[]
-    const ends = [x, y].map(one => {
-      if (one === undefined) return Infinity
-      return one.firstOffset <= firstOffset ? one.lastOffset : one.firstOffset - 1
+    const holding = [x, y].filter(
+      batch => batch !== undefined && batch.firstOffset <= firstOffset,
+    ) as StateBatch[]
+    const ends = [x, y].map(batch => {
+      if (batch === undefined) return Infinity
+      return batch.firstOffset <= firstOffset ? batch.lastOffset : batch.firstOffset - 1
     })
     const lastOffset = Math.min(...ends)
-    const { deliveryState, deliveryCount } = holding.reduce((best, one) => (isLater(one, best) ? one : best))
+    const { deliveryState, deliveryCount } = holding.reduce((best, batch) =>
+      isLater(batch, best) ? batch : best,
+    )
     push(result, { firstOffset, lastOffset, deliveryState, deliveryCount })
     offset = lastOffset + 1
   }

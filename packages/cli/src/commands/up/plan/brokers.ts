@@ -77,7 +77,7 @@ export function protectedSettings(
  * which the brokers inherit.
  */
 export function withoutComma(path: string): string {
-  const spelling = [path, relative('.', path)].find(one => !one.includes(','))
+  const spelling = [path, relative('.', path)].find(candidate => !candidate.includes(','))
   if (spelling !== undefined) return spelling
   throw new ToolError(
     `A broker cannot keep its data in ${path}, because a comma separates the directories in log.dirs. Fix: choose another directory with --data`,
