@@ -14,7 +14,7 @@
  * - At most one pause is in effect at a time, so one backup cannot end the pause of another backup.
  */
 
-import { type Clock, sleep } from '@vivarium/platform'
+import { assert, type Clock, sleep } from '@vivarium/platform'
 
 /** The longest pause that a backup can request. It is well below the default timeouts of transactions. */
 const maxPauseMs = 5_000
@@ -44,6 +44,7 @@ export class CommitPause {
     if (this.#current !== null) return false
     const { promise: ended, resolve } = Promise.withResolvers<void>()
     const end = () => {
+      assert(this.#current?.ended === ended, 'only the pause that is in effect can end')
       timer.cancel()
       this.#current = null
       resolve()

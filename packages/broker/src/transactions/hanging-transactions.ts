@@ -21,7 +21,7 @@
 
 import { errorCode, errorName } from '@vivarium/kafka-protocol'
 import { traceProducers } from '@vivarium/kafka-protocol/internal'
-import type { Log } from '@vivarium/platform'
+import { assert, type Log } from '@vivarium/platform'
 import { isBug } from '@vivarium/platform/internal/base'
 import { partitionKey } from '../coordination/topic-partitions.ts'
 import { paths, readPartitionState } from '../metadata/zookeeper-layout.ts'
@@ -240,6 +240,7 @@ export class HangingTransactions {
     // that began after the coordinator responded.
     if (this.#stopping.signal.aborted || !isUnchanged(transaction)) return
     const { partition, producerId, producerEpoch, startOffset } = transaction
+    assert(partition.isLeader, 'only the leader of a partition aborts a hanging transaction')
     const coordinatorEpoch = Math.max(0, transaction.coordinatorEpoch)
     const marker = { producerId, producerEpoch, coordinatorEpoch, transactionResult: false }
     const code = await writeMarker(this.#broker, marker, partition.topic, partition.partition)
