@@ -1,9 +1,10 @@
 /**
  * Returns the replicas that must still join the ISR before a reassignment can complete.
  *
- * As in Apache Kafka, those are normally all replicas of the target. The exception is a reassignment that replaces an
- * out-of-sync replica, and leaves the ISR larger than it was. It does not wait for the other online replicas that it
- * keeps. Otherwise two full brokers could never be relieved, because neither can catch up until the other has.
+ * As in Apache Kafka, a reassignment normally waits for all target replicas. There is one exception: if a
+ * reassignment replaces an out-of-sync replica and will make the ISR larger, it does not wait for other
+ * out-of-sync replicas that are online and stay in place. Without this exception, a partition with replicas
+ * on two full brokers could not be moved off either broker.
  */
 export function awaitedReplicas(
   { origin, target }: { readonly origin: readonly number[]; readonly target: readonly number[] },

@@ -89,7 +89,7 @@ export interface ControllerSettings {
   uncleanLeaderElection: boolean
   deleteTopicEnable: boolean
   /**
-   * Whether, and for how long, a topic that is deleted now can be kept.
+   * Returns whether a topic that is deleted now can be kept for undelete, and for how long.
    * @internal
    */
   keeping?: () => { nowMs: number; retentionMs: number; isSupported: boolean; chrootBytes?: number }

@@ -29,7 +29,10 @@ import { blockingBrokers, deletionsRequested, resumeDeletions } from './topic-de
 import { ControllerMovedError, ZnodeEffects } from './znode-effects.ts'
 
 const firstRebalanceMs = 5_000
-/** How often a deletion that waits for a broker checks whether that broker has been drained. */
+/**
+ * How often to check whether a broker that blocks a topic deletion has been drained, which unblocks the
+ * deletion.
+ */
 const deletionCheckMs = 1_000
 
 /** A broker that failed as controller waits this long, so that others can be elected. */
@@ -214,7 +217,10 @@ export class Controller {
     return this.#term?.context.isDeleting(topic) ?? false
   }
 
-  /** @internal The brokers that are down, and for which the deletion of a topic waits. */
+  /**
+   * Returns the brokers that block a topic deletion because they are down.
+   * @internal
+   */
   brokersBlockingDeletions(): number[] {
     return this.#term === null ? [] : blockingBrokers(this.#term.context)
   }
@@ -264,7 +270,11 @@ export class Controller {
     void this.#events.add(name, run)
   }
 
-  /** @internal Queues a decision and returns its result; null if this broker is not the controller when its turn comes, or is overloaded. */
+  /**
+   * Runs `decide` in the controller's event queue and returns its result. Returns null if the queue is full,
+   * or if this broker is not the controller when the event is processed.
+   * @internal
+   */
   async ask<T>(name: string, decide: (context: ControllerContext) => Deciding<T>): Promise<T | null> {
     const { isFull, length } = this.#events
     if (isFull && !this.#hasWarnedOfLoad)

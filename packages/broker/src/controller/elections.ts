@@ -58,8 +58,8 @@ export function* rebalanceLeaders(context: ControllerContext): Deciding<void> {
     pushTo(byPreferred, preferred, partition)
   }
   for (const [broker, partitions] of byPreferred) {
-    // A broker needs only outgoing connections to join an ISR, but to lead, it must accept incoming
-    // connections.
+    // Do not move leadership to a broker that its peers have not reached yet. Joining an ISR needs only
+    // outgoing connections, but a leader must accept incoming connections.
     if (context.brokers.get(broker)?.isUnreached === true) continue
     const misplaced = partitions.filter(({ leadership }) => leadership?.leader !== broker)
     const ratio = misplaced.length / partitions.length

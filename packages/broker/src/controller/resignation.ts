@@ -8,11 +8,14 @@ export interface Resignation {
   topic: string
   partition: number
   leaderEpoch: number
-  /** The next leader. A follower names the current one. */
+  /** The broker that should lead the partition. A resigning follower sets this to the current leader. */
   successor: number
 }
 
-/** Replaces a broker as leader, or removes it from the ISR where it follows. Ignores resignations of an earlier leader epoch. */
+/**
+ * Handles a broker's resignations: moves leadership away where the broker is the leader, and removes it from
+ * the ISR where it is a follower. Resignations from an earlier leader epoch are ignored.
+ */
 export function* resignReplicas(
   context: ControllerContext,
   broker: number,

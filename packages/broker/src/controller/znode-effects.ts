@@ -43,7 +43,8 @@ export class ZnodeEffects {
   /** Writes in the given order. Rejects with ControllerMovedError if another controller has been elected. */
   async write(writes: readonly Write[]): Promise<WriteResult[]> {
     const results: WriteResult[] = []
-    // A write of several steps gets a transaction of its own.
+    // A write that consists of several operations counts as a full batch, so that it gets its own ZooKeeper
+    // transaction.
     const bytesOf = (write: Write) => (write.op === 'all' ? maxBatchBytes : this.#zookeeper.bytesOf(write))
     for (const group of inBatches(writes, bytesOf)) {
       const together = group.length > 1 ? await this.#transact(group.flatMap(stepsOf)) : null
@@ -78,7 +79,8 @@ export class ZnodeEffects {
       const results = await this.#zookeeper.multi([check, ...steps.map(operation)])
       return results.slice(1).map(result => ({ code: code.OK, version: result?.stat?.version ?? 0 }))
     } catch (error) {
-      // Resigning would not help, because the next controller would attempt the same write.
+      // Fail only this oversized write. If the controller resigned instead, the next controller would attempt
+      // the same write.
       if (error instanceof TooLargeForZooKeeperError) return { code: code.BADARGUMENTS, version: -1 }
       if (!(error instanceof MultiError)) throw error
       if (error.failedIndex === 0) {

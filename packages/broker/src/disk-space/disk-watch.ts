@@ -15,13 +15,13 @@ interface DiskWatchHost {
   readonly tasks: BackgroundTasks
 }
 
-/** Watches the disks of the log directories, and frees what it can on those that are full. */
+/** Monitors the disks of the log directories, and reclaims space when a disk is full. */
 export class DiskWatch {
-  /** By the path of the log directory. */
+  /** The reserved disk space of each log directory, by the directory's path. */
   readonly reserves: ReadonlyMap<string, DiskReserve>
   /** The offset at which each log was last read. The scrubber checks the offsets that do not advance. */
   readonly reads = new Map<PartitionLog, number>()
-  /** The logs that have found damage and wait for a repair. */
+  /** The logs in which damage has been detected, and which are waiting to be repaired. */
   readonly damaged = new Set<PartitionLog>()
   readonly #clock: Clock
   readonly #tasks: BackgroundTasks
@@ -45,7 +45,10 @@ export class DiskWatch {
     return this.#stopping.signal
   }
 
-  /** Adds a way to free space. It is called twice a second while the directory's disk is full, before retention is applied. */
+  /**
+   * Registers a callback that frees disk space. While a directory's disk is full, the callback runs twice a
+   * second, before retention is applied.
+   */
   onFull(reclaim: (directory: LogDirectory) => void | Promise<void>): void {
     this.#reclaimers.push(reclaim)
   }
@@ -65,7 +68,7 @@ export class DiskWatch {
     }
   }
 
-  /** Runs a task again and again, each time after a pause, until the broker stops. */
+  /** Runs a task repeatedly, waiting `pauseMs` before each run, until the broker stops. */
   repeat(what: string, pauseMs: number, task: () => Promise<void>): void {
     this.#tasks.repeat(what, pauseMs, this.stopping, task)
   }

@@ -26,7 +26,10 @@
 import { BatchCursor } from '@vivarium/kafka-protocol'
 import type { PartitionLog } from '@vivarium/log-storage'
 
-/** Groups, transactions and tiered storage keep their state in these topics, which may use the reserve. */
+/**
+ * The internal topics that hold the state of groups, transactions and tiered storage. Writes to these topics
+ * may use the reserved disk space.
+ */
 const essentialTopics: ReadonlySet<string> = new Set([
   '__consumer_offsets',
   '__transaction_state',
@@ -34,12 +37,17 @@ const essentialTopics: ReadonlySet<string> = new Set([
   '__remote_log_metadata',
 ])
 
-/** The free space that plans leave on a disk. `capacityBytes` is the space that replicas use or could use. */
+/**
+ * Returns the free space that a rebalance must leave on a disk. `capacityBytes` is the size of the replicas
+ * on the disk plus its free space.
+ */
 export function headroomBytes(capacityBytes: number, reserveBytes: number, maxUsedPercent: number): number {
   return Math.max(2 * reserveBytes, Math.ceil((capacityBytes * (100 - maxUsedPercent)) / 100))
 }
 
-/** Whether a replica that a reassignment is adding, and that is not in the ISR yet, may copy more bytes. */
+/**
+ * Whether the disk has room for `sizeBytes` more bytes of a new replica that a reassignment is still copying.
+ */
 export function mayCopy({ reserve }: PartitionLog, sizeBytes: number): boolean {
   return sizeBytes === 0 || reserve === undefined || reserve.hasSpaceForCopy(sizeBytes)
 }
@@ -49,17 +57,23 @@ export function rejectsProducers({ reserve, topic }: PartitionLog): boolean {
   return reserve?.isFull === true && !essentialTopics.has(topic)
 }
 
-/** Whether a follower has so much space that it would not have to hand over again soon if it became leader. */
+/** Whether a follower has enough free disk space to become leader without having to resign again soon. */
 export function hasSpaceToLead({ reserve }: PartitionLog): boolean {
   return reserve?.isAmple === true
 }
 
-/** Whether a follower has space for records. It may use half of the reserve. */
+/**
+ * Whether a follower has enough disk space to append records. Followers may use up to half of the reserved
+ * space.
+ */
 export function hasSpaceToFollow({ reserve, topic }: PartitionLog): boolean {
   return reserve?.isCritical !== true || essentialTopics.has(topic)
 }
 
-/** Whether a follower may append these batches. Transaction markers may use the whole reserve. */
+/**
+ * Whether a follower has enough disk space to append these batches. Transaction markers are always allowed,
+ * and may use all of the reserved space.
+ */
 export function mayAppendFetched(log: PartitionLog, records: Buffer): boolean {
   if (hasSpaceToFollow(log)) return true
   for (const batch = new BatchCursor(records); batch.next(); ) if (!batch.isControl) return false

@@ -13,13 +13,19 @@ export class DiskLedger {
     this.#accountOf(disk).leavingBytes += bytes
   }
 
-  /** The bytes that the disk can still take. Leaving replicas do not add to it, because they are deleted last. */
+  /**
+   * Returns how many more bytes fit on the disk. Replicas that are moving away still count as used space,
+   * because they are deleted only when their reassignment completes.
+   */
   roomOn(disk: DiskLoad): number {
     const { usedBytes, arrivingBytes } = this.#accountOf(disk)
     return disk.limitBytes - usedBytes - arrivingBytes
   }
 
-  /** The bytes by which the disk exceeds its limit when all reassignments are complete. Negative if it does not. */
+  /**
+   * Returns by how many bytes the disk will exceed its limit once all reassignments are complete. The result
+   * is negative if the disk will be below its limit.
+   */
   excessOn(disk: DiskLoad): number {
     return -this.roomOn(disk) - this.#accountOf(disk).leavingBytes
   }
@@ -55,7 +61,10 @@ export class DiskLedger {
   }
 }
 
-/** The capacity of each broker, or null if any is unknown. Brokers that share a disk get equal parts of it. */
+/**
+ * Returns the disk capacity of each broker, or null if any broker's capacity is unknown. A shared disk is
+ * divided equally among its brokers.
+ */
 export function capacitiesOf(brokers: readonly Target[]): number[] | null {
   if (brokers.some(({ disks = [] }) => disks.length === 0)) return null
   const sharers = Map.groupBy(

@@ -1,9 +1,15 @@
 import type { PartitionLoad, Target } from './model.ts'
 
-/** Balancing begins when a broker differs from the mean by this fraction. It aims much closer, so that it does not begin again soon. */
+/**
+ * Balancing starts when a broker's load deviates from the mean by more than this fraction. Balancing then
+ * aims for a much smaller deviation, so that it is not needed again soon.
+ */
 export const tolerance = 0.08
 
-/** Capacities that differ by less than this fraction count as equal, so that a few unrelated files move no replica. */
+/**
+ * Disk capacities that differ by less than this fraction are treated as equal, so that a few unrelated files
+ * on a disk do not cause reassignments.
+ */
 const capacityTolerance = 0.05
 
 /** How much of one resource (bytes, replicas or leaders) each broker has, relative to the broker's size. */
@@ -15,8 +21,9 @@ export class Loads {
   #total = 0
 
   /**
-   * Differences are relative to the mean, or to `minScale` in a cluster that is almost empty. With `capacities`, which
-   * are in the order of `brokers`, each broker's fair load is proportional to its capacity.
+   * Deviations are measured relative to the mean load, or relative to `minScale` if the mean is smaller. If
+   * `capacities` is given (in the same order as `brokers`), each broker's fair share is proportional to its
+   * capacity.
    */
   constructor(
     brokers: readonly Target[],
@@ -49,7 +56,10 @@ export class Loads {
     return this.#sizes.get(id) ?? 1
   }
 
-  /** The broker's load divided by its size. A broker that is not a target counts as the busiest. */
+  /**
+   * Returns the broker's load divided by its relative capacity. A broker that may not receive replicas counts
+   * as having the highest load.
+   */
   of(id: number): number {
     return (this.#byBroker.get(id) ?? Number.MAX_VALUE) / this.sizeOf(id)
   }
@@ -66,7 +76,10 @@ export class Loads {
     return Math.max(this.mean, this.#minScale)
   }
 
-  /** The sum of the squared relative deviations from the mean; 0 if all are tolerated. */
+  /**
+   * The sum of the squared relative deviations from the mean load, or 0 if every broker is within the
+   * tolerance.
+   */
   get imbalance(): number {
     const { mean, scale } = this
     const deviations = Array.from(this.#byBroker.keys(), id => Math.abs(this.of(id) - mean) / scale)

@@ -9,7 +9,10 @@ export interface PartitionLoad {
   bytes: number
   /** null if it was not measured. */
   bytesPerSecond: number | null
-  /** The disk of each replica, by broker id. A broker that is not in `replicas` is already giving up its replica. */
+  /**
+   * The disk that holds each replica, by broker id. The map can include a broker that is not in `replicas`,
+   * if a reassignment is removing that broker's replica.
+   */
   disks?: ReadonlyMap<number, DiskLoad>
 }
 
@@ -17,15 +20,20 @@ export interface PartitionLoad {
 export interface Target {
   id: number
   rack: string | null
-  /** Missing or empty if the broker's space is unknown. The broker then has no limit. */
+  /**
+   * The broker's disks. If the list is missing or empty, the planner assumes that the broker has unlimited
+   * space.
+   */
   disks?: readonly DiskLoad[]
 }
 
 /** A file system. Log directories and brokers that share a file system refer to the same object. */
 export interface DiskLoad {
-  /** The space that replicas use or could use. The files of other programs do not count. */
+  /**
+   * The size of the replicas on the disk plus its free space. Space that other programs occupy is excluded.
+   */
   readonly capacityBytes: number
-  /** No plan makes the replicas on this disk exceed this size. */
+  /** The maximum total size of the replicas that a plan may place on this disk. */
   readonly limitBytes: number
   /** The size of the replicas on this disk once they have all caught up. */
   readonly usedBytes: number
@@ -37,6 +45,6 @@ export interface Move {
   partition: number
   from: number[]
   to: number[]
-  /** The bytes that the new replicas copy together. */
+  /** The total number of bytes that the new replicas must copy. */
   bytes: number
 }

@@ -20,7 +20,10 @@ export class ControllerView {
     this.#context = context
   }
 
-  /** Waits in the controller's queue, so that a new controller has loaded all partitions. */
+  /**
+   * Creates the view through the controller's event queue, which guarantees that a newly elected controller
+   * has finished loading the partitions.
+   */
   static async of(controller: Controller): Promise<ControllerView> {
     // biome-ignore lint/correctness/useYield: this decision has no effects.
     const view = await controller.ask('Rebalance', function* (context) {

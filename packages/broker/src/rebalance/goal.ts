@@ -5,18 +5,24 @@ import { isCode, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
 
 const path = '/brokers/rebalance'
 
-/** The operator's wishes. Plans are not stored: any controller derives them from this and the state of the cluster. */
+/**
+ * The rebalance or drain that the operator has requested. Only this goal is stored: each controller computes
+ * the plan from the goal and the current state of the cluster.
+ */
 export interface Goal {
   readonly state: 'running' | 'cancelled' | 'done'
-  /** Brokers that give up their replicas, and get no new ones. */
+  /** The drained brokers. Their replicas are moved away, and no new replicas are assigned to them. */
   readonly drained: readonly number[]
-  /** Bytes/s; 0 for the configured rate. */
+  /** The replication throttle in bytes per second. 0 means the configured default. */
   readonly throttle: number
 }
 
 const none: Goal = { state: 'done', drained: [], throttle: 0 }
 
-/** The goal in ZooKeeper. Every broker watches it, because each places new topics and throttles its own fetches. */
+/**
+ * The rebalance goal as stored in ZooKeeper. Every broker watches the goal, because every broker must keep
+ * new topics off drained brokers and apply the throttle to its own fetches.
+ */
 export class StoredGoal {
   /** The last valid goal. */
   current = none
@@ -36,7 +42,10 @@ export class StoredGoal {
     return this.#load()
   }
 
-  /** Rejects if another controller has changed the goal since it was read. */
+  /**
+   * Writes the goal to ZooKeeper. Rejects if another controller has changed the goal since this broker last
+   * read it.
+   */
   async store(goal: Goal): Promise<void> {
     const { zookeeper } = this.#broker
     const data = JSON.stringify({ version: 1, ...goal })
@@ -51,7 +60,10 @@ export class StoredGoal {
       this.#broker.log.warn(`Could not read ${path}: ${error.message}`, onlyIfBug(error)),
     )
 
-  /** Every broker reads the znode at startup, so nothing that is stored there may make this fail. */
+  /**
+   * Reads the goal from ZooKeeper. Invalid content must not make this method throw, because no broker could
+   * then start.
+   */
   async #load(): Promise<void> {
     const { zookeeper } = this.#broker
     try {

@@ -52,7 +52,8 @@ async function directoriesOf(
     for (const { name: topic, partitions } of topics)
       for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions)
         if (!isFutureKey) sizes.set(partitionKey({ topic, partition }), partitionSize)
-    // For a broker of an earlier release, assume a disk for each directory, and the controller's reserve.
+    // A broker of an earlier release does not describe its disks. Assume that each of its directories is on a
+    // separate disk, and that it reserves as much space as the controller.
     const disk = disks?.directories.find(directory => directory.path === path)
     return {
       broker: id,

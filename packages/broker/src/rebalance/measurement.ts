@@ -10,9 +10,9 @@ import { addedBrokers } from './host.ts'
 export interface DirectoryReport {
   readonly broker: number
   readonly path: string
-  /** Directories with the same id share their free space. */
+  /** Identifies the file system. Directories with the same `diskId` share their free space. */
   readonly diskId: string
-  /** Null if the file system does not report it. */
+  /** The free space in bytes, or null if the file system does not report it. */
   readonly freeBytes: number | null
   readonly reserveBytes: number
   /** The bytes of each replica, by `partitionKey`. */
@@ -23,9 +23,12 @@ export interface MeasuredDisk extends DiskLoad {
   readonly id: string
   readonly directories: readonly DirectoryReport[]
   usedBytes: number
-  /** Running reassignments may exceed the limit by this much, because partitions grow while they are copied. */
+  /**
+   * Ongoing reassignments may exceed the disk's limit by this many bytes before they are reverted, because
+   * partitions grow while they are being copied.
+   */
   readonly slackBytes: number
-  /** Whether the disk has reached its reserve, or is about to. */
+  /** Whether the disk's free space is at or near the reserved minimum. */
   readonly isNearlyFull: boolean
 }
 
@@ -47,11 +50,17 @@ interface Findings {
   readonly margins: ReadonlyMap<string, number>
 }
 
-/** The disks and partitions of a cluster at one moment, and the space that reassignments have claimed since. Pure. */
+/**
+ * A snapshot of the cluster's disks and partition sizes, which also tracks the space that reassignments have
+ * claimed since the snapshot. This class does no I/O.
+ */
 export class Measurement {
   readonly atMs: number
   readonly failures: Findings['failures']
-  /** By `partitionKey`. A partition that is being reassigned has the replicas of its target. */
+  /**
+   * The partitions by `partitionKey`. A partition that is being reassigned is listed with its target
+   * replicas.
+   */
   readonly partitions = new Map<string, MeasuredPartition>()
   readonly #directories: ReadonlyMap<number, DirectoryReport[]>
   readonly #disks = new Map<number, MeasuredDisk[]>()
@@ -130,7 +139,7 @@ export class Measurement {
     const disks = new Map<number, MeasuredDisk>()
     for (const id of new Set([...assigned, ...replicas])) {
       const diskId = this.#directoryOf(id, key)?.diskId
-      // A replica without a log is about to be created.
+      // If the replica has no log yet, assume that the broker will create it on the disk with the most room.
       const disk = this.disksOf(id).find(disk => disk.id === diskId) ?? roomiest(this.disksOf(id))
       if (disk === undefined) continue
       disks.set(id, disk)
@@ -170,7 +179,8 @@ function diskOf(
     capacityBytes,
     usedBytes,
     limitBytes: capacityBytes - headroom - (margins.get(id) ?? 0),
-    // The rebalancer reverts a reassignment before the broker has to pause it.
+    // Allow only half of the distance to the level at which a broker pauses copying, so that the rebalancer
+    // reverts a reassignment before that happens.
     slackBytes: Math.floor((headroom - copiesStopBytes) / 2),
     isNearlyFull: freeBytes <= copiesStopBytes,
   }

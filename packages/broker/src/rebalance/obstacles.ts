@@ -5,7 +5,10 @@ import type { ControllerView } from './controller-view.ts'
 import { addedBrokers } from './host.ts'
 import type { Measurement } from './measurement.ts'
 
-/** Returns the reason why a reassignment could not complete now, even if its new replicas caught up; null if it could. */
+/**
+ * Returns what prevents a reassignment from completing, apart from its new replicas having to catch up.
+ * Returns null if there is no obstacle.
+ */
 export function obstacleTo(move: Move, view: ControllerView, measurement: Measurement): string | null {
   const { topic, partition, from, to } = move
   const down = to.find(id => !view.isAlive(id))

@@ -5,10 +5,13 @@ import { addedBrokers } from './host.ts'
 
 const maxStallMs = 30_000
 
-/** Notices that a rebalance has stopped making progress, whatever the reason. Pure. */
+/** Detects when a rebalance has stopped making progress, whatever the cause. This class does no I/O. */
 export class ProgressWatch {
   #progressMs: number
-  /** The ongoing moves by `partitionKey`, each with the fewest bytes that it has ever had left to copy. */
+  /**
+   * The ongoing moves by `partitionKey`. For each move, `bytes` is the lowest number of remaining bytes seen
+   * so far.
+   */
   #leastRemaining = new Map<string, Move>()
 
   constructor(nowMs: number) {
@@ -19,7 +22,10 @@ export class ProgressWatch {
     this.#progressMs = nowMs
   }
 
-  /** Takes the ongoing moves with the bytes that they have left. A move has made progress if it is closer than ever, or has ended. */
+  /**
+   * Records the remaining bytes of the ongoing moves. A move counts as progress if it has ended, or if it has
+   * fewer bytes remaining than ever before.
+   */
   observe(ongoing: readonly Move[], nowMs: number): void {
     const before = this.#leastRemaining
     this.#leastRemaining = new Map(ongoing.map(move => [partitionKey(move), move]))
@@ -30,7 +36,7 @@ export class ProgressWatch {
     }
   }
 
-  /** Describes the stall; empty while there is progress. */
+  /** Returns a message for the operator if the rebalance has stalled, and otherwise an empty string. */
   problem(nowMs: number, throttle: number): string {
     if (nowMs - this.#progressMs < maxStallMs) return ''
     const duration = `${maxStallMs / 1_000} s`

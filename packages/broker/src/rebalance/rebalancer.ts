@@ -40,10 +40,16 @@ const stepMs = 500
 const idleStepMs = 3_000
 /** The cost of a measurement grows with the number of partitions, so large clusters are measured less often. */
 const measuring = { minIntervalMs: 2_000, maxIntervalMs: 12_000, msPerPartition: 1 }
-/** Producers and retention can upset the balance as fast as it is restored. After this many rounds, only drains go on. */
+/**
+ * Balancing stops after this many rounds, because producers and retention can unbalance the cluster as fast
+ * as it is rebalanced. Drains are not subject to this limit.
+ */
 const maxBalancingRounds = 20
 
-/** The controller's memory of a running rebalance. Nothing breaks if it is lost. */
+/**
+ * The controller's in-memory state for a running rebalance. After a failover, the new controller safely
+ * starts with a fresh state.
+ */
 interface Run {
   round: Round | null
   measurement: Measurement | null
@@ -59,7 +65,7 @@ export class Rebalancer {
   readonly #goal: StoredGoal
   #auto = new AutoRebalance()
   #run: Run | null = null
-  /** The reason why the last step could not go on; empty if it could. */
+  /** The reason why the last step of the rebalance was blocked, or an empty string if it was not blocked. */
   #obstacle = ''
   #loggedProblem = ''
   readonly #mutex = new Semaphore(1)
@@ -86,12 +92,15 @@ export class Rebalancer {
     return this.#goal.current
   }
 
-  /** The brokers that are drained, or that the automatic rebalance has given up. */
+  /** The brokers that are drained, or that the automatic rebalance considers dead. */
   get retiredBrokers(): readonly number[] {
     return [...this.goal.drained, ...this.#auto.dead]
   }
 
-  /** Bytes/s at which this broker may fill new replicas; null outside a rebalance. */
+  /**
+   * The rate in bytes per second at which this broker may copy data for new replicas. Null if no rebalance is
+   * running.
+   */
   get throttle(): number | null {
     const { state, throttle } = this.goal
     return state === 'running'
@@ -122,7 +131,10 @@ export class Rebalancer {
     return `${taskName} has stopped because of a bug (${bug}). Fix: report it, and restart broker ${id}`
   }
 
-  /** Adds to the goal, and returns the plan. Rejects with the reason, and changes nothing, if the goal cannot be reached. */
+  /**
+   * Starts a rebalance or drain by merging `wanted` into the stored goal, and returns the plan. If the goal
+   * is unreachable, rejects with the reason and changes nothing.
+   */
   begin(wanted: Omit<Goal, 'state'>, isDryRun: boolean) {
     return this.#exclusively(async () => {
       if (this.#bug !== null) throw new Error(this.#bug)
@@ -166,13 +178,13 @@ export class Rebalancer {
       await this.#goal.store({ ...this.goal, state: 'cancelled' })
       this.#replaceRun(null)
       if (continuing.length === 0) return ''
-      const notice = `${counted(continuing.length, 'reassignment')} will continue, for example that of ${partitionName(continuing[0]!)}, because too few of the old replicas are in sync.`
+      const notice = `${counted(continuing.length, 'reassignment')} will continue, for example the reassignment of ${partitionName(continuing[0]!)}, because too few of the old replicas are in sync.`
       this.#log.warn(notice)
       return notice
     })
   }
 
-  /** Runs commands and steps one at a time. */
+  /** Runs an action under a mutex, so that operator commands and rebalance steps never overlap. */
   async #exclusively<T>(action: () => Promise<T>): Promise<T> {
     try {
       return await this.#mutex.run(action)
@@ -231,11 +243,12 @@ export class Rebalancer {
     })
   }
 
-  /** Rejects with the reason if the rebalance cannot go on for now. */
+  /** Performs one step of the rebalance. Rejects with the reason if the rebalance is currently blocked. */
   async #step(): Promise<void> {
     const { id, controller, metadata, earlyRequests, settings } = this.#broker
     const isInformed = metadata.controllerId === id && earlyRequests.isClusterKnown
-    // An invalid goal may hide drained brokers, so only the operator may replace it.
+    // Do nothing while the stored goal is invalid. Overwriting it automatically could lose the list of
+    // drained brokers.
     const mayAct = controller.isActive && this.#goal.problem === null
     if (mayAct && isInformed && settings.values['vivarium.auto.rebalance.enable']) await this.#beginIfDue()
     else this.#auto = new AutoRebalance()
@@ -243,7 +256,8 @@ export class Rebalancer {
     this.#run ??= this.#newRun()
     const run = this.#run
     if (!isInformed || (await this.#advance(run))) return
-    // Only a fresh plan shows that nothing is left: topics and brokers may have changed.
+    // Plan again before declaring the rebalance complete, because topics and brokers may have changed during
+    // the round.
     const { round, measurement } = await this.#planRound(run, this.goal.drained)
     const obstacle = await round.obstacle(measurement)
     if (obstacle !== null) throw new Error(obstacle)
@@ -269,7 +283,10 @@ export class Rebalancer {
     this.#auto.noteStarted()
   }
 
-  /** Measures the cluster, and gives the run its next round. Rejects with the reason if the goal cannot be reached. */
+  /**
+   * Measures the cluster and plans the next round of reassignments. Rejects with the reason if the goal is
+   * unreachable.
+   */
   async #planRound(run: Run, drained: readonly number[]) {
     const { features, metadata } = this.#broker
     if (!features.hasRebalancer)
@@ -296,7 +313,8 @@ export class Rebalancer {
       run.measurement = await measure(this.#broker, run.margins)
       await this.#revertOverflowing(run, run.measurement)
     }
-    // A new controller first sees the inherited reassignments through.
+    // A new controller starts with an empty round, which waits for the reassignments that the previous
+    // controller started.
     run.round ??= new Round(this.#broker, this.#log, [], run.measurement)
     const outcome = await run.round.advance(run.measurement, this.goal.drained)
     if (outcome === 'acted' || this.#obstacle !== '') run.progress.noteProgress(clock.monotonicMs())
@@ -304,7 +322,10 @@ export class Rebalancer {
     return outcome !== 'idle'
   }
 
-  /** Reverting deletes the incomplete copy, and so gives its space back to the producers. */
+  /**
+   * Reverts the reassignments that no longer fit on their target disks. This deletes the incomplete replicas
+   * and frees their space for producers.
+   */
   async #revertOverflowing({ margins }: Run, measurement: Measurement): Promise<void> {
     const overflowed = new Map<string, number>()
     for (const { move, broker, disk } of measurement.overflowing(ongoingMoves(this.#broker).values())) {
@@ -317,7 +338,10 @@ export class Rebalancer {
     for (const [id, slackBytes] of overflowed) margins.set(id, (margins.get(id) ?? 0) + slackBytes)
   }
 
-  /** Returns false, and changes nothing, if the partition needs its new replicas to accept writes or to keep its records. */
+  /**
+   * Reverts a reassignment. Returns false, and changes nothing, if the partition depends on its new replicas
+   * to accept writes or to keep its records.
+   */
   async #revert({ topic, partition, from }: Move): Promise<boolean> {
     const { controller, settings, configs } = this.#broker
     const view = await ControllerView.of(controller)
@@ -331,7 +355,10 @@ export class Rebalancer {
   }
 }
 
-/** Free space changes all the time, which is no reason to log the same problem again. */
+/**
+ * Removes the sizes from a message, so that the same problem is not logged again whenever the free space
+ * changes.
+ */
 function withoutFigures(problem: string): string {
   return problem.replace(/[\d.]+ [kMGT]?B\b( on broker \d+)?/g, '')
 }

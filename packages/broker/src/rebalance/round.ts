@@ -7,9 +7,15 @@ import { addedBrokers, ongoingMoves, type RebalanceHost } from './host.ts'
 import type { MeasuredDisk, Measurement } from './measurement.ts'
 import { obstacleTo } from './obstacles.ts'
 
-/** A broker fills at most this many new replicas at a time. Each start and end of a reassignment makes clients retry. */
+/**
+ * The maximum number of new replicas that a broker copies at the same time. The number is limited because
+ * clients must retry requests whenever a reassignment starts or ends.
+ */
 const maxMovesPerBroker = 5
-/** A broker becomes the leader of at most this many partitions in one step, for the same reason. */
+/**
+ * The maximum number of leaderships that move to a broker in one step. The number is limited because each
+ * leader change makes clients retry requests.
+ */
 const maxElectionsPerBroker = 10
 const requestOptions = { timeoutMs: 5_000, purpose: 'sizes' }
 
@@ -22,7 +28,10 @@ export class Round {
   /** The moves that have not started yet. */
   readonly #waiting: Set<Move>
   #ongoing: readonly Move[] = []
-  /** Each partition has one election per assignment. An unfit leader hands over again, which could go on forever. */
+  /**
+   * The partitions that have already had a preferred leader election for their current assignment. The
+   * election is not repeated, because a leader with a damaged log or a full disk would resign every time.
+   */
   readonly #elected = new Set<string>()
 
   constructor(broker: RebalanceHost, log: Log, moves: readonly Move[], measurement: Measurement) {
@@ -32,7 +41,10 @@ export class Round {
     this.#noteOngoing(measurement)
   }
 
-  /** The reassignments in progress, whoever started them, with the bytes that they have left to copy. */
+  /**
+   * All reassignments in progress, including reassignments that other tools started, each with the number of
+   * bytes left to copy.
+   */
   get ongoing(): readonly Move[] {
     return this.#ongoing
   }
@@ -41,7 +53,10 @@ export class Round {
     return [...this.#ongoing, ...this.#waiting]
   }
 
-  /** Returns the reason why none of the unfinished moves can complete; null if a move can, or if none is left. */
+  /**
+   * If all unfinished moves are blocked, returns the reason why the first move is blocked. Otherwise returns
+   * null.
+   */
   async obstacle(measurement: Measurement): Promise<string | null> {
     const view = await ControllerView.of(this.#broker.controller)
     const ongoing = ongoingMoves(this.#broker)
@@ -62,7 +77,8 @@ export class Round {
     for (const move of this.#waiting) {
       if (!slots.areFree(busyBrokers(move)) || !canComplete(move)) continue
       this.#waiting.delete(move)
-      // If the partition has been reassigned, deleted or has grown too much since it was planned, the next plan decides.
+      // Skip the move if the partition was reassigned, was deleted or has grown too large since the plan was
+      // made. The next plan will reconsider the partition.
       const disks = measurement.claim(move)
       if (disks === null) continue
       for (const [id, disk] of disks)
@@ -118,7 +134,8 @@ export class Round {
       if (state.leader < 0 || state.leader === preferred || !state.isr.includes(preferred)) continue
       const key = partitionKey(state)
       if (!slots.areFree([preferred]) || ongoing.has(key) || this.#elected.has(key)) continue
-      // A leader with a full disk would reject producers.
+      // Do not elect a drained broker, or a broker whose disk is nearly full and which would soon reject
+      // producers.
       if (drained.includes(preferred) || measurement.isNearlyFull(state, preferred)) continue
       slots.take([preferred])
       this.#elected.add(key)
@@ -130,13 +147,19 @@ export class Round {
   }
 }
 
-/** A move that changes the target of an ongoing reassignment starts from the origin of that reassignment. */
+/**
+ * If the partition is already being reassigned, returns the move with `from` set to the replicas that the
+ * partition had before that reassignment.
+ */
 function fromOrigin(move: Move, ongoing: ReadonlyMap<string, Move>): Move {
   const { from } = ongoing.get(partitionKey(move)) ?? move
   return { ...move, from }
 }
 
-/** The brokers whose slots a move takes. A move that only reorders replicas takes a slot of the new preferred leader. */
+/**
+ * Returns the brokers against whose concurrency limit a move counts: the brokers that get a new replica, or
+ * the new preferred leader if the move only reorders replicas.
+ */
 function busyBrokers(move: Move): number[] {
   const added = addedBrokers(move)
   return added.length > 0 ? added : move.to.slice(0, 1)

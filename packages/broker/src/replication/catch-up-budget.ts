@@ -1,15 +1,22 @@
 const minBytes = 256 * 1024
-/** How much longer than its fastest round trip a follower's response may take. */
+/**
+ * The budget is halved when a fetch round trip takes this much longer than the follower's fastest round trip.
+ */
 const maxDelayMs = 50
 
 /**
- * Limits the records in a response for a follower's replicas that are not in sync. Producers wait for its other replicas, which share
- * that response and the network link. So the budget shrinks when round trips grow, as in delay-based congestion control. Pure.
+ * Limits how many bytes of a fetch response go to partitions on which the follower is catching up.
+ *
+ * The follower's in-sync partitions share the same responses and network link, and producers wait for these
+ * partitions. The budget therefore shrinks when round-trip times grow, as in delay-based congestion control.
+ * This class does no I/O.
  */
 export class CatchUpBudget {
   bytes = minBytes
   #fastestMs = Number.POSITIVE_INFINITY
-  /** When the last response was sent; null if it had no such records. */
+  /**
+   * The time at which the last fetch response was sent. Null if that response contained no catch-up records.
+   */
   #sentMs: number | null = null
   #isUsedUp = false
 
@@ -18,7 +25,10 @@ export class CatchUpBudget {
     this.#isUsedUp = sizeBytes >= this.bytes
   }
 
-  /** Call when the follower's next request arrives. */
+  /**
+   * Adjusts the budget to the measured round-trip time. Call this when the follower's next fetch request
+   * arrives.
+   */
   requested(nowMs: number): void {
     if (this.#sentMs === null) return
     const roundTripMs = nowMs - this.#sentMs

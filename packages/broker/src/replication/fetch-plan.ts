@@ -49,7 +49,8 @@ export class FetchPlan {
   readonly #followed = new Map<Partition, FollowedPartition>()
   readonly #byTopic = new PartitionMap<FollowedPartition>()
   /**
-   * Fetch responses identify topics by name if any topic has no id, or if the brokers use an older protocol.
+   * The followed partitions by topic name. Fetch responses use names instead of ids if any topic has no id,
+   * or if the brokers use an older protocol.
    */
   readonly #byName = new PartitionMap<FollowedPartition>()
   readonly #delayed = new Set<FollowedPartition>()
@@ -107,7 +108,8 @@ export class FetchPlan {
     this.#enter(followed, failed)
     this.#followed.delete(partition)
     this.#byTopic.delete(topicKeyOf(partition), partition.partition)
-    // A new topic with the same name may have been added already.
+    // Remove the entry only if it is still this partition's, because a recreated topic with the same name may
+    // have replaced it.
     if (this.#byName.get(partition.topic, partition.partition) === followed)
       this.#byName.delete(partition.topic, partition.partition)
     if (partition.log.topicId === null) this.#withoutId--
@@ -118,7 +120,7 @@ export class FetchPlan {
     if (this.#enter(followed, fetching)) this.#changed.add(followed)
   }
 
-  /** Reports the partition's position with the next request that includes it. */
+  /** Marks the partition's offsets as changed, so that the next fetch request sends them to the leader. */
   noteChange(followed: FollowedPartition): void {
     if (followed.state.kind === 'fetching') this.resume(followed)
   }

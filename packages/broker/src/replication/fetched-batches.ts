@@ -2,8 +2,12 @@ import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
 import type { Partition } from './partition.ts'
 
 /**
- * Checks the offsets and leader epochs, which no checksum covers, so that the leader's damage does not spread. Only the next batch
- * shows that one of them is too high, so a last batch with a jump is left for the next fetch. Throws a CorruptBatchError.
+ * Validates the offsets and leader epochs of fetched batches, and returns the batches that may be appended.
+ * The checksum does not cover these fields, so corruption on the leader could otherwise spread to followers.
+ *
+ * A value that is too high can be detected only by comparing it with the following batch. If the last batch
+ * jumps ahead, it is therefore left for the next fetch. Throws a CorruptBatchError if batches are out of
+ * order.
  */
 export function plausibleBatches({ leaderEpoch }: Partition, records: Buffer): Buffer {
   let nextOffset = 0
@@ -22,11 +26,12 @@ export function plausibleBatches({ leaderEpoch }: Partition, records: Buffer): B
 }
 
 /**
- * Whether compaction has removed records from these batches, or between them, in a range in which the
- * follower's log still counts as having all tombstones (see `outdated-followers.ts`).
+ * Whether the fetched batches have compaction gaps beyond `expiredTombstones.endOffset`. Tombstones may have
+ * expired in such gaps, so the follower must raise that offset (see `outdated-followers.ts`).
  */
 export function hasNewGaps({ log }: Partition, records: Buffer, leaderHighWatermark: number): boolean {
-  // Only committed records are compacted, so a follower that is in sync never has to search.
+  // Compaction only removes records below the high watermark, so a follower that has reached it can skip the
+  // search for gaps.
   if (log.logEndOffset >= leaderHighWatermark) return false
   const isNew = (gapEnd: number) => gapEnd > log.expiredTombstones.endOffset && gapEnd <= leaderHighWatermark
   let nextOffset = log.logEndOffset

@@ -146,7 +146,8 @@ export class IsrChanges {
         const hasGrown = result.isr.length > partition.isr.length
         if (hasGrown) metrics.isrExpands++
         partition.settle(result, clock.monotonicMs())
-        // Another follower may have caught up in the meantime, and does not ask for an idle partition again.
+        // Check now whether another follower has caught up during this ISR change. If the partition is idle,
+        // no later fetch would trigger that check.
         const next = hasGrown ? partition.grownIsr() : null
         if (next !== null) this.propose(partition, next)
       } else if (isRefusal(code)) {

@@ -29,9 +29,17 @@ export class LostRecords {
   readonly #folders = new Set<string>()
   /** Directories whose disk has failed. */
   readonly failed = new Map<string, Error>()
-  /** @internal These are the first writes of a startup, which may find the disk full. */
+  /**
+   * The reserved disk space of each log directory. This class needs it because it makes the first writes at
+   * startup, when the disk may be full.
+   * @internal
+   */
   reserves: ReadonlyMap<string, DiskReserve> = new Map()
-  /** @internal Directories that still have every write of the last run, synced or not. */
+  /**
+   * The log directories that still contain every write from the broker's previous run, including writes that
+   * were not synced.
+   * @internal
+   */
   readonly untorn = new Set<string>()
   /** Called when a controller knows of the losses. */
   onNoted: () => void = () => {}
@@ -80,7 +88,11 @@ export class LostRecords {
     return isLacking
   }
 
-  /** @internal Call when a log turns out to be too short. Only damage explains that without a power loss. */
+  /**
+   * Records that a log directory has lost records. Call this when a log is shorter than expected: unless the
+   * machine has lost power, that means the log is damaged.
+   * @internal
+   */
   async add(folder: string): Promise<void> {
     if (this.#folders.has(folder) || !this.untorn.has(folder)) return
     this.#folders.add(folder)
@@ -88,7 +100,8 @@ export class LostRecords {
   }
 
   /**
-   * Call when another process has used this broker's id: it may have acknowledged records that are not here.
+   * Marks the log directories as possibly lacking records. Call this when another process has used this
+   * broker's id, because that process may have acknowledged records that this broker does not have.
    * @internal
    */
   assume(folders: readonly string[]): void {

@@ -29,13 +29,19 @@ import type { PartitionLog } from '@vivarium/log-storage'
 interface FollowerLog {
   readonly logStartOffset: number
   readonly fetchOffset: number
-  /** −1 before Fetch version 12, in which a leader cannot ask for a truncation. */
+  /**
+   * The leader epoch of the follower's last batch. It is −1 before Fetch version 12, where a leader cannot
+   * tell a follower to truncate.
+   */
   readonly lastFetchedEpoch: number
 }
 
 export class OutdatedFollowers {
   readonly #log: PartitionLog
-  /** The followers that have started with an empty log, with the revision of the leader's log at that time. */
+  /**
+   * Maps each follower that started copying from an empty log to the leader's `expiredTombstones.revision` at
+   * that time.
+   */
   readonly #copying = new Map<number, number>()
 
   constructor(log: PartitionLog) {
@@ -47,7 +53,10 @@ export class OutdatedFollowers {
     return [...this.#copying.keys()]
   }
 
-  /** Call with each fetch of a follower whose log does not diverge from the leader's. */
+  /**
+   * Tracks which followers are copying the log from its start. Call this for each fetch from a follower whose
+   * log has not diverged from the leader's log.
+   */
   noteFetch(id: number, follower: FollowerLog): void {
     const { expiredTombstones, cleanedTo } = this.#log
     if (follower.fetchOffset >= Math.max(expiredTombstones.endOffset, cleanedTo)) this.#copying.delete(id)
@@ -58,7 +67,8 @@ export class OutdatedFollowers {
   isOutdated(id: number, follower: FollowerLog): boolean {
     const { expiredTombstones, config } = this.#log
     if (follower.fetchOffset >= expiredTombstones.endOffset) return false
-    // Tiered topics cannot be compacted, and their followers do not start at the beginning of the log.
+    // Tiered topics are exempt: they cannot be compacted, and their followers do not copy the log from its
+    // start.
     const isTiered = (config.localRetention ?? null) !== null
     if (isTiered || follower.lastFetchedEpoch < 0 || this.#isEmpty(follower)) return false
     return this.#copying.get(id) !== expiredTombstones.revision

@@ -221,7 +221,8 @@ export class Partition {
   ): readonly number[] | null {
     const progress = this.followers.get(id)
     if (progress === undefined) return null
-    // A delayed request from before the follower's restart says nothing about the follower's current log.
+    // Ignore a delayed fetch from before the follower's restart, because its offset may not match the
+    // follower's current log.
     if (brokerEpoch >= 0 && brokerEpoch < progress.brokerEpoch) return null
     const { logEndOffset: endBefore, logStartOffset: startBefore } = progress
     progress.brokerEpoch = brokerEpoch

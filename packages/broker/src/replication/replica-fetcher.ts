@@ -181,7 +181,8 @@ export class ReplicaFetcher {
   async #fetch(planned: PlannedFetch): Promise<void> {
     const { broker, channels, clock, waitMs, silenceMs, minBytes, maxBytes, sendsBrokerEpoch } = this.#options
     const usesIds = sendsBrokerEpoch && this.#plan.hasTopicIds
-    // The leader records the broker epoch per partition, but an incremental fetch omits idle partitions.
+    // Restart the fetch session if this broker's epoch has changed. The leader records the epoch per
+    // partition, and an incremental fetch would not update idle partitions.
     if (usesIds !== this.#usesIds || broker.epoch !== this.#brokerEpoch) {
       this.#usesIds = usesIds
       this.#brokerEpoch = broker.epoch
@@ -315,8 +316,8 @@ export class ReplicaFetcher {
       partition.lacksSpace = records !== null && !this.#hasSpaceFor(partition, records)
       if (records !== null && records.length > 0 && !partition.lacksSpace) {
         if (hasNewGaps(partition, records, highWatermark)) {
-          // The checkpoint must be written first, so these records are fetched again. The high watermark
-          // covers all further gaps, too.
+          // Checkpoint the compacted range before appending these records, and fetch them again afterwards.
+          // Extending the range to the high watermark avoids another checkpoint for each later gap.
           this.#cut(followed, () => log.expiredTombstones.raiseTo(highWatermark))
           return false
         }
@@ -344,7 +345,10 @@ export class ReplicaFetcher {
       : mayAppendFetched(partition.log, records)
   }
 
-  /** A request for the next offset tells the leader that this broker has all earlier records. So write them first. */
+  /**
+   * Waits until the fetched records are written before fetching more, because the next fetch tells the leader
+   * that this broker has all earlier records.
+   */
   async #write(followed: FollowedPartition, leader: LeaderOffsets): Promise<void> {
     const { log } = followed.partition
     this.#plan.suspend(followed)
@@ -355,15 +359,16 @@ export class ReplicaFetcher {
       this.#plan.moveToEnd(followed)
       this.#resumeAtRate(followed)
     } catch (error) {
-      // The log has already reported a failure of its disk.
+      // Only bugs are logged here, because the partition log has already reported any disk failure.
       if (isBug(error)) this.#log.error(`${this.#name} stopped following ${log.name}`, error)
       this.#plan.fail(followed)
     }
   }
 
   /**
-   * Deletes what the leader has deleted. A replica that lags stores that before it can join the ISR. One that is in sync does not wait
-   * for a slow checkpoint, because producers with `acks=all` would wait, too, whenever retention has run.
+   * Advances the log start offset to match the leader's. A lagging replica waits until the new offset is
+   * checkpointed, so that this happens before it joins the ISR. An in-sync replica waits only briefly,
+   * because a slow checkpoint would delay `acks=all` producers whenever retention runs.
    */
   async #raiseStart(
     followed: FollowedPartition,
@@ -372,7 +377,7 @@ export class ReplicaFetcher {
     const isNew = logStartOffset > followed.partition.log.logStartOffset
     const stored = followed.partition.log.deleteRecordsBefore(logStartOffset)
     if (followed.fetchOffset < highWatermark) return stored
-    // The log reports a failure of its disk.
+    // The error is not logged here, because the partition log reports disk failures itself.
     const reported = stored.then(() => this.#plan.noteChange(followed)).catch(() => this.#plan.fail(followed))
     if (isNew) await this.#waitBriefly(reported)
   }

@@ -31,7 +31,7 @@ export class ReplicaLogs {
     this.#log = log
   }
 
-  /** Sets aside the logs of all partitions except the named ones. */
+  /** Sets aside the logs of all partitions that are not in `assigned`. Their files stay on disk. */
   async setAsideUnassigned(assigned: ReadonlySet<string>): Promise<void> {
     const unassigned = [...this.#logs.logs()].filter(({ name }) => !assigned.has(name))
     if (unassigned.length === 0) return
@@ -49,7 +49,10 @@ export class ReplicaLogs {
     }
   }
 
-  /** Sets aside the log of a deleted topic that is kept. If that fails, the caller deletes the log. */
+  /**
+   * Sets aside the log of a deleted topic, so that the topic can be undeleted. If that fails, the caller
+   * deletes the log.
+   */
   async keepForUndelete(log: PartitionLog): Promise<void> {
     if (log.reserve?.isFull) return this.#log.warn(`${log.name} is not kept: its disk is full`)
     await this.#logs.keep(log, 'deleted').then(
@@ -61,7 +64,10 @@ export class ReplicaLogs {
     )
   }
 
-  /** Sets aside a log that is in the way of a new replica. `origin` tells the operator where the log comes from. */
+  /**
+   * Sets aside an old log so that a new replica of the same partition can be created. `origin` describes the
+   * old log in the warning for the operator.
+   */
   async setAside(log: PartitionLog, origin: string): Promise<void> {
     const prefix = `[Broker id=${this.#brokerId}]`
     if (canBeKept(log)) {
@@ -74,12 +80,14 @@ export class ReplicaLogs {
   }
 
   /**
-   * Sets aside the open log of a replica that the controller has only just added. Such a log exists if the
-   * controller has sent no full list of roles since it removed the replica.
+   * If a reassignment adds a replica for which this broker still has an old log open, sets the old log aside.
+   * This can happen when the controller has sent no full LeaderAndIsr request since it removed the earlier
+   * replica.
    */
   async setAsideIfAddedAgain(role: ReplicaRole, minIsr: number): Promise<void> {
     const log = this.#logs.get(role.topic, role.index)
-    // While the ISR is below its minimum size, replicas outside the ISR may be eligible leaders (KIP-966).
+    // Keep using the log while the ISR is below its minimum size, because replicas outside the ISR may then
+    // be eligible leaders (KIP-966).
     const mayBeElected = role.state.isr.length < minIsr
     if (log !== null && role.isNew && this.#isBeingAdded(role) && !mayBeElected)
       await this.setAside(log, 'an earlier replica on this broker')
@@ -103,7 +111,10 @@ export class ReplicaLogs {
   }
 }
 
-/** A kept log is identified by its topic id, and needs a little space for its state file. */
+/**
+ * Whether a log can be set aside for later use. This requires a topic id to identify the log, and enough disk
+ * space for a small state file.
+ */
 function canBeKept(log: PartitionLog): boolean {
   return log.topicId !== null && log.reserve?.isExhausted !== true
 }

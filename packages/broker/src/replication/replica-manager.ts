@@ -209,7 +209,8 @@ export class ReplicaManager implements ControlledReplicas {
 
   /** The other directories stay in use. */
   #directoryFailed({ path }: LogDirectory, error: Error): void {
-    // A shutdown fails the writes that wait for space, and reports that when it closes the logs.
+    // During a shutdown, writes that were waiting for disk space fail. That is not a directory failure, and
+    // it is reported when the logs are closed.
     if (this.disks.stopping.aborted && isOutOfSpace(error)) return
     if (this.#logs.directories.every(({ failure }) => failure !== null))
       return this.#onFailure(new Error(`the log directory ${path} failed`, { cause: error }))
@@ -286,7 +287,10 @@ export class ReplicaManager implements ControlledReplicas {
     return this.#logs.directories
   }
 
-  /** @internal How long a disk has completed none of the writes that are waiting for it. */
+  /**
+   * The longest time for which any log directory has had pending writes without completing any of them.
+   * @internal
+   */
   get stalledMs(): number {
     return Math.max(...this.directories().map(({ progress }) => progress.stalledMs))
   }
@@ -364,7 +368,8 @@ export class ReplicaManager implements ControlledReplicas {
 
   #lead(partition: Partition): void {
     const { log } = partition
-    // After an unclean election, the log may end inside the compacted range that this replica was copying.
+    // Limit the recorded range of expired tombstones to the log end offset. After an unclean election, the
+    // new leader may have copied only part of that range.
     log.expiredTombstones.limitTo(log.logEndOffset)
     this.led.add(partition)
     this.#broker.keptTopics.transactions.writeMissedMarkers(partition)
@@ -390,8 +395,9 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Reads what ZooKeeper has about a topic, before a log of that topic is created or reopened. Nobody is notified
-   * of the configuration of a new topic. For the logs from the last run, everything was read at startup.
+   * Loads a topic's configuration and saved transaction outcomes from ZooKeeper, before a log of the topic is
+   * created or reopened. This is needed because creating a topic sends no configuration change notification.
+   * Topics that already had logs were loaded at startup.
    */
   async #loadTopic({ topic, topicId }: ReplicaRole): Promise<void> {
     await this.#broker.configs.loadTopic(topic)
@@ -452,8 +458,9 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Ends the roles of all replicas but these. The others were reassigned or deleted while this broker was unreachable. Their logs
-   * are only set aside, because the controller may have forgotten them after an operator's mistake.
+   * Stops all replicas that are not in `names`, which were reassigned or deleted while this broker was
+   * unreachable. Their logs are set aside instead of deleted, in case the controller has lost track of them
+   * through an operator's mistake.
    */
   async keepOnly(names: ReadonlySet<string>): Promise<void> {
     for (const partition of [...this.#partitions.values()])

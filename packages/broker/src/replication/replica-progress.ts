@@ -18,8 +18,8 @@ export interface FollowerProgress {
 }
 
 /**
- * Call with each fetch, before `noteFetch`. A follower outside the ISR that has registered again may lack any
- * number of records, so the times at which it was caught up no longer count.
+ * Resets the catch-up times of a follower that is outside the ISR and has registered again, because it may
+ * have lost records in its restart. Call this for each fetch, before `noteFetch`.
  */
 export function noteRegistration(progress: FollowerProgress, registration: number, isInSync: boolean): void {
   if (registration === progress.registration) return

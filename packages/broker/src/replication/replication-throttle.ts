@@ -45,7 +45,8 @@ export class ReplicationThrottle {
   /** How long `replica` of the partition must wait for more records: 0 if it need not. */
   waitMs(partition: Partition, replica: number): number {
     if (!this.#concerns(partition) || partition.isr.includes(replica)) return 0
-    // A follower learns only from the metadata that it has joined the ISR. From then on, producers wait for it.
+    // Stop throttling a follower as soon as it joins the ISR, because producers then wait for it. Only the
+    // metadata cache tells a follower that it has joined.
     const known = this.#host.metadata?.partition(partition.topic, partition.partition)
     if (this.#side === 'follower' && known?.isr.includes(replica)) return 0
     // Allow a burst of one second's traffic.
@@ -53,7 +54,10 @@ export class ReplicationThrottle {
     return Math.min(maxWaitMs, Math.max(0, Math.ceil(waitMs)))
   }
 
-  /** @internal Whether a reassignment is adding this broker's replica, and producers do not wait for it yet. */
+  /**
+   * Whether a reassignment is adding this broker's replica, and the replica has not joined the ISR yet.
+   * @internal
+   */
   isBeingAdded({ topic, partition, state }: Partition): boolean {
     const { id, metadata } = this.#host
     return state.adding.includes(id) && !metadata?.partition(topic, partition)?.isr.includes(id)
@@ -63,7 +67,10 @@ export class ReplicationThrottle {
     return Math.max(1, Math.min(this.#host.settings.values[this.#rateKey], this.#rebalanceRate ?? Infinity))
   }
 
-  /** A rebalance throttles the replicas that it adds, on their own brokers. */
+  /**
+   * The throttle of the running rebalance, or null. It applies only on the follower side, on the brokers that
+   * receive new replicas.
+   */
   get #rebalanceRate(): number | null {
     return this.#side === 'follower' ? (this.#host.rebalancer?.throttle ?? null) : null
   }

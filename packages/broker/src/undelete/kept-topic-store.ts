@@ -30,10 +30,13 @@ import { childPaths, deletionsOf, inBatches, inWindows, readChildren } from '../
 import { paths, readTopic } from '../metadata/zookeeper-layout.ts'
 import { zooKeeperErrorCode as code, isCode, type ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 
-/** A broker that was down finds the proofs of at least this many of the latest purges. */
+/**
+ * The minimum number of recent purges that stay recorded in ZooKeeper, so that a broker that was down can
+ * learn which logs to erase.
+ */
 const rememberedPurges = 10_000
 
-/** Saving offsets continues in a new ZooKeeper session if the session expires, up to this many sessions. */
+/** The maximum number of attempts to save committed offsets if the ZooKeeper session keeps expiring. */
 const maxSessionsPerSave = 10
 
 /** A kept topic, with the version of its znode. */
@@ -46,7 +49,7 @@ export function isPurged(topic: KeptTopic): boolean {
 export class KeptTopicStore {
   readonly #host: { zookeeper: ZooKeeperSession; log: Log }
   readonly #zookeeper: ZooKeeperSession
-  /** The offsets that wait for their turn to be written, by topic id. */
+  /** The committed offsets that are queued to be written to ZooKeeper, by topic id. */
   readonly #unsaved = new Map<string, { creations: Operation[]; saved: Promise<void> }>()
   readonly #saving = new Semaphore(1)
 
@@ -55,7 +58,10 @@ export class KeptTopicStore {
     this.#zookeeper = zookeeper
   }
 
-  /** Returns null if the topic is not kept. After this call, reads see every change from before the call. */
+  /**
+   * Reads a deleted topic that is kept for undelete, or returns null if there is none. Syncs with the
+   * ZooKeeper leader first, so subsequent reads see all changes made before this call.
+   */
   async find(topicId: string): Promise<StoredTopic | null> {
     const path = keptTopicPath(topicId)
     await this.#zookeeper.sync(keptTopicsPath)
@@ -92,7 +98,10 @@ export class KeptTopicStore {
     return !isDeleting && (await this.idOf(name)) === topicId
   }
 
-  /** Returns one entry for each group, including the groups that this broker is still saving. */
+  /**
+   * Returns the saved offsets of a deleted topic, with one entry per group. Waits for any offsets that this
+   * broker is still saving.
+   */
   async offsetsOf(topicId: string): Promise<KeptOffsets[]> {
     const pieces = await this.#saving.run(() =>
       readChildren(this.#host, keptTopicPath(topicId), readKeptOffsets),
@@ -107,11 +116,15 @@ export class KeptTopicStore {
     )
   }
 
-  /** Saves a group's offsets, in shared transactions with other groups. Does nothing if the topic is not kept. */
+  /**
+   * Saves a group's committed offsets for a deleted topic. The writes of several groups are batched into the
+   * same ZooKeeper transactions. Does nothing if the topic is not kept for undelete.
+   */
   keepOffsets(topicId: string, group: KeptOffsets): Promise<void> {
     const { creations, saved } = getOrInsert(this.#unsaved, topicId, () => ({
       creations: [],
-      // The coordinator hands over all its groups in one turn of the event loop.
+      // Defer the write, so that all groups that the coordinator passes in the same tick are batched
+      // together.
       saved: Promise.resolve().then(() => this.#saving.run(() => this.#saveOffsets(topicId))),
     }))
     const path = `${keptTopicPath(topicId)}/group-`
@@ -134,15 +147,17 @@ export class KeptTopicStore {
         await this.#commitAll(batches)
         return
       } catch (error) {
-        // The coordinator has already forgotten these offsets. Saving some of them twice does no harm.
+        // Retry after a session expiry, because the group coordinator has already dropped these offsets and
+        // this is the only copy. Saving an offset twice is harmless.
         if (!isCode(error, code.SESSIONEXPIRED) || attempt === maxSessionsPerSave) throw error
       }
     }
   }
 
   /**
-   * Replaces a kept topic with the znodes of a live topic. Resolves to false after a conflict. The offsets must
-   * already be back in their coordinators, because only the last batch of them is deleted atomically.
+   * Replaces the znodes of a kept topic with the znodes of a live topic. Resolves to false after a conflict.
+   * The caller must restore the committed offsets first, because some saved offsets may be deleted even if
+   * the replacement fails.
    */
   async replace({ topicId, znodeVersion }: StoredTopic, creations: readonly Operation[]): Promise<boolean> {
     const path = keptTopicPath(topicId)
@@ -154,7 +169,10 @@ export class KeptTopicStore {
     ])
   }
 
-  /** Ends the keeping of a topic for good. Resolves to false if it has been purged or undeleted in the meantime. */
+  /**
+   * Marks a kept topic as purged, so that it can never be undeleted. Resolves to false if the topic has been
+   * purged or undeleted in the meantime.
+   */
   async markPurged({ znodeVersion, ...topic }: StoredTopic, proof: PurgedTopic): Promise<boolean> {
     const data = JSON.stringify({ ...topic, expiresMs: 0 })
     await this.#zookeeper.ensure(purgedTopicsPath)
@@ -179,7 +197,7 @@ export class KeptTopicStore {
     }
   }
 
-  /** Deletes the oldest proofs when there are twice as many as must be remembered. */
+  /** Deletes the oldest purge records from ZooKeeper once their number reaches twice `rememberedPurges`. */
   async forgetOldPurges(): Promise<void> {
     const parent = await this.#zookeeper.exists(purgedTopicsPath)
     if (parent === null || parent.numChildren < 2 * rememberedPurges) return
@@ -202,7 +220,10 @@ export class KeptTopicStore {
     return true
   }
 
-  /** Resolves to false after a conflict with another broker, or with an earlier attempt whose response was lost. */
+  /**
+   * Commits one ZooKeeper transaction. Resolves to false if it conflicts with another broker's write, or with
+   * an earlier attempt whose response was lost.
+   */
   async #commit(operations: readonly Operation[]): Promise<boolean> {
     try {
       await this.#zookeeper.multi(operations)

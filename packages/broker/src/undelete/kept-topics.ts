@@ -37,7 +37,10 @@ export class KeptTopics {
   readonly reservations: NameReservations
   readonly #broker: UndeleteHost
   readonly #log: Log
-  /** Ids in the last listing, with their names. An undeleted topic is in ZooKeeper before it is in this broker's metadata. */
+  /**
+   * The names of the kept topics in the last listing, by topic id. They are needed to recognize an undeleted
+   * topic that is already in ZooKeeper but not yet in this broker's metadata.
+   */
   #names = new Map<string, string>()
   readonly #stopping = new AbortController()
 
@@ -64,7 +67,10 @@ export class KeptTopics {
     return !this.isEnabled && this.strayLogs.all.length === 0
   }
 
-  /** Call before the broker registers, and so before it gets metadata or roles. */
+  /**
+   * Starts tracking deletions and loads the saved transaction outcomes. Call this before the broker
+   * registers, so that it is complete before the first request from the controller.
+   */
   async prepare(): Promise<void> {
     if (this.isEnabled) this.deletions.start()
     await this.transactions.start()
@@ -83,7 +89,10 @@ export class KeptTopics {
     this.reservations.stop()
   }
 
-  /** During and after an undelete, the controller counts on the logs that this broker has reported. */
+  /**
+   * Whether a deleted topic's log may be erased to free disk space. It must not be erased during or after an
+   * undelete, because the new ISRs rely on the logs that this broker has reported.
+   */
   #mayEvict({ topic, topicId, reason }: KeptLog): boolean {
     if (this.reservations.has(topic) || this.#broker.metadata.topicName(topicId) !== null) return false
     return reason === 'deleted' || this.#names.has(topicId)
@@ -93,7 +102,10 @@ export class KeptTopics {
     return !this.#isUnused && this.store.has(topicId)
   }
 
-  /** Whether a topic is kept, or has been undeleted. It may change between the two while this asks. */
+  /**
+   * Whether a topic's data is still needed, because the topic is either kept or has been undeleted. `isKept`
+   * is checked twice, because the topic may be deleted again between the reads.
+   */
   async isNeeded(topicId: string, name = this.#names.get(topicId)): Promise<boolean> {
     if (await this.isKept(topicId)) return true
     return name !== undefined && ((await this.store.idOf(name)) === topicId || this.isKept(topicId))
@@ -114,7 +126,7 @@ export class KeptTopics {
   /** Recreates the topic's znodes. The controller then elects leaders from these ISRs. Returns an error code. */
   async undelete(topicId: string, isrs: readonly (readonly number[])[]): Promise<number> {
     const topic = await this.store.find(topicId)
-    // The request may be a retry.
+    // If the topic has already been undeleted, report success, because this request may be a retry.
     if (topic === null)
       return (await this.#isUndeleted(topicId)) ? errorCode.NONE : errorCode.RESOURCE_NOT_FOUND
     const { name, partitions } = topic
@@ -134,13 +146,14 @@ export class KeptTopics {
     return name !== null && this.store.isInUse(name, topicId)
   }
 
-  /** Ends the keeping of a topic, and erases this broker's logs of it. Returns an error code. */
+  /** Permanently deletes a kept topic, and erases its logs on this broker. Returns an error code. */
   async purge(topicId: string): Promise<number> {
     const topic = await this.store.find(topicId)
     const isFirst = topic !== null && (await this.store.markPurged(topic, { version: 1 }))
     const isProven = isFirst || (await this.store.proofOfPurge(topicId)) !== null
     if (!isProven && (await this.#isUndeleted(topicId))) return errorCode.TOPIC_ALREADY_EXISTS
-    // The controller's request to delete the replicas may still be setting their logs aside.
+    // Wait for pending controller requests, because a StopReplica request may still be setting this topic's
+    // logs aside.
     await this.#broker.replicas.control.idle()
     const logs = this.strayLogs.all.filter(log => log.topicId === topicId)
     const hasOpenLog = this.#broker.replicas
@@ -149,11 +162,13 @@ export class KeptTopics {
         directory =>
           directory.failure === null && [...directory.partitions()].some(log => log.topicId === topicId),
       )
-    // A broker of release 0.1 purges a topic without leaving a proof.
+    // Brokers of release 0.1 do not record purges in ZooKeeper. Without such a record, erase the logs only if
+    // the topic is neither kept nor in use.
     if (!isProven && (await this.isNeeded(topicId, logs[0]?.topic))) return errorCode.TOPIC_ALREADY_EXISTS
     for (const log of logs) await this.strayLogs.erase(log, 'its topic has been purged')
     if (isFirst) await this.#finishPurge(topic)
-    // The client retries until the controller has deleted the remaining replicas.
+    // While a log of the topic is still open, return a retriable error, so that the client retries until the
+    // controller has deleted the remaining replicas.
     return hasOpenLog ? errorCode.REQUEST_TIMED_OUT : errorCode.NONE
   }
 
@@ -180,7 +195,8 @@ export class KeptTopics {
 
   async #expire(topicId: string): Promise<void> {
     const topic = await this.store.find(topicId)
-    // The topic may have been undeleted, and even deleted again, since it was listed.
+    // Check the expiry again, because the topic may have been undeleted, and even deleted again, since it was
+    // listed.
     if (topic === null || topic.expiresMs > this.#broker.clock.wallMs()) return
     const leaderEpochs = topic.partitions.map(({ leaderEpoch }) => leaderEpoch)
     if (await this.store.markPurged(topic, { version: 1, leaderEpochs })) await this.#finishPurge(topic)

@@ -34,7 +34,10 @@ import { retentionMsOf, type UndeleteHost } from './host.ts'
 import type { KeptTopicStore } from './kept-topic-store.ts'
 import type { Deletion, KnownDeletions } from './known-deletions.ts'
 
-/** Allows for different clocks, and for the time that the news of a deletion takes to reach a coordinator. */
+/**
+ * The safety margin for comparing a transaction's start time with a topic's deletion time. It covers clock
+ * skew, and the delay until a coordinator learns of the deletion.
+ */
 const marginMs = 60_000
 
 export class KeptTransactions {
@@ -42,9 +45,9 @@ export class KeptTransactions {
   readonly #store: KeptTopicStore
   readonly #log: Log
   readonly #deletions: KnownDeletions
-  /** For each ending transaction, the deletions for which its outcome need not be saved any more. */
+  /** For each transaction that is ending, the deleted topics that `save` has already handled. */
   readonly #handled = new WeakMap<Transaction, Deletion[]>()
-  /** The saved outcomes of undeleted topics, by topic id and producer id. */
+  /** The saved transaction outcomes (commit or abort) for undeleted topics, by topic id and producer id. */
   readonly #outcomes = new Map<string, Map<number, KeptTransaction[]>>()
 
   constructor(broker: UndeleteHost, store: KeptTopicStore, deletions: KnownDeletions, log: Log) {
@@ -54,7 +57,7 @@ export class KeptTransactions {
     this.#log = log
   }
 
-  /** Call before the broker registers. */
+  /** Loads all saved transaction outcomes. Call this before the broker registers. */
   async start(): Promise<void> {
     const { zookeeper } = this.#broker
     for (const path of await childPaths(zookeeper, keptTransactionsPath))
@@ -77,7 +80,10 @@ export class KeptTransactions {
       .filter(deletion => !this.#handled.get(transaction)?.includes(deletion))
   }
 
-  /** Saves the outcome for each kept topic to which the transaction may have written. Rejects if it must be retried. */
+  /**
+   * Saves whether the transaction committed or aborted, for each kept topic to which it may have written. If
+   * the promise rejects, the caller must retry.
+   */
   async save(transaction: Transaction): Promise<void> {
     await this.#deletions.catchUp()
     for (const deletion of this.#unhandledDeletions(transaction)) {
@@ -117,7 +123,10 @@ export class KeptTransactions {
 
   // ---- the leader's side ----
 
-  /** Reads the saved outcomes of a topic. The caller must have synced with ZooKeeper's leader. */
+  /**
+   * Loads the saved transaction outcomes of a topic. The caller must have synced with the ZooKeeper leader
+   * first.
+   */
   async load(topicId: string): Promise<void> {
     const outcomes = await readChildren(
       this.#broker,
@@ -131,7 +140,10 @@ export class KeptTransactions {
       )
   }
 
-  /** Call when this broker has become the leader of a partition. The markers get their offsets synchronously. */
+  /**
+   * Writes the markers of transactions that ended while the topic was deleted. Call this when the broker
+   * becomes the partition's leader. The markers are appended synchronously, so they precede any new records.
+   */
   writeMissedMarkers(partition: Partition): void {
     const { log, leaderEpoch } = partition
     const { clock } = this.#broker

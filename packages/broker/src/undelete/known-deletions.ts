@@ -5,10 +5,13 @@ import { inWindows } from '../metadata/many-znodes.ts'
 import type { UndeleteHost } from './host.ts'
 import type { KeptTopicStore } from './kept-topic-store.ts'
 
-/** A topic that is no longer listed is remembered this long, because an undelete reaches ZooKeeper before the metadata. */
+/**
+ * How long a deletion is remembered after ZooKeeper stops listing the topic as kept. The delay is needed
+ * because an undelete shows in ZooKeeper before it shows in the broker's metadata.
+ */
 const rememberedMs = 60_000
 
-/** The deletion of a topic that may be kept. */
+/** A deleted topic that may still be kept for undelete. */
 export interface Deletion {
   readonly topic: string
   readonly topicId: string
@@ -18,16 +21,19 @@ export interface Deletion {
 }
 
 /**
- * The topics that may be kept, according to metadata updates and listings. Coordinators look here first, so that
- * their work on all other topics never waits for ZooKeeper.
+ * A cache of the deleted topics that may still be kept for undelete, filled from metadata updates and from
+ * ZooKeeper. Coordinators check this cache first, so that work on other topics never waits for ZooKeeper.
  */
 export class KnownDeletions {
   readonly #broker: UndeleteHost
   readonly #store: KeptTopicStore
   readonly #log: Log
-  /** By topic name and topic id. */
+  /** The known deletions, by topic name and then by topic id. */
   readonly #deletions = new Map<string, Map<string, Deletion>>()
-  /** The broker epoch in which the kept topics were listed. A broker misses deletions while it is not registered. */
+  /**
+   * The broker epoch in which the kept topics were last read from ZooKeeper. They must be read again in each
+   * new epoch, because a broker misses deletions while it is not registered.
+   */
   #listedEpoch: number | null = null
   #listing: Promise<void> | null = null
 
@@ -57,8 +63,9 @@ export class KnownDeletions {
   }
 
   /**
-   * Returns the ids of the deleted topics whose name no other known topic has had, by name. State under such a name
-   * belongs to the deleted topic, however much the clocks of the brokers differ.
+   * Returns a map from name to topic id for the deleted topics whose name no other known topic has used. Any
+   * state that is stored under such a name must belong to the deleted topic, so no timestamps need to be
+   * compared.
    */
   async soleOwnersOfNames(): Promise<Map<string, string>> {
     const candidates = [...this.#deletions.values()].flatMap(byId =>
@@ -94,7 +101,10 @@ export class KnownDeletions {
     await this.#listing
   }
 
-  /** Call with all kept topics from time to time, so that the other deletions are forgotten. */
+  /**
+   * Refreshes the cache from a full list of the kept topics, and forgets deletions that are no longer listed.
+   * Call this periodically.
+   */
   noteListing(topics: readonly KeptTopic[]): void {
     for (const { name, topicId, deletedMs } of topics) this.#noteDeletion(name, topicId, deletedMs)
     const oldestMs = this.#broker.clock.monotonicMs() - rememberedMs

@@ -11,9 +11,12 @@ import {
 type Brokers = readonly number[]
 
 /**
- * The replicas and the ISR with which a partition returns. `complete` names the brokers that have all its records.
- * A reassignment that was in progress counts as cancelled. If only replicas that it was adding are complete, one
- * of them replaces the last original replica, so that the replication factor stays the same.
+ * Chooses the replicas and the ISR of an undeleted partition. `complete` lists the brokers that have all of
+ * the partition's records.
+ *
+ * A reassignment that was in progress at the deletion is treated as cancelled. If only newly added replicas
+ * have all records, one of them replaces the last original replica, so that the replication factor stays the
+ * same.
  */
 function placementOf(replicas: Brokers, complete: Brokers): { replicas: Brokers; isr: Brokers } {
   const isr = complete.filter(id => replicas.includes(id))

@@ -46,7 +46,10 @@ export class StrayLogs {
     return this.#broker.replicas.directories().filter(({ failure }) => failure === null)
   }
 
-  /** Applies the table above to the logs of all topics that are not kept. */
+  /**
+   * Decides for each stray log whether to erase it, following the table at the top of this file. Logs of
+   * topics that are kept for undelete are skipped.
+   */
   async sweep(keptIds: ReadonlySet<string>): Promise<void> {
     const unreachableLeaders = new Set<number>()
     for (const [topicId, logs] of Map.groupBy(this.all, log => log.topicId)) {
@@ -88,12 +91,16 @@ export class StrayLogs {
         })
     if (isCovered === null) return
     if (isCovered) return this.erase(log, 'all replicas of its partition are in sync')
-    // The leader will reuse these offsets and epochs for other records, so a later check could be misled.
+    // Permanently mark this log as the only copy. The leader will write other records at the same offsets and
+    // epochs, so a later check could wrongly conclude that the leader has these records.
     if (!log.isOnlyCopy) for (const { kept } of this.#directories) await kept.mark(log, 'isOnlyCopy')
     this.#report(log, `the leader of its partition, broker ${leader}, may lack some of its records`)
   }
 
-  /** Returns null unless all replicas of the partition are in sync without this log. */
+  /**
+   * Returns the partition's leader if all assigned replicas are in sync and none of them depends on this
+   * stray log. Otherwise returns null.
+   */
   #leaderOfFullIsr({ topic, topicId, partition }: KeptLog): number | null {
     const { id, metadata, replicas } = this.#broker
     const state = metadata.partition(topic, partition)
@@ -104,13 +111,17 @@ export class StrayLogs {
       : null
   }
 
-  /** Whether the leader's log continues the committed part of this log (KIP-101); null if the leader cannot tell now. */
+  /**
+   * Whether the leader has all committed records of this stray log, judging by leader epochs (KIP-101).
+   * Returns null if the leader responds with an error.
+   */
   async #isCoveredBy(leader: number, log: KeptLog): Promise<boolean | null> {
     const { id, channels, metadata, settings } = this.#broker
     const { topic, partition, committedEpoch = -1 } = log
     if (log.logEndOffset === log.logStartOffset) return true
     const currentLeaderEpoch = metadata.partition(topic, partition)!.leaderEpoch
-    // Without an epoch, only the lengths of the two logs can be compared.
+    // If the stray log has no recorded leader epoch, ask for the current epoch, which compares only the end
+    // offsets of the two logs.
     const leaderEpoch = committedEpoch < 0 ? currentLeaderEpoch : committedEpoch
     const { topics } = await channels.request(
       leader,
@@ -121,13 +132,14 @@ export class StrayLogs {
     )
     const answer = topics[0]?.partitions[0]
     if (answer?.errorCode !== errorCode.NONE) return null
-    // The checkpoint of the high watermark may be older than the first record.
+    // Require the leader to have at least the log's first record, because the checkpointed high watermark may
+    // date from before that record.
     return answer.endOffset >= Math.max(log.highWatermark, log.logStartOffset + 1)
   }
 
   /**
-   * Call when the controller deletes a replica. The controller's full list of roles omits the topics that are
-   * being deleted, so the replica's log may have been set aside just before.
+   * Erases the stray log of a replica that the controller deletes. Such a log can exist because a full
+   * LeaderAndIsr request omits topics that are being deleted, which makes the broker set their logs aside.
    */
   async replicaDeleted(topic: string, partition: number): Promise<void> {
     for (const log of this.#directories.flatMap(({ kept }) => kept.of(topic, partition))) {
@@ -139,8 +151,9 @@ export class StrayLogs {
   }
 
   /**
-   * Erases the oldest deleted topic from a full disk. This needs no ZooKeeper, which may share that disk. The topic
-   * stays listed, because other disks may have all its partitions.
+   * Frees space on a full disk by erasing its logs of the oldest deleted topic. This does not use ZooKeeper,
+   * which may be on the same full disk. The topic remains available for undelete, because other disks may
+   * still have all its partitions.
    */
   async evictOldest({ kept, path }: LogDirectory, isDeleted: (log: KeptLog) => boolean): Promise<void> {
     const logs = kept.all.filter(isDeleted).sort((a, b) => a.keptMs - b.keptMs)
