@@ -41,7 +41,7 @@ const spec = {
 const drainSpec = {
   ...spec,
   name: 'vivarium drain',
-  about: 'Move all replicas off the given brokers, and assign no new replicas to them.',
+  about: 'Reassign all replicas away from the given brokers, and place no new replicas on them.',
   words: '<broker> …',
   runsBare: false,
   options: { ...spec.options, undo: { about: 'Let these brokers get replicas again.' } },

@@ -7,7 +7,7 @@ import { ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'vivarium skip-damaged',
-  about: 'Skip damaged records that have no intact copy, so that consumers can continue.',
+  about: 'Give up damaged records that have no intact copy, so that consumers can continue.',
   defaultCluster: 'local',
   misuseExitCode: 2,
   plainWords: { subject: 'topic' },
