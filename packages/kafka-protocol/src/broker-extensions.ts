@@ -87,7 +87,7 @@ export const rebalance = api(
     drained: array(int32()),
     partitionsLeft: int32(),
     bytesLeft: int64(),
-    /** The reassignments that the `start` action has planned. */
+    /** The plan of `start`. */
     moves: array({
       topic: string(),
       partition: int32(),
