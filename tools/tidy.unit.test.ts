@@ -179,6 +179,7 @@ const withoutTypeCycles = [
   'bytes',
   'kafka-client',
   'kafka-protocol',
+  'kafkajs',
   'platform',
   'zab',
   'zookeeper-server',

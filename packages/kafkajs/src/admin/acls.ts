@@ -8,7 +8,7 @@ import {
   AclResourceTypes,
   ResourcePatternTypes,
 } from '../types/constants.ts'
-import type { AdminArgument } from '../types/helpers.ts'
+import type { AdminArgument } from './argument.ts'
 
 /** The fields that kafkajs has as numbers, and the client as names. */
 const enums = [

@@ -3,7 +3,7 @@ import type { Connection } from '../client/connection.ts'
 import { need } from '../common/checks.ts'
 import type { ConfigSynonyms, DescribeConfigResponse, ResourceConfigQuery } from '../types/admin.ts'
 import { ConfigResourceTypes, ConfigSource } from '../types/constants.ts'
-import type { AdminArgument } from '../types/helpers.ts'
+import type { AdminArgument } from './argument.ts'
 
 const resourceTypes = new Map<number, ConfigResource['type']>([
   [ConfigResourceTypes.TOPIC, 'topic'],

@@ -12,8 +12,8 @@ import type {
   GroupOverview,
 } from '../types/admin.ts'
 import { KafkaJSDeleteGroupsError, type KafkaJSDeleteGroupsErrorGroups } from '../types/errors.ts'
-import type { AdminArgument } from '../types/helpers.ts'
 import type { ConsumerGroupState } from '../types/records.ts'
+import type { AdminArgument } from './argument.ts'
 
 export async function listGroups(connection: Connection): Promise<{ groups: GroupOverview[] }> {
   const groups = await connection.use(cluster => new Admin(cluster).listGroups())

@@ -6,7 +6,7 @@ import { checkTopicList, need } from '../common/checks.ts'
 import { protocolErrorOf } from '../common/protocol-errors.ts'
 import type { ListPartitionReassignmentsResponse } from '../types/admin.ts'
 import { KafkaJSAggregateError, KafkaJSAlterPartitionReassignmentsError } from '../types/errors.ts'
-import type { AdminArgument } from '../types/helpers.ts'
+import type { AdminArgument } from './argument.ts'
 
 const isId = (id: number) => Number.isInteger(id) && id >= 0
 

@@ -10,7 +10,7 @@ import {
   KafkaJSDeleteTopicRecordsError,
   KafkaJSNonRetriableError,
 } from '../types/errors.ts'
-import type { AdminArgument } from '../types/helpers.ts'
+import type { AdminArgument } from './argument.ts'
 
 export async function fetchTopicOffsets(
   connection: Connection,

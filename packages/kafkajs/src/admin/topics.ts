@@ -6,7 +6,7 @@ import { partitionMetadataOf } from '../common/metadata.ts'
 import { protocolErrorOf } from '../common/protocol-errors.ts'
 import type { ITopicConfig, ITopicMetadata } from '../types/admin.ts'
 import { KafkaJSAggregateError, KafkaJSCreateTopicError } from '../types/errors.ts'
-import type { AdminArgument } from '../types/helpers.ts'
+import type { AdminArgument } from './argument.ts'
 
 export function listTopics(connection: Connection): Promise<string[]> {
   return connection.use(cluster => new Admin(cluster).listTopics({ listInternal: true }))
