@@ -6,6 +6,8 @@ const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 const topics = ['codecs', 'compacted', 'shortened', 'transactions']
 const groups = ['billing', 'shipping']
 const keys = 10
+/** The number of records in the active segment of the compacted topic, which the log cleaner never touches. */
+const recordsInActiveSegment = 12
 
 /** Writes examples of all kinds of data that users store. */
 export async function fill({ kafka, zookeeper }: StoredCluster): Promise<void> {
@@ -50,8 +52,8 @@ export async function fill({ kafka, zookeeper }: StoredCluster): Promise<void> {
   await new Admin(kafka).alterConsumerGroupOffsets('billing', [
     { topic: 'compacted', partition: 0, offset: 42 },
   ])
-  // Waits until the log is compacted: then only the newest record of each key is left, except in the last segments.
-  while ((await recordsOf(kafka, 'compacted')).length > 40);
+  // Waits until compaction has nothing left to remove, so that the records are the same after a restart.
+  while ((await recordsOf(kafka, 'compacted')).length > keys + recordsInActiveSegment);
 
   await zookeeper.createRecursive('/app/settings', 'colour=blue')
   await zookeeper.create('/app/members-', Buffer.alloc(300, 'x'), { mode: 'persistent-sequential' })
