@@ -7,6 +7,7 @@ import type { BrokerChannels } from '../src/cluster/broker-channels.ts'
 import { condensed } from '../src/controller/condensed-requests.ts'
 import { ControlQueues } from '../src/controller/control-queues.ts'
 import type { ControlRequest } from '../src/controller/effects.ts'
+import { MetadataCache } from '../src/metadata/metadata-cache.ts'
 
 const partitions = 6
 
@@ -198,4 +199,17 @@ test('many partition changes are batched into few requests to a broker, but urge
   await change(59)
   await change(59)
   assert.equal(known.metadata.size, changes, 'the failure of a broker ends the delay')
+})
+
+test('a slow broker learns of an undeleted topic, although another topic had its name in between', () => {
+  const update = (topicId: string, leader: number) => {
+    const topicStates = [{ topicName: 'orders', topicId, partitionStates: [{ partitionIndex: 0, leader }] }]
+    const body = { topicStates, liveBrokers: [], ungroupedPartitionStates: [] }
+    return { api: 'UpdateMetadata', broker: 1, body } as unknown as ControlRequest
+  }
+  const deleted = -2
+  const waiting = [update('old', deleted), update('new', 1), update('new', deleted), update('old', 1)]
+  const cache = new MetadataCache()
+  for (const { body } of [update('old', 1), ...condensed(waiting)]) cache.update(body as never)
+  assert.equal(cache.topic('orders')?.topicId, 'old')
 })

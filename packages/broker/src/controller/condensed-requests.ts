@@ -106,6 +106,8 @@ function merged(requests: readonly Metadata[]): Metadata {
     for (const topic of body.topicStates) {
       const key = keyOf(topic)
       const known = topics.get(key) ?? { topic, states: new Map() }
+      // An undeleted topic has its former id, but must follow the deletion of any topic that had its name in between.
+      topics.delete(key)
       topics.set(key, known)
       for (const state of topic.partitionStates) known.states.set(state.partitionIndex, state)
     }
