@@ -80,14 +80,22 @@ export class Planner {
     })
   }
 
-  /** Moves all replicas away from these brokers, which must not be targets. A replica stays if no target can take it. */
-  drain(brokers: readonly number[]): this {
+  /**
+   * Moves all replicas away from these brokers, which must not be targets. A replica stays if no target can take it.
+   * `racks` has the racks of these brokers. A broker whose rack is unknown counts as a rack of its own.
+   */
+  drain(brokers: readonly number[], racks: ReadonlyMap<number, string | null> = new Map()): this {
     for (const placement of this.#placements)
       for (const from of placement.replicas.filter(id => brokers.includes(id))) {
-        const to = this.#bestAddition(
-          placement,
-          placement.replicas.filter(id => !brokers.includes(id)),
-        )
+        const staying = placement.replicas.filter(id => !brokers.includes(id))
+        let to = this.#bestAddition(placement, staying)
+        // If another replica stays in the drained broker's rack, the partition loses no rack, wherever this replica goes.
+        if (to === undefined && staying.some(id => this.#rackOf(id) === racks.get(from))) {
+          const withRoom = [...this.#racks.keys()].filter(
+            id => !staying.includes(id) && this.#hasRoom(placement, id),
+          )
+          to = this.#leastLoaded(placement.of, withRoom)
+        }
         if (to !== undefined) this.#place(placement, exchanged(placement.replicas, from, to))
       }
     return this

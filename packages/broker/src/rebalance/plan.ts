@@ -27,9 +27,10 @@ export function planRebalance(
   const partitions = [...measurement.partitions.values()]
   const known = [...new Set([...live.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])]
   // Without racks, replicas at least stay on different machines.
-  const targets = live
-    .filter(({ id }) => !leaving.includes(id))
-    .map(({ id, rack, machine }) => ({ id, rack: rack ?? machine ?? null, disks: measurement.disksOf(id) }))
+  const racks = new Map(live.map(({ id, rack, machine }) => [id, rack ?? machine ?? null]))
+  const targets = [...racks]
+    .filter(([id]) => !leaving.includes(id))
+    .map(([id, rack]) => ({ id, rack, disks: measurement.disksOf(id) }))
   const down = known.find(id => !leaving.includes(id) && !targets.some(target => target.id === id))
   if (down !== undefined) throw new Error(brokerIsDown(down))
   for (const [id, failure] of measurement.failures)
@@ -43,7 +44,7 @@ export function planRebalance(
 
   const planner = new Planner(partitions, targets)
   const planRound = () => {
-    planner.drain(leaving)
+    planner.drain(leaving, racks)
     if (balances) planner.relieve().balance().balanceLeaders()
     return planner.strandedOn(leaving)
   }

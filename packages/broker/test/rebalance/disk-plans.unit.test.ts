@@ -140,3 +140,13 @@ test('in random clusters, every accepted drain empties its broker, and its first
   }
   assert.ok(accepted > 50 && accepted < 200, `${accepted} drains were accepted`)
 })
+
+test('a drain uses the same rack if the other racks are full and the partition loses no rack', () => {
+  const directories = [
+    { broker: 1, rack: 'a', free: 0, holds: [0] },
+    { broker: 2, rack: 'a', free: 0, holds: [0] },
+    { broker: 3, rack: 'a', free: 20 },
+    { broker: 4, rack: 'b', free: 5 },
+  ]
+  assert.deepEqual(plan([10], directories, [2]).moves[0]!.to.toSorted(), [1, 3])
+})
