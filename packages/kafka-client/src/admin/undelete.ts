@@ -243,8 +243,8 @@ class Undelete {
   }
 
   async #resumeDrain(replicas: readonly number[]): Promise<void> {
-    const ask = (action: string) =>
-      this.#cluster.controller(rebalance, { action }, answer => [answer.errorCode])
+    const ask = (action: string, throttle = 0) =>
+      this.#cluster.controller(rebalance, { action, throttle }, answer => [answer.errorCode])
     const goal = checked(await ask(''), 'Asking for the drained brokers')
     const drained = goal.drained.filter(id => replicas.includes(id))
     if (drained.length === 0) return
@@ -253,7 +253,7 @@ class Undelete {
       this.#notices.push(`${situation}. To move them, run vivarium rebalance.`)
       return
     }
-    const answer = await ask('start')
+    const answer = await ask('start', goal.throttle)
     checked({ errorCode: answer.errorCode, errorMessage: answer.problem }, 'Resuming the drain')
     this.#notices.push(`${situation}, so the drain has been resumed.`)
   }
