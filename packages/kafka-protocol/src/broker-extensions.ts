@@ -87,6 +87,8 @@ export const rebalance = api(
     drained: array(int32()),
     partitionsLeft: int32(),
     bytesLeft: int64(),
+    /** The throttle that was requested for the current or last rebalance. Brokers of release 0.1 omit it. */
+    throttle: int64({ tag: 0, taggedSince: 0 }),
     /** The plan of `start`. */
     moves: array({
       topic: string(),
