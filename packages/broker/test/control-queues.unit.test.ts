@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { leaderAndIsrType, updateMetadataType } from '@vivarium/kafka-protocol'
+import {
+  encodeRequest,
+  leaderAndIsrType,
+  updateMetadata,
+  updateMetadataType,
+  ZERO_UUID,
+} from '@vivarium/kafka-protocol'
 import { silentLog } from '@vivarium/platform'
 import { Chance, World } from '@vivarium/simulator'
-import type { BrokerChannels } from '../src/cluster/broker-channels.ts'
+import type { BrokerChannels, RequestOptions } from '../src/cluster/broker-channels.ts'
 import { condensed } from '../src/controller/condensed-requests.ts'
 import { ControlQueues } from '../src/controller/control-queues.ts'
 import type { ControlRequest } from '../src/controller/effects.ts'
@@ -212,4 +218,70 @@ test('a slow broker learns of an undeleted topic, although another topic had its
   const cache = new MetadataCache()
   for (const { body } of [update('old', 1), ...condensed(waiting)]) cache.update(body as never)
   assert.equal(cache.topic('orders')?.topicId, 'old')
+})
+
+/** Sends 400 partition changes to all brokers. Returns how often the controller has encoded the state of a partition. */
+async function countEncodings(brokerCount: number): Promise<number> {
+  const world = new World(1)
+  const { clock } = world.machine('10.0.0.1').start()
+  let reads = 0
+  let encodings = 0
+  let correlationId = 0
+  let wrongFrames = 0
+  const channels = {
+    async requestTo(
+      { port }: { port: number },
+      _api: unknown,
+      version: number,
+      body: object,
+      options: RequestOptions,
+    ) {
+      const header = { correlationId: correlationId++, clientId: 'controller' }
+      const encodeAlone = () => encodeRequest(updateMetadata, version, header, body)
+      const readsBefore = reads
+      const frame = options.encode?.(header) ?? encodeAlone()
+      encodings += reads - readsBefore
+      if (!frame.equals(encodeAlone())) wrongFrames++
+      // The brokers respond at different speeds.
+      await new Promise<void>(resolve => clock.after(port / 20, resolve))
+      return { errorCode: 0 }
+    },
+  }
+  const host = { controllerId: 2, controllerEpoch: 1, channels, clock, log: silentLog, listener: 'PLAINTEXT' }
+  const queues = new ControlQueues(host as never)
+  const liveBrokers = Array.from({ length: brokerCount }, (_, id) => ({
+    id,
+    epoch: 100 + id,
+    endpoints: [{ listener: 'PLAINTEXT', host: 'a', port: id }],
+  }))
+  for (let partitionIndex = 0; partitionIndex < 400; partitionIndex++) {
+    const state = {
+      partitionIndex,
+      // Only the encoder reads this field.
+      get zkVersion() {
+        reads++
+        return 1
+      },
+    }
+    const type = partitionIndex === 0 ? updateMetadataType.full : updateMetadataType.partial
+    const body = {
+      type,
+      liveBrokers,
+      topicStates: [{ topicName: 'orders', topicId: ZERO_UUID, partitionStates: [state] }],
+    }
+    for (const broker of liveBrokers)
+      queues.push({ api: 'UpdateMetadata', broker: broker.id, body } as never, broker as never)
+    await world.pass(2)
+  }
+  await world.pass(500)
+  assert.equal(wrongFrames, 0)
+  return encodings
+}
+
+test('the controller does not encode a change again for each broker', async () => {
+  const [forOne, forThirty] = [await countEncodings(1), await countEncodings(30)]
+  assert.ok(
+    forOne >= 400 && forThirty < 3 * forOne,
+    `${forOne} encodings for one broker, ${forThirty} for thirty`,
+  )
 })

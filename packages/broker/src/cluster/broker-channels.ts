@@ -40,6 +40,8 @@ interface Waiting {
   onMemory: ((release: Release) => void) | null
 }
 
+type Encode = (header: { correlationId: number; clientId: string }) => Buffer
+
 const noTimer: Timer = { cancel: () => {} }
 
 /** A connection to another broker, opened and reopened on demand. Responses arrive in request order. */
@@ -74,7 +76,7 @@ class Channel {
   async request(
     api: Api,
     apiVersion: number,
-    body: unknown,
+    encode: Encode,
     timeoutMs: number,
     onMemory: Waiting['onMemory'],
   ): Promise<unknown> {
@@ -85,7 +87,7 @@ class Channel {
     if (connection !== this.#current) throw new Error('the connection broke')
     const correlationId = this.#nextCorrelationId++
     // Encode before anything waits for the response: this throws if the version cannot express the body.
-    const frame = encodeRequest(api, apiVersion, { correlationId, clientId: this.#clientId }, body as never)
+    const frame = encode({ correlationId, clientId: this.#clientId })
     return new Promise((resolve, reject) => {
       const waiting = { api, apiVersion, resolve, reject, timer: noTimer, onMemory }
       this.#watch(connection, waiting, timeoutMs, timeoutMs)
@@ -243,6 +245,8 @@ export interface RequestOptions {
    * the request resolves.
    */
   onMemory?: ((release: Release) => void) | null
+  /** @internal Encodes the request, for a caller that sends nearly the same bytes to many brokers. */
+  encode?: Encode
 }
 
 /** Connections to the other brokers of the cluster, over the inter-broker listener. */
@@ -283,15 +287,17 @@ export class BrokerChannels {
     api: Api<Q, R>,
     apiVersion: number,
     body: Encodable<Infer<Q>>,
-    { timeoutMs, purpose = 'control', onMemory = null }: RequestOptions,
+    options: RequestOptions,
   ): Promise<Infer<R>> {
+    const { timeoutMs, purpose = 'control', onMemory = null } = options
+    const encode: Encode = options.encode ?? (header => encodeRequest(api, apiVersion, header, body))
     const key = `${formatAddress(address)} ${purpose}`
     const channel = getOrInsert(
       this.#channels,
       key,
       () => new Channel(this.#world, address, this.#clientId, this.#memory),
     )
-    return (await channel.request(api as unknown as Api, apiVersion, body, timeoutMs, onMemory)) as Infer<R>
+    return (await channel.request(api as unknown as Api, apiVersion, encode, timeoutMs, onMemory)) as Infer<R>
   }
 
   /**

@@ -128,9 +128,7 @@ function* brokersStarted(context: ControllerContext, ids: readonly number[]): De
   whole.addAllMetadata(ids)
   yield* whole.flush()
 
-  const replicas = ids.flatMap(broker =>
-    context.partitionsOn(broker).map((partition): Replica => ({ partition, broker })),
-  )
+  const replicas = replicasOn(context, ids)
   const batch = new ControlBatch(context)
   yield* noteLosses(
     context,
@@ -157,10 +155,16 @@ function* brokersFailed(context: ControllerContext, ids: readonly number[]): Dec
     context.shuttingDown.delete(id)
     context.failedReplicas.delete(id)
   }
-  const replicas = ids.flatMap(broker =>
-    context.partitionsOn(broker).map((partition): Replica => ({ partition, broker })),
-  )
+  const replicas = replicasOn(context, ids)
   yield* replicasFailed(context, replicas)
+}
+
+/** The replicas on these brokers, in the order of `ids`. */
+function replicasOn(context: ControllerContext, ids: readonly number[]): Replica[] {
+  const byBroker = new Map(ids.map((id): [number, Replica[]] => [id, []]))
+  for (const partition of context.partitions())
+    for (const broker of partition.replicas) byBroker.get(broker)?.push({ partition, broker })
+  return [...byBroker.values()].flat()
 }
 
 /** Elects new leaders for partitions whose leader has failed, and removes the failed replicas from the ISRs. */

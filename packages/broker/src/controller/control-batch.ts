@@ -28,6 +28,8 @@ export class ControlBatch {
   readonly #complete = new Set<number>()
   readonly #changed = new Set<ControlledPartition>()
   readonly #metadataBrokers = new Set<number>()
+  /** Whether `#metadataBrokers` has all brokers, so that they need not be added again for each partition. */
+  #informsAllBrokers = false
   #hasAllMetadata = false
 
   constructor(context: ControllerContext) {
@@ -62,11 +64,12 @@ export class ControlBatch {
   }
 
   /** Sends the metadata of these partitions, and the list of live brokers, to all brokers or only to `brokers`. */
-  addMetadata(
-    partitions: Iterable<ControlledPartition>,
-    brokers: Iterable<number> = this.#context.brokers.keys(),
-  ): void {
-    for (const broker of brokers) if (broker >= 0) this.#metadataBrokers.add(broker)
+  addMetadata(partitions: Iterable<ControlledPartition>, brokers?: Iterable<number>): void {
+    if (!this.#informsAllBrokers) {
+      for (const broker of brokers ?? this.#context.brokers.keys())
+        if (broker >= 0) this.#metadataBrokers.add(broker)
+      this.#informsAllBrokers = brokers === undefined
+    }
     for (const partition of partitions) if (partition.leadership !== null) this.#changed.add(partition)
   }
 
@@ -98,6 +101,7 @@ export class ControlBatch {
     this.#complete.clear()
     this.#changed.clear()
     this.#metadataBrokers.clear()
+    this.#informsAllBrokers = false
     this.#hasAllMetadata = false
     yield* send(requests)
   }

@@ -14,6 +14,7 @@ import { condensed } from './condensed-requests.ts'
 import type { LiveBroker } from './controller-context.ts'
 import type { ControlRequest } from './effects.ts'
 import { MetadataPace } from './metadata-pace.ts'
+import { SharedMetadata, updateMetadataVersion } from './shared-metadata.ts'
 
 /** Backoff before a failed request is retried. */
 const retryMs = 100
@@ -23,7 +24,7 @@ const manyWaiting = 100
 const maxWaitMs = 2_000
 
 /** Fixed versions, which brokers with inter.broker.protocol.version 3.4 or later understand. */
-const versions = { LeaderAndIsr: 7, UpdateMetadata: 8, StopReplica: 4 } as const
+const versions = { LeaderAndIsr: 7, UpdateMetadata: updateMetadataVersion, StopReplica: 4 } as const
 
 export interface QueueHost {
   readonly controllerId: number
@@ -49,6 +50,7 @@ class ControlQueue {
   readonly broker: LiveBroker
   address: Address
   readonly #host: QueueHost
+  readonly #shared: SharedMetadata
   #waiting: ControlRequest[] = []
   #maxWaiting = manyWaiting
   readonly #pace = new MetadataPace()
@@ -62,17 +64,19 @@ class ControlQueue {
   /** Callbacks that run once the broker has responded to the first `upTo` requests, or is no longer expected to. */
   readonly #watchers = new Set<{ readonly upTo: number; readonly call: () => void }>()
 
-  constructor(broker: LiveBroker, address: Address, host: QueueHost) {
+  constructor(broker: LiveBroker, address: Address, host: QueueHost, shared: SharedMetadata) {
     this.broker = broker
     this.address = address
     this.#host = host
+    this.#shared = shared
   }
 
   push(request: ControlRequest): void {
     this.#waiting.push(request)
     this.#pushed++
     if (this.#release !== null && !this.#pace.mayHold(request)) this.#release()
-    if (this.#waiting.length > this.#maxWaiting) {
+    // Updates that are being held back will be merged shortly, once for all brokers.
+    if (this.#release === null && this.#waiting.length > this.#maxWaiting) {
       // The first request has already been sent.
       const [sent, ...others] = this.#waiting
       this.#waiting = [sent!, ...condensed(others)]
@@ -156,7 +160,7 @@ class ControlQueue {
     }
     const firstUrgent = this.#waiting.findIndex(isUrgent)
     const count = firstUrgent === -1 ? this.#waiting.length : firstUrgent
-    if (count > 1) this.#waiting.splice(0, count, ...condensed(this.#waiting.slice(0, count)))
+    if (count > 1) this.#waiting.splice(0, count, this.#shared.merge(this.#waiting.slice(0, count)))
   }
 
   async #sendOne(request: ControlRequest): Promise<void> {
@@ -186,13 +190,10 @@ class ControlQueue {
       }
       case 'UpdateMetadata': {
         const body = { ...head, ...request.body }
-        const answer = await channels.requestTo(
-          this.address,
-          updateMetadata,
-          versions.UpdateMetadata,
-          body,
-          options,
-        )
+        const answer = await channels.requestTo(this.address, updateMetadata, versions.UpdateMetadata, body, {
+          ...options,
+          encode: header => this.#shared.encode(header, head, request.body),
+        })
         warnIfRefused(answer.errorCode)
         return
       }
@@ -216,6 +217,7 @@ class ControlQueue {
 /** The queues of requests to all live brokers. */
 export class ControlQueues {
   readonly #host: QueueHost
+  readonly #shared = new SharedMetadata()
   readonly #queues = new Map<number, ControlQueue>()
   #isClosed = false
 
@@ -233,7 +235,7 @@ export class ControlQueues {
     let queue = this.#queues.get(broker.id)
     if (queue === undefined || queue.broker.epoch !== broker.epoch) {
       queue?.close()
-      queue = new ControlQueue(broker, address, this.#host)
+      queue = new ControlQueue(broker, address, this.#host, this.#shared)
       this.#queues.set(broker.id, queue)
     }
     queue.address = address

@@ -20,44 +20,63 @@ const burst = 20
 /** The sustained interval grows with the cluster, so that the controller's total rate of requests stays the same. */
 const intervalMsPerBroker = 4
 const maxIntervalMs = 250
+/**
+ * From this cluster size on, waits end at multiples of the interval. All queues then hold the same updates, and share the
+ * work of merging and encoding them (`shared-metadata.ts`).
+ */
+const minBrokersToAlign = 10
+
+/** The queues of all brokers get the same body, so each body is examined only once. */
+const summaries = new WeakMap<object, { onlyChangesStates: boolean; brokerIds: string }>()
+
+function summaryOf(body: Extract<ControlRequest, { api: 'UpdateMetadata' }>['body']) {
+  let summary = summaries.get(body)
+  if (summary === undefined) {
+    const deletes = body.topicStates.some(({ partitionStates }) =>
+      partitionStates.some(({ leader }) => leader === leaderDuringDelete),
+    )
+    summary = {
+      onlyChangesStates: body.type !== updateMetadataType.full && !deletes,
+      brokerIds: body.liveBrokers.map(({ id }) => id).join(),
+    }
+    summaries.set(body, summary)
+  }
+  return summary
+}
 
 export class MetadataPace {
-  #brokerIds: readonly number[] = []
+  #brokerIds = ''
+  #brokerCount = 0
   /** The time at which the bucket will be full again. */
   #refilledMs = Number.NEGATIVE_INFINITY
 
   /** Whether the request only changes the states of partitions, compared with the last update that was sent. */
   mayHold(request: ControlRequest): boolean {
     if (request.api !== 'UpdateMetadata') return false
-    const { type, liveBrokers, topicStates } = request.body
-    return (
-      type !== updateMetadataType.full &&
-      liveBrokers.length === this.#brokerIds.length &&
-      liveBrokers.every(({ id }, index) => id === this.#brokerIds[index]) &&
-      topicStates.every(({ partitionStates }) =>
-        partitionStates.every(({ leader }) => leader !== leaderDuringDelete),
-      )
-    )
+    const { onlyChangesStates, brokerIds } = summaryOf(request.body)
+    return onlyChangesStates && brokerIds === this.#brokerIds
   }
 
-  /** The time until the bucket has a token. */
+  /** How long to hold back the next update; 0 if the bucket has a token. */
   waitMs(nowMs: number): number {
-    return Math.max(0, this.#refilledMs - (burst - 1) * this.#intervalMs - nowMs)
+    const untilTokenMs = Math.max(0, this.#refilledMs - (burst - 1) * this.#intervalMs - nowMs)
+    if (untilTokenMs === 0 || this.#brokerCount < minBrokersToAlign) return untilTokenMs
+    return Math.ceil(this.#intervalMs - (nowMs % this.#intervalMs))
   }
 
   noteSent(request: ControlRequest, nowMs: number): void {
     if (request.api !== 'UpdateMetadata') return
-    const { liveBrokers } = request.body
     if (this.mayHold(request)) {
       const afterToken = Math.max(this.#refilledMs, nowMs) + this.#intervalMs
       this.#refilledMs = Math.min(afterToken, nowMs + burst * this.#intervalMs)
     } else {
-      this.#brokerIds = liveBrokers.map(({ id }) => id)
+      this.#brokerIds = summaryOf(request.body).brokerIds
+      this.#brokerCount = request.body.liveBrokers.length
       this.#refilledMs = nowMs
     }
   }
 
   get #intervalMs(): number {
-    return Math.min(maxIntervalMs, intervalMsPerBroker * this.#brokerIds.length)
+    return Math.min(maxIntervalMs, intervalMsPerBroker * this.#brokerCount)
   }
 }

@@ -64,6 +64,8 @@ function heapMegabytes(): number {
 
 /** Runs the simulation until the phase is over, and prints the CPU time of the two measured brokers. */
 async function measure(phase: string, isOver: () => boolean): Promise<void> {
+  // All brokers share one heap. Otherwise the measured brokers could pay for the garbage of earlier phases.
+  globalThis.gc!()
   const usedMs = [0, 0]
   let event: { index: number; startMs: number } | null = null
   for (const [index, { host }] of [controller, otherBroker].entries())

@@ -1,0 +1,56 @@
+/**
+ * Merges and encodes each UpdateMetadata request once for all brokers.
+ *
+ * Every broker gets every change of a partition. If each broker's queue did this work by itself, the controller's CPU
+ * time would grow with the number of changes times the number of brokers. The requests differ only in their first few
+ * bytes, which have the correlation id and the broker epoch, so the queues share all other bytes.
+ *
+ * Invariant: the body of a request never changes once it is queued, so the same object always has the same bytes.
+ */
+import { encodeRequest, type UpdateMetadataRequest, updateMetadata } from '@vivarium/kafka-protocol'
+import { condensed } from './condensed-requests.ts'
+import type { ControlRequest } from './effects.ts'
+
+type Body = Extract<ControlRequest, { api: 'UpdateMetadata' }>['body']
+type Epochs = Pick<UpdateMetadataRequest, 'controllerId' | 'controllerEpoch' | 'brokerEpoch'>
+
+export const updateMetadataVersion = 8
+/** After the broker epoch, an empty request has one byte each for its topics, its brokers and its tagged fields. */
+const emptyBodyBytes = 3
+const lengthPrefixBytes = 4
+
+export class SharedMetadata {
+  readonly #encoded = new WeakMap<Body, Buffer>()
+  /** The queues of a large cluster merge at the same moment (`metadata-pace.ts`), so the last result is enough. */
+  #lastMerge: { updates: readonly ControlRequest[]; result: ControlRequest } | null = null
+
+  /** Merges consecutive UpdateMetadata requests to one broker. */
+  merge(updates: readonly ControlRequest[]): ControlRequest {
+    const last = this.#lastMerge
+    if (
+      last?.updates.length === updates.length &&
+      last.updates.every(({ body }, at) => body === updates[at]!.body)
+    )
+      return { ...last.result, broker: updates[0]!.broker }
+    const result = condensed(updates)[0]!
+    this.#lastMerge = { updates, result }
+    return result
+  }
+
+  /** Returns the same bytes as `encodeRequest`. */
+  encode(header: { correlationId: number; clientId: string }, epochs: Epochs, body: Body): Buffer {
+    const start = encodeRequest(updateMetadata, updateMetadataVersion, header, epochs).subarray(
+      0,
+      -emptyBodyBytes,
+    )
+    let shared = this.#encoded.get(body)
+    if (shared === undefined) {
+      const whole = encodeRequest(updateMetadata, updateMetadataVersion, header, { ...epochs, ...body })
+      shared = whole.subarray(start.length)
+      this.#encoded.set(body, shared)
+    }
+    const frame = Buffer.concat([start, shared])
+    frame.writeInt32BE(frame.length - lengthPrefixBytes)
+    return frame
+  }
+}
