@@ -141,39 +141,48 @@ test('a topic with 15,000 consumer groups is undeleted and purged, and ZooKeeper
   assert.doesNotMatch(site.brokers[0]!.output, /jute\.maxbuffer/)
 })
 
-test('a Java consumer that has recreated a deleted topic continues at its position after the undelete', {
-  skip: without('apache-3.9'),
-}, async () => {
-  await using site = await startSite([1], 'startOurs', keeping)
-  const admin = new Admin(site.cluster)
-  const send = async (value: string) => {
-    await using producer = new Producer(site.cluster)
-    await producer.send([{ topic: 'orders', value }])
-  }
-  const untilCommitted = (offset: number) =>
-    until(
-      async () => (await admin.listConsumerGroupOffsets('java'))[0]?.offset === offset,
-      `offset ${offset} is not committed`,
-      timeoutMs,
+// The recreated topic has one partition, so with three partitions the consumer also commits for unknown partitions.
+for (const partitions of [1, 3])
+  test(`a Java consumer that has recreated a deleted topic continues at its position after the undelete (partitions: ${partitions})`, {
+    skip: without('apache-3.9'),
+  }, async () => {
+    await using site = await startSite([1], 'startOurs', keeping)
+    const admin = new Admin(site.cluster)
+    const send = async (value: string) => {
+      await using producer = new Producer(site.cluster)
+      await producer.send(
+        Array.from({ length: partitions }, (_, partition) => ({ topic: 'orders', partition, value })),
+      )
+    }
+    const untilCommitted = (offset: number, count = partitions) =>
+      until(
+        async () =>
+          (await admin.listConsumerGroupOffsets('java')).filter(commit => commit.offset === offset).length ===
+          count,
+        `offset ${offset} is not committed`,
+        timeoutMs,
+      )
+    await admin.createTopics([{ name: 'orders', partitions }])
+    await send('before')
+    const { topicId } = await site.cluster.topic('orders')
+    const options = `--bootstrap-server ${site.options.bootstrapServers} --topic orders --group java --from-beginning`
+    const mainClass = 'org.apache.kafka.tools.consumer.ConsoleConsumer'
+    await using consumer = new Worker('java', [
+      '-XX:TieredStopAtLevel=1',
+      '-cp',
+      classpath('apache-3.9'),
+      mainClass,
+      ...options.split(' '),
+    ])
+    await untilCommitted(1)
+    await admin.deleteTopics(['orders'])
+    await untilCommitted(0, 1)
+    assert.notEqual((await site.cluster.refresh(['orders']))[0]!.topicId, topicId)
+    await vivarium('undelete', 'orders', ...site.addresses.slice(0, 2))
+    await send('after')
+    await untilCommitted(2)
+    assert.deepEqual(
+      consumer.lines,
+      ['before', 'after'].flatMap(value => Array(partitions).fill(value)),
     )
-  await admin.createTopics([{ name: 'orders', partitions: 1 }])
-  await send('before')
-  const { topicId } = await site.cluster.topic('orders')
-  const options = `--bootstrap-server ${site.options.bootstrapServers} --topic orders --group java --from-beginning`
-  const mainClass = 'org.apache.kafka.tools.consumer.ConsoleConsumer'
-  await using consumer = new Worker('java', [
-    '-XX:TieredStopAtLevel=1',
-    '-cp',
-    classpath('apache-3.9'),
-    mainClass,
-    ...options.split(' '),
-  ])
-  await untilCommitted(1)
-  await admin.deleteTopics(['orders'])
-  await untilCommitted(0)
-  assert.notEqual((await site.cluster.refresh(['orders']))[0]!.topicId, topicId)
-  await vivarium('undelete', 'orders', ...site.addresses.slice(0, 2))
-  await send('after')
-  await untilCommitted(2)
-  assert.deepEqual(consumer.lines, ['before', 'after'])
-})
+  })

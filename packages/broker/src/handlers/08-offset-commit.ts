@@ -25,7 +25,29 @@ export default handler(offsetCommit, [0, 9], async (request, context, broker) =>
     topics:
       apiVersion === 0
         ? await commitOffsets(broker, topics, () => errorCode.NONE, storeInZooKeeper)
-        : await commitOffsets(broker, topics, checkSender, offsets => broker.groups.commit(groupId, offsets)),
+        : await commitOffsets(
+            broker,
+            topics,
+            checkSender,
+            offsets => broker.groups.commit(groupId, offsets),
+            codeIfUnknown,
+          ),
+  }
+
+  /**
+   * While an undelete replaces a topic, its consumers must rebalance to get their restored offsets. But Java's
+   * consumer postpones a rebalance while its automatic commit fails with a retriable error (KAFKA-13310). That
+   * commit would succeed once the undeleted topic is back, and overwrite the restored offsets.
+   */
+  function codeIfUnknown(topic: string, offset: number): number {
+    if (memberId === '' || !broker.keptTopics.reservations.isReplacing(topic))
+      return errorCode.UNKNOWN_TOPIC_OR_PARTITION
+    // Offset 0 records no progress. It is acknowledged as if it had arrived just before the deletion, because
+    // an error would make `commitSync` throw in an application that has been reading the empty topic.
+    if (offset === 0) return errorCode.NONE
+    const group = broker.groups.group(groupId, errorCode.UNKNOWN_MEMBER_ID)
+    const isRebalancing = typeof group !== 'number' && group.state === 'PreparingRebalance'
+    return isRebalancing ? errorCode.REBALANCE_IN_PROGRESS : errorCode.UNKNOWN_TOPIC_OR_PARTITION
   }
 
   function checkSender(): number {

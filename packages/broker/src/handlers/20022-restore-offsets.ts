@@ -1,5 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { restoreOffsets } from '@vivarium/kafka-protocol/internal'
+import type { Broker } from '../broker.ts'
 import { handler } from '../requests/handler.ts'
 import { forOwnTools } from './own-tool-requests.ts'
 
@@ -14,6 +15,19 @@ export default forOwnTools(
     if ((broker.metadata.topic(topic)?.topicId ?? topicId) !== topicId)
       return { errorCode: errorCode.TOPIC_ALREADY_EXISTS }
     const commits = offsets.map(offset => ({ ...offset, topic, leaderEpoch: -1 }))
-    return { errorCode: await broker.groups.commit(groupId, commits) }
+    const code = await broker.groups.commit(groupId, commits)
+    if (code === errorCode.NONE && broker.keptTopics.reservations.isReplacing(topic))
+      rebalanceConsumers(broker, groupId, topic)
+    return { errorCode: code }
   }),
 )
+
+/**
+ * Makes the members of a classic group drop their positions in a replaced topic. The group would not rebalance
+ * by itself if its leader reads no partition of that topic. Other kinds of groups assign partitions by topic id.
+ */
+function rebalanceConsumers({ groups, clock }: Broker, groupId: string, topic: string): void {
+  const group = groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
+  if (typeof group === 'number' || group.type !== 'classic') return
+  if (group.members.size > 0 && group.subscribedTopics()?.has(topic)) group.rebalance(clock.monotonicMs())
+}

@@ -16,12 +16,14 @@ interface CommittedTopic {
 /**
  * Stores the offsets in a request, and returns the response's topics. `check` returns the error for a sender who may not commit; it
  * is not called if no partition exists. `store` gets the offsets that can be stored, and returns the error code for all of them.
+ * `codeIfUnknown` returns the error code for an offset in a partition that does not exist.
  */
 export async function commitOffsets(
   broker: Broker,
   topics: readonly CommittedTopic[],
   check: () => number | Promise<number>,
   store: (offsets: readonly OffsetToCommit[]) => Promise<number>,
+  codeIfUnknown: (topic: string, offset: number) => number = () => errorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ) {
   const errors = new Map<string, number>()
   const offsets = topics.flatMap(({ name, partitions }) =>
@@ -54,18 +56,7 @@ export async function commitOffsets(
       partitionIndex,
       errorCode:
         errors.get(partitionKey({ topic: name, partition: partitionIndex })) ??
-        codeForUnknownPartition(broker, name, committedOffset),
+        codeIfUnknown(name, committedOffset),
     })),
   }))
-}
-
-/**
- * A commit for a partition that does not exist is refused, with one exception: offset 0 in an empty topic that
- * an undelete has just deleted to free the name. Java's consumer postpones its rebalance until its automatic
- * commit succeeds. It would keep retrying until the undeleted topic is back, and then overwrite the restored
- * offset with 0. We acknowledge that commit without storing it, as if it had arrived just before the deletion.
- */
-function codeForUnknownPartition({ keptTopics }: Broker, topic: string, offset: number): number {
-  const isForReplacedTopic = offset === 0 && keptTopics.reservations.isReplacing(topic)
-  return isForReplacedTopic ? errorCode.NONE : errorCode.UNKNOWN_TOPIC_OR_PARTITION
 }

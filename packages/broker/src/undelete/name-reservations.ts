@@ -25,7 +25,7 @@ export class NameReservations {
     return this.#reservations.has(name)
   }
 
-  /** Whether an undelete is replacing an empty topic of this name. */
+  /** Whether an undelete is in progress, and another topic has had the name since the deletion. */
   isReplacing(name: string): boolean {
     return (this.#reservations.get(name)?.replacedTopicId ?? ZERO_UUID) !== ZERO_UUID
   }

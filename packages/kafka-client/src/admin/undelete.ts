@@ -3,7 +3,8 @@
  *
  * 1. Reserve the name on all brokers, because running clients would recreate the topic.
  * 2. If they have already done so, and that namesake never had a record, delete it. The reservation keeps it empty.
- * 3. Commit the kept offsets. They come before the topic, so that no running consumer resets its position.
+ * 3. Commit the kept offsets. They come before the topic, so that no running consumer resets its position. Groups
+ *    that have been reading a namesake rebalance, so that their members drop their positions in that topic.
  * 4. Have a broker recreate the topic's znodes, and wait until all brokers know the topic.
  * 5. If the topic has returned to a drained broker, resume the drain.
  *
@@ -17,18 +18,19 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { partitionsOf, type TopicInfo } from '../cluster/known-topics.ts'
 import { offsetsOf } from '../cluster/log-offsets.ts'
 import { KafkaError } from '../common/errors.ts'
+import { findGroups, type ListedGroup } from './groups.ts'
 import { askAll, type KeptTopic, listKept, purge } from './kept-topics.ts'
 import { brokersWith, checked, commitRestored } from './own-requests.ts'
 
 /** How long an undelete waits for the brokers to finish deleting a topic that was deleted just before. */
 const deletionTimeoutMs = 3_000
 const reservationMs = 30_000
-/**
- * How long to wait after deleting the empty topic that has taken the name. Its consumers must rebalance, and
- * so discard their positions, before the original topic returns. They learn of the deletion with their next
- * heartbeat, by default within three to five seconds.
- */
-const rebalanceMs = 6_000
+/** A group with the consumer protocol (KIP-848) notices a deletion with its next heartbeat, by default within 5 s. */
+const heartbeatMs = 6_000
+/** The topic returns after this time, even if some of its consumer groups are still rebalancing. */
+const rebalanceTimeoutMs = 20_000
+const rebalancePollMs = 250
+const statesWithMembers = ['Stable', 'PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling']
 const concurrentCommits = 32
 
 const nameIsTaken =
@@ -83,7 +85,10 @@ class Undelete {
   #kept: KeptTopic
   /** When the name was last reserved; null before the first reservation. */
   #reservedMs: number | null = null
+  /** The empty topic that this undelete deletes. */
   #namesakeId = ZERO_UUID
+  /** The last topic that has had the name, if the operator or an interrupted undelete has already deleted it. */
+  #deletedNamesakeId = ZERO_UUID
   /**
    * Whether the request to recreate the topic has been sent. If so, the topic may already exist, even if the
    * response was lost.
@@ -93,6 +98,11 @@ class Undelete {
   constructor(cluster: Cluster, kept: KeptTopic) {
     this.#cluster = cluster
     this.#kept = kept
+  }
+
+  /** The other topic of the same name in which consumers may have a position; ZERO_UUID if there is none. */
+  get #replacedTopicId(): string {
+    return this.#namesakeId === ZERO_UUID ? this.#deletedNamesakeId : this.#namesakeId
   }
 
   async run(): Promise<UndeletedTopic> {
@@ -116,13 +126,16 @@ class Undelete {
    */
   async #checkObstacles(): Promise<TopicInfo | undefined> {
     const { name, topicId } = this.#kept
-    const kept = (await listKept(this.#cluster, name)).find(topic => topic.topicId === topicId)
+    const keptWithName = await listKept(this.#cluster, name)
+    const kept = keptWithName.find(topic => topic.topicId === topicId)
     if (kept === undefined)
       throw new KafkaError(`Topic ${name} is no longer kept`, { isRetriable: this.#wasRequested })
     this.#kept = kept
     const [present] = await this.#cluster.refresh([name])
     const obstacle = await obstacleWith(this.#cluster, kept, present)
     if (obstacle !== null) throw this.#refusal(obstacle)
+    const newest = keptWithName.at(-1)!
+    if (newest !== kept) this.#deletedNamesakeId = newest.topicId
     return present?.topicId === topicId ? undefined : present
   }
 
@@ -139,7 +152,7 @@ class Undelete {
       if ((await this.#checkObstacles()) !== undefined)
         throw this.#refusal('clients keep creating another topic of its name')
     }
-    await this.#commitOffsets()
+    await this.#restoreGroups()
     this.#wasRequested = true
     const answer = await cluster.any(alterKeptTopic, {
       topicId,
@@ -154,7 +167,11 @@ class Undelete {
   /** Reserves the topic name, or renews the reservation, on all brokers that support reservations. */
   async #reserve(): Promise<void> {
     const cluster = this.#cluster
-    const request = { name: this.#kept.name, replacedTopicId: this.#namesakeId, durationMs: reservationMs }
+    const request = {
+      name: this.#kept.name,
+      replacedTopicId: this.#replacedTopicId,
+      durationMs: reservationMs,
+    }
     this.#reservedMs = cluster.clock.monotonicMs()
     await askAll(cluster, async id => {
       if (!(await cluster.connection(id)).versions.has(reserveTopicName.key)) return
@@ -162,6 +179,10 @@ class Undelete {
       if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS) throw this.#refusal(nameIsTaken)
       checked(answer, `Reserving the name ${request.name} on broker ${id}`)
     })
+  }
+
+  async #renewReservation(): Promise<void> {
+    if (this.#cluster.clock.monotonicMs() > this.#reservedMs! + reservationMs / 3) await this.#reserve()
   }
 
   /** Ends the reservation. On a broker that cannot be reached, the reservation expires by itself. */
@@ -188,13 +209,63 @@ class Undelete {
       if (response.errorCode !== errorCode.UNKNOWN_TOPIC_ID)
         checked(response, `Deleting the empty topic ${name}`)
     cluster.forget([name])
-    if (this.#kept.groups.length > 0) await cluster.pause(rebalanceMs)
+    await this.#untilForgotten(topicId)
   }
 
-  async #commitOffsets(): Promise<void> {
-    const { name: topic, topicId, groups } = this.#kept
+  /** Waits until every coordinator has dropped the offsets of the namesake, so that it cannot drop restored offsets later. */
+  async #untilForgotten(namesakeId: string): Promise<void> {
+    const request = { topics: [{ name: this.#kept.name }], allowAutoTopicCreation: false }
+    await askAll(this.#cluster, async id => {
+      const { topics } = await this.#cluster.broker(id, metadata, request)
+      if (topics[0]?.topicId === namesakeId)
+        throw this.#refusal(`broker ${id} has not yet learned that the empty topic of its name is deleted`)
+    })
+    await this.#reserve()
+  }
+
+  async #restoreGroups(): Promise<void> {
+    const { groups } = this.#kept
+    if (groups.length === 0 || this.#replacedTopicId === ZERO_UUID) return this.#commitOffsets(groups)
+    // The idle groups come last, so that an interruption of the wait leaves none of their offsets behind.
+    const running = new Set((await this.#runningGroups()).map(({ groupId }) => groupId))
+    await this.#commitOffsets(groups.filter(({ groupId }) => running.has(groupId)))
+    if (running.size > 0) await this.#untilRebalanced()
+    await this.#commitOffsets(groups.filter(({ groupId }) => !running.has(groupId)))
+  }
+
+  /** The groups that have members, and have committed offsets for the kept topic. */
+  async #runningGroups(): Promise<ListedGroup[]> {
+    const groupIds = new Set(this.#kept.groups.map(({ groupId }) => groupId))
+    const running = await findGroups(this.#cluster, { states: statesWithMembers, mayBePartial: true })
+    return running.filter(({ groupId }) => groupIds.has(groupId))
+  }
+
+  /** Waits for the rebalances that the coordinators have started when they got the restored offsets. */
+  async #untilRebalanced(): Promise<void> {
+    const { clock } = this.#cluster
+    const startMs = clock.monotonicMs()
+    for (;;) {
+      await this.#renewReservation()
+      const waitedMs = clock.monotonicMs() - startMs
+      const rebalancing = (await this.#runningGroups()).filter(
+        ({ state, type }) => state !== 'Stable' || (type === 'consumer' && waitedMs < heartbeatMs),
+      )
+      if (rebalancing.length === 0) return
+      if (waitedMs >= rebalanceTimeoutMs) {
+        const names = rebalancing.map(({ groupId }) => groupId).join(', ')
+        this.#notices.push(
+          `These consumer groups did not rebalance within ${rebalanceTimeoutMs / 1_000} s, and may continue at their positions in the replaced topic: ${names}.`,
+        )
+        return
+      }
+      await this.#cluster.pause(rebalancePollMs)
+    }
+  }
+
+  async #commitOffsets(groups: KeptTopic['groups']): Promise<void> {
+    const { name: topic, topicId } = this.#kept
     for (let at = 0; at < groups.length; at += concurrentCommits) {
-      if (this.#cluster.clock.monotonicMs() > this.#reservedMs! + reservationMs / 3) await this.#reserve()
+      await this.#renewReservation()
       const batch = groups.slice(at, at + concurrentCommits)
       await Promise.all(batch.map(group => commitRestored(this.#cluster, { ...group, topic, topicId })))
     }
