@@ -2,11 +2,12 @@ import type { LeaderAndIsrRequest, StopReplicaRequest, UpdateMetadataRequest } f
 import { leaderAndIsrType, updateMetadataType, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import { type Endpoint, securityProtocolIds } from '../metadata/zookeeper-layout.ts'
-import type { ControlledPartition, ControllerContext } from './controller-context.ts'
+import type { ControlledPartition, ControllerContext, LiveBroker } from './controller-context.ts'
 import { type ControlRequest, type Deciding, send } from './effects.ts'
 
 type LeaderState = LeaderAndIsrRequest['topicStates'][number]['partitionStates'][number]
 type MetadataState = UpdateMetadataRequest['topicStates'][number]['partitionStates'][number]
+type DescribedBroker = UpdateMetadataRequest['liveBrokers'][number]
 type StopState = StopReplicaRequest['topicStates'][number]['partitionStates'][number]
 
 export const leaderDuringDelete = -2
@@ -152,18 +153,7 @@ export class ControlBatch {
       }
     })
     const { brokers, returning } = this.#context
-    const liveBrokers = [...brokers.values(), ...returning.values()].map(({ id, endpoints, rack }) => ({
-      id,
-      v0Host: '',
-      v0Port: 0,
-      endpoints: endpoints.map(({ listener, host, port, securityProtocol }) => ({
-        port,
-        host,
-        listener,
-        securityProtocol: securityProtocolIds[securityProtocol],
-      })),
-      rack,
-    }))
+    const liveBrokers = [...brokers.values(), ...returning.values()].map(describeBroker)
     const type = this.#hasAllMetadata ? updateMetadataType.full : updateMetadataType.partial
     return { type, topicStates, liveBrokers }
   }
@@ -200,6 +190,23 @@ export class ControlBatch {
     const { interBrokerListener } = this.#context.settings
     return endpoints.find(({ listener }) => listener === interBrokerListener) ?? endpoints[0] ?? null
   }
+}
+
+/** Every metadata update lists all brokers. A registration never changes, so it is converted only once. */
+const describedBrokers = new WeakMap<LiveBroker, DescribedBroker>()
+
+function describeBroker(broker: LiveBroker): DescribedBroker {
+  const known = describedBrokers.get(broker)
+  if (known !== undefined) return known
+  const endpoints = broker.endpoints.map(({ listener, host, port, securityProtocol }) => ({
+    port,
+    host,
+    listener,
+    securityProtocol: securityProtocolIds[securityProtocol],
+  }))
+  const described = { id: broker.id, v0Host: '', v0Port: 0, endpoints, rack: broker.rack }
+  describedBrokers.set(broker, described)
+  return described
 }
 
 /** Splits a map; an empty one stays whole. */

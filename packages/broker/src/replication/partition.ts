@@ -268,7 +268,7 @@ export class Partition {
 
   /** Advances the high watermark as far as it may go. */
   advance(nowMs: number): void {
-    if (!this.isLeader) return
+    if (!this.isLeader || this.highWatermark >= this.log.writtenOffset) return
     const raised = highWatermarkAfter({
       current: this.highWatermark,
       leaderEnd: this.log.writtenOffset,
