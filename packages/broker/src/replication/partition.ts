@@ -235,7 +235,7 @@ export class Partition {
     const isMember = isr.includes(id)
     // The follower has lost acknowledged records, and must not be elected.
     if (isMember && fetchOffset < this.highWatermark) return isr.filter(other => other !== id)
-    return !isMember && this.#hasCaughtUp(fetchOffset) ? [...isr, id] : null
+    return !isMember && this.#hasCaughtUp(progress) ? [...isr, id] : null
   }
 
   /**
@@ -252,17 +252,22 @@ export class Partition {
   /** The ISR with a follower that could join it; null if there is none. */
   grownIsr(): readonly number[] | null {
     if (!this.isLeader || this.#proposedIsr !== null) return null
-    for (const [id, { logEndOffset, registration }] of this.followers)
+    for (const [id, progress] of this.followers)
       if (
         !this.isr.includes(id) &&
-        this.#options.isAlive(id, registration) &&
-        this.#hasCaughtUp(logEndOffset)
+        this.#options.isAlive(id, progress.registration) &&
+        this.#hasCaughtUp(progress)
       )
         return [...this.isr, id]
     return null
   }
 
-  #hasCaughtUp(fetchOffset: number): boolean {
+  /**
+   * A follower that joins the ISR can be elected at once. So it must have all committed records, and must also
+   * have deleted the records that this leader has deleted. Old versions of Fetch report no log start offset.
+   */
+  #hasCaughtUp({ logStartOffset, logEndOffset: fetchOffset }: FollowerProgress): boolean {
+    if (logStartOffset >= 0 && logStartOffset < this.log.logStartOffset) return false
     return fetchOffset >= this.highWatermark && fetchOffset >= this.#epochStartOffset
   }
 

@@ -95,3 +95,15 @@ test('a slow follower finishes copying a log while tombstones keep expiring, and
   await site.world.pass(5_000)
   assert.equal((await site.read()).length, 30)
 })
+
+test('a follower that has missed a DeleteRecords request deletes those records before it joins the ISR', async () => {
+  const site = await scene(3)
+  await site.create([1, 2])
+  await site.write({ erased: '1', kept: '2' })
+  await site.kill(2)
+  await site.run(site.admin.deleteRecords([{ ...firstPartition, offset: 1 }]))
+  site.server(2).boot()
+  await site.untilInSync([1, 2])
+  await site.kill(1)
+  assert.deepEqual(await site.read(), ['kept=2'])
+})
