@@ -64,6 +64,8 @@ export interface ControlledTopic {
   readonly name: string
   topicId: string
   readonly partitions: Map<number, ControlledPartition>
+  /** @internal The last version of the topic's znode that this controller has written, and whose partitions it knows. */
+  znodeVersion?: number
 }
 
 export interface LiveBroker {

@@ -1,5 +1,11 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import { paths, readReassignment, writeReassignment, writeTopic } from '../metadata/zookeeper-layout.ts'
+import {
+  paths,
+  readReassignment,
+  readTopic,
+  writeReassignment,
+  writeTopic,
+} from '../metadata/zookeeper-layout.ts'
 import { awaitedReplicas } from './awaited-replicas.ts'
 import { ControlBatch } from './control-batch.ts'
 import type { ControlledPartition, ControllerContext } from './controller-context.ts'
@@ -19,6 +25,9 @@ export interface ReassignmentAnswer {
   errorCode: number
   message: string | null
 }
+
+/** A conditional write is given up after this many conflicts. */
+const maxWriteAttempts = 10
 
 const done: ReassignmentAnswer = { errorCode: errorCode.NONE, message: null }
 
@@ -223,7 +232,7 @@ function* raiseEpochs(
   partitions: readonly ControlledPartition[],
 ): Deciding<void> {
   let left = partitions.filter(({ leadership }) => leadership !== null)
-  for (let round = 0; left.length > 0 && round < 10; round++) {
+  for (let round = 0; left.length > 0 && round < maxWriteAttempts; round++) {
     const changes = left.map(partition => {
       const leadership = partition.leadership!
       const leaderEpoch = leadership.leaderEpoch + 1
@@ -248,10 +257,32 @@ function announce(batch: ControlBatch, partition: ControlledPartition): void {
     batch.addLeaderAndIsr([broker], partition, partition.adding.includes(broker))
 }
 
-function* storeAssignment(context: ControllerContext, partition: ControlledPartition): Deciding<boolean> {
-  const data = writeTopic(context.topicZnode(partition.topic)!)
-  const [result] = yield* write([{ op: 'set', path: paths.topic(partition.topic), data, version: -1 }])
-  return result?.code === znodeCode.OK
+/**
+ * Writes the assignment of the partition's whole topic. CreatePartitions writes the same znode, and its event may
+ * still be in the queue. So the write is conditional, and keeps the partitions that this controller does not know yet.
+ */
+function* storeAssignment(
+  context: ControllerContext,
+  { topic: name }: ControlledPartition,
+): Deciding<boolean> {
+  const topic = context.topics.get(name)!
+  const path = paths.topic(name)
+  const known = context.topicZnode(name)!
+  let { partitions } = known
+  let version = topic.znodeVersion ?? 0
+  for (let attempt = 0; attempt < maxWriteAttempts; attempt++) {
+    const [result] = yield* write([{ op: 'set', path, data: writeTopic({ ...known, partitions }), version }])
+    if (result!.code === znodeCode.OK) {
+      if (partitions.size === known.partitions.size) topic.znodeVersion = result!.version
+      return true
+    }
+    if (result!.code !== znodeCode.BADVERSION) return false
+    const [znode] = yield* read([path])
+    if (znode === null || znode === undefined) return false
+    partitions = new Map([...readTopic(name, znode.data).partitions, ...known.partitions])
+    version = znode.version
+  }
+  return false
 }
 
 /** Removes a partition from the old tool's list, and deletes the list when it is empty. */

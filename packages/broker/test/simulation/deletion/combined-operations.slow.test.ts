@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Producer } from '@vivarium/kafka-client'
 import { purge } from '@vivarium/kafka-client/internal'
+import { createPartitions, errorCode } from '@vivarium/kafka-protocol'
 import { rebalance } from '@vivarium/kafka-protocol/internal'
 import { quicklyCompacted, type Scene, scene, sweepMs } from './scene.ts'
 
@@ -137,4 +138,25 @@ test('a topic survives repeated deletions during drains of a crashing controller
   await site.delete()
   await site.run(purge(site.cluster, (await site.kept())[0]!))
   for (const { id } of site.brokers) assert.deepEqual(site.filesWith(id, 'secret'), [])
+})
+
+test('partitions that are added while a reassignment starts are not lost', async () => {
+  const site = await scene(3)
+  const { id, controller, metadata } = site.controller()!
+  let accepted = 0
+  for (let headStartMs = 0; headStartMs < 5; headStartMs++) {
+    const name = `topic-${headStartMs}`
+    await site.run(site.admin.createTopics([{ name, partitions: 1, replicas: [[1, 2]] }]))
+    const request = { topics: [{ name, count: 2, assignments: null }], timeoutMs: 3_000 }
+    const growing = site.cluster.broker(id, createPartitions, request)
+    await site.world.pass(headStartMs)
+    await site.run(controller.reassign(name, 0, [1, 3]))
+    const code = (await site.run(growing)).results[0]!.errorCode
+    if (code === errorCode.REASSIGNMENT_IN_PROGRESS || code === errorCode.INVALID_UPDATE_VERSION) continue
+    accepted++
+    await site.world.pass(2_000)
+    assert.equal(metadata.topic(name)!.partitions.size, 2)
+    assert.deepEqual(metadata.partition(name, 0)!.replicas, [1, 3])
+  }
+  assert.ok(accepted > 0)
 })
