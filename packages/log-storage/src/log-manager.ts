@@ -4,6 +4,7 @@ import { isBug } from '@vivarium/platform/internal/base'
 import { type Compact, compactInline } from './compaction/compaction.ts'
 import { type CleanerSettings, LogCleaner } from './compaction/log-cleaner.ts'
 import { Throttle } from './compaction/throttle.ts'
+import { resolveDuplicateLogs } from './directories/duplicate-logs.ts'
 import type { KeepReason } from './directories/kept-logs.ts'
 import { LogCopy } from './directories/log-copy.ts'
 import { LogDirectory } from './directories/log-directory.ts'
@@ -125,22 +126,7 @@ export class LogManager {
     )
     const failures = this.#directories.flatMap(({ failure }) => failure ?? [])
     if (failures.length === paths.length) throw failures[0]
-    await this.#removeDoubles()
-  }
-
-  /** If the broker crashes at the end of a move, both directories have the log, with the same records. */
-  async #removeDoubles(): Promise<void> {
-    const seen = new Map<string, { directory: LogDirectory; log: PartitionLog }>()
-    for (const directory of this.#directories) {
-      if (directory.failure !== null) continue
-      for (const log of [...directory.partitions()]) {
-        const other = seen.get(log.name)
-        const isLonger = other === undefined || log.logEndOffset > other.log.logEndOffset
-        const pendingDeletion = isLonger ? other?.directory : directory
-        if (isLonger) seen.set(log.name, { directory, log })
-        await pendingDeletion?.delete(log.topic, log.partition, this.#uniqueName())
-      }
-    }
+    await resolveDuplicateLogs(this.#directories, () => this.#uniqueName(), this.#world.log)
   }
 
   /** All directories, including offline ones. */
