@@ -1,4 +1,5 @@
-import { type Cluster, ServerError } from '@vivarium/kafka-client'
+import { type Cluster, KafkaError, ServerError } from '@vivarium/kafka-client'
+import { listKept } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { rebalance as rebalanceApi } from '@vivarium/kafka-protocol/internal'
 import type { CommandIo } from '../io.ts'
@@ -109,8 +110,27 @@ async function execute(
   }
   if (status.drained.length > 0)
     out.text(`Brokers that get no new replicas until vivarium drain --undo: ${status.drained.join(', ')}\n`)
+  if (request.action === 'start' && request.brokers.length > 0)
+    await warnOfKeptTopics(cluster, [...status.drained, ...request.brokers], io)
   if (request.validateOnly && out.isForTerminal) out.notice(dryRunNotice)
   return waits && status.state === 'cancelled' ? 1 : 0
+}
+
+/** A drain does not move the logs of deleted topics, so the operator could remove their last copies unawares. */
+async function warnOfKeptTopics(cluster: Cluster, drained: readonly number[], io: CommandIo): Promise<void> {
+  try {
+    for (const { name, partitions } of await listKept(cluster, null)) {
+      if (!partitions.some(({ isr }) => isr.length > 0 && isr.every(id => drained.includes(id)))) continue
+      io.stderr.write(
+        `Warning: only drained brokers have some partitions of the deleted topic ${name}. If you need it, run vivarium undelete ${name} before you remove them\n`,
+      )
+    }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    io.stderr.write(
+      `Warning: could not check whether the drained brokers keep deleted topics: ${error.message}\n`,
+    )
+  }
 }
 
 type Request = ReturnType<typeof requestOf>
