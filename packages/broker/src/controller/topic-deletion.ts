@@ -16,7 +16,7 @@ import { moveReplicas, type Replica, replicasOf } from './replica-states.ts'
  * Deletes topics. All brokers first delete their replicas, then the controller deletes the topic's znodes. While one of the
  * brokers is unreachable, the topic waits, as in Apache Kafka.
  *
- * The exception is a broker that has been drained, because its machine may be lost for good. If that broker does
+ * The exception is a broker that has been drained, because its machine or disk may be lost for good. If that broker does
  * return, it sets its logs aside, and erases them when ZooKeeper has the proof that the topic is gone
  * (`undelete/stray-logs.ts`).
  */
@@ -103,6 +103,7 @@ export function* replicasRemoved(
   const replicas = (partitions: readonly ControlledPartition[]): Replica[] =>
     partitions.filter(isAwaited).map(partition => ({ partition, broker }))
   const stuck = replicas(failed)
+  noteFailedDisks(context, stuck)
   yield* moveReplicas(context, batch, stuck, 'deletion-ineligible')
   for (const { partition } of stuck) context.ineligibleForDeletion.add(partition.topic)
   yield* moveReplicas(context, batch, replicas(removed), 'deletion-successful')
@@ -128,11 +129,32 @@ export function blockingBrokers(
   ]
 }
 
-/** Stops waiting for the brokers that are down and drained. */
+/** The replicas of a deleted topic that their running brokers cannot delete, because their disks have failed. */
+function failedReplicas(context: ControllerContext, topic: string): Replica[] {
+  if (!context.ineligibleForDeletion.has(topic)) return []
+  return replicasOf(context.partitionsOf(topic)).filter(
+    ({ partition, broker }) =>
+      context.isAlive(broker) && partition.statusOf(broker) === 'deletion-ineligible',
+  )
+}
+
+function noteFailedDisks(context: ControllerContext, replicas: readonly Replica[]): void {
+  const notes = replicas
+    .filter(({ broker }) => context.isAlive(broker))
+    .map(
+      ({ partition, broker }) =>
+        `The deletion of topic ${partition.topic} waits for broker ${broker}, which could not delete a replica. Repair its disk and restart it, or drain it`,
+    )
+  for (const note of new Set(notes)) context.note(note)
+}
+
+/** Stops waiting for the drained brokers that are down or have a failed disk. */
 function skipRetiredBrokers(context: ControllerContext, topic: string): void {
   const retired = context.settings.retiredBrokers?.() ?? []
   if (retired.length === 0) return
-  const skipped = absentReplicas(context, topic).filter(({ broker }) => retired.includes(broker))
+  const skipped = [...absentReplicas(context, topic), ...failedReplicas(context, topic)].filter(
+    ({ broker }) => retired.includes(broker),
+  )
   if (skipped.length === 0) return
   for (const { partition, broker } of skipped) partition.replicaStatus.set(broker, 'deletion-successful')
   context.ineligibleForDeletion.delete(topic)
@@ -203,6 +225,7 @@ function* beginDeletion(context: ControllerContext, topics: readonly string[]): 
   const reachable = remaining.filter(({ partition, broker }) => context.isOnline(partition, broker))
   const unreachable = remaining.filter(({ partition, broker }) => !context.isOnline(partition, broker))
   const batch = new ControlBatch(context)
+  noteFailedDisks(context, unreachable)
   for (const { partition, broker } of unreachable) {
     partition.replicaStatus.set(broker, 'deletion-ineligible')
     context.ineligibleForDeletion.add(partition.topic)

@@ -60,7 +60,11 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     if (options.has('purge')) {
       for (const topic of found) {
         for (const broker of await purge(cluster, topic))
-          io.stderr.write(`Warning: broker ${broker} is down, and erases its replicas when it is back\n`)
+          io.stderr.write(
+            cluster.brokers.has(broker)
+              ? `Warning: broker ${broker} has a failed disk, and erases any replicas on that disk when it is repaired\n`
+              : `Warning: broker ${broker} is down, and erases its replicas when it is back\n`,
+          )
         out.result(rowOf(topic, out).data, `Purged topic ${topic.name} with id ${topic.topicId}.\n`)
       }
       return

@@ -1,4 +1,4 @@
-import { errorCode } from '@vivarium/kafka-protocol'
+import { describeLogDirs, errorCode } from '@vivarium/kafka-protocol'
 import { alterKeptTopic, describeKeptTopics } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import { KafkaError } from '../common/errors.ts'
@@ -55,8 +55,8 @@ export async function listKept(cluster: Cluster, name: string | null) {
 }
 
 /**
- * Permanently removes a deleted topic's data from all live brokers. Returns the ids of the brokers that are
- * down and may still hold a replica.
+ * Permanently removes a deleted topic's data from all live brokers. Returns the ids of the brokers that may
+ * still hold a replica, because they are down or have a failed disk.
  */
 export async function purge(
   cluster: Cluster,
@@ -67,8 +67,13 @@ export async function purge(
     if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS)
       throw new KafkaError(`Cannot purge topic ${name}: it has been undeleted in the meantime`)
     checked(answer, `Purging ${name}`)
-    return id
+    const { results } = await cluster.broker(id, describeLogDirs, { topics: [] })
+    return { id, hasFailedDisk: results.some(result => result.errorCode !== errorCode.NONE) }
   })
   const holders = new Set([...partitions.flatMap(({ formerIsr }) => formerIsr), ...absentBrokers])
-  return [...holders].filter(id => !answered.includes(id))
+  for (const { id, hasFailedDisk } of answered) {
+    if (hasFailedDisk) holders.add(id)
+    else holders.delete(id)
+  }
+  return [...holders]
 }

@@ -67,7 +67,7 @@ async function obstacleWith(
 
 function unfinishedDeletion(absentBrokers: readonly number[]): string {
   const down = absentBrokers.length > 0 ? ` (down: ${absentBrokers.join(', ')})` : ''
-  return `a deletion still waits for a broker${down}. Fix: start all brokers that have replicas of a topic of this name, or drain those that are lost`
+  return `a deletion still waits for a broker${down}. Fix: start all brokers that have replicas of a topic of this name, or drain those that are lost or have a failed disk`
 }
 
 /**
