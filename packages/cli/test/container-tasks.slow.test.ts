@@ -1,10 +1,17 @@
 import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { Admin } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 import { freePort } from '../../test-support/src/free-ports.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
+import { describeBrokers, untilRegistered } from '../src/container/tasks/brokers.ts'
+import { finishResize } from '../src/container/tasks/finish-resize.ts'
 import { prepareResize } from '../src/container/tasks/prepare-resize.ts'
 import { provision } from '../src/container/tasks/provision.ts'
+import { runTask } from '../src/container/tasks/run-task.ts'
 import type { TaskContext } from '../src/container/tasks/task.ts'
 import { connectTo } from '../src/kafka-tools/cluster.ts'
 import { runCommand } from './run-command.ts'
@@ -55,8 +62,85 @@ test('while the cluster is down, an upgrade continues only if it removes no brok
   const unchanged = contextFor(address, 3, { BROKER_COUNT: '3' })
   await prepareResize(unchanged)
   assert.match(unchanged.lines.join(), /so the upgrade continues/)
+  await finishResize(unchanged)
+  assert.match(unchanged.lines.join(), /run vivarium rebalance later/)
   const withFourPods = contextFor(address, 4, { BROKER_COUNT: '3' })
   const withPendingPods = contextFor(address, 0, { BROKER_COUNT: '3', PREVIOUS_BROKER_COUNT: '4' })
   for (const context of [withFourPods, withPendingPods])
     await assert.rejects(prepareResize(context), /cannot be removed now/)
+})
+
+test('before the certificate is issued, an upgrade continues only if it removes no broker', async t => {
+  const log = t.mock.method(console, 'log', () => {})
+  const error = t.mock.method(console, 'error', () => {})
+  const env = {
+    BOOTSTRAP_SERVERS: `127.0.0.1:${await freePort()}`,
+    BROKER_COUNT: '3',
+    // The resolver rejects a name with empty labels without asking a DNS server.
+    BROKER_HOST: 'broker-{id}..invalid',
+    VIVARIUM_TLS_SECRET: '/secret',
+    VIVARIUM_TLS_KEYSTORE: '/keystore.pem',
+  }
+  const container = { hostname: 'job', isOnVolume: () => false, exists: () => false, read: () => null }
+  assert.equal(await runTask(['prepare-resize'], { ...container, env }), 0)
+  assert.match(log.mock.calls[0]!.arguments[0], /has no key and certificate.*the upgrade continues/)
+  assert.equal(
+    await runTask(['prepare-resize'], { ...container, env: { ...env, PREVIOUS_BROKER_COUNT: '4' } }),
+    1,
+  )
+  assert.match(error.mock.calls[0]!.arguments[0], /cannot be removed now/)
+})
+
+test('wrong topics in a declaration are all named, and the other topics are created', async () => {
+  await using servers = await InspectableCluster.start(1)
+  const topics = [
+    { name: 'misspelt', config: { 'retention.mss': 1 } },
+    { name: 'wide', replicationFactor: 2 },
+    { name: 'orders' },
+  ]
+  const file = join(servers.folder, 'provision.json')
+  await writeFile(file, JSON.stringify({ topics }))
+  const context = contextFor(servers.bootstrap.join(), 1, { BROKER_COUNT: '1', PROVISION_FILE: file })
+  await assert.rejects(provision(context), /2 of 3 topics.*\nmisspelt: .*retention\.mss.*\nwide: /)
+  assert.deepEqual(context.lines, ['Created the topic orders.'])
+})
+
+test('a repeated upgrade gives replicas to an empty broker, unless that broker is drained', async () => {
+  await using servers = await InspectableCluster.start(1)
+  const bootstrapServers = servers.bootstrap.join()
+  await using cluster = await connectTo({ bootstrapServers })
+  const admin = new Admin(cluster)
+  await admin.createTopics([{ name: 'orders', partitions: 4, replicationFactor: 1 }])
+  await servers.startBroker(1)
+  const context = contextFor(bootstrapServers, 2, { BROKER_COUNT: '2', PREVIOUS_BROKER_COUNT: '2' })
+  const usesNewBroker = async () =>
+    (await admin.describeTopics(['orders']))[0]!.partitions.some(({ replicas }) => replicas.includes(1))
+
+  await finishResize(context)
+  await until(usesNewBroker)
+
+  assert.equal(await context.runCommand(['drain', '1']), 0)
+  await until(async () => !(await usesNewBroker()))
+  await finishResize(context)
+  assert.equal(context.lines.at(-1), 'No rebalance is started.')
+})
+
+test('a drained broker gets replicas again only if its pod had been removed', async () => {
+  await using servers = await InspectableCluster.start(2)
+  const bootstrapServers = servers.bootstrap[0]!
+  await using cluster = await connectTo({ bootstrapServers })
+  const withPendingPod = contextFor(bootstrapServers, 1, { BROKER_COUNT: '2', PREVIOUS_BROKER_COUNT: '2' })
+  await untilRegistered(withPendingPod, 2)
+  assert.equal(await withPendingPod.runCommand(['drain', '1']), 0)
+  await servers.stopBroker(1)
+  await until(async () => !(await describeBrokers(cluster)).registered.has(1))
+
+  await prepareResize(withPendingPod)
+  assert.deepEqual((await describeBrokers(cluster)).drained, [1])
+
+  // A rollback follows the removal so quickly that the first DNS answer still has the pod.
+  let staleAnswers = 1
+  const hasPod = async (id: number) => id === 1 && staleAnswers-- > 0
+  await prepareResize({ ...contextFor(bootstrapServers, 1, { BROKER_COUNT: '2' }), hasPod })
+  assert.deepEqual((await describeBrokers(cluster)).drained, [])
 })

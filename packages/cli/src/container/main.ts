@@ -63,7 +63,8 @@ async function roleOrRun([command, ...args]: string[]): Promise<string | undefin
 
 /** Writes the configuration, and returns the arguments of the server. */
 async function prepare(): Promise<[main: string, configFile: string]> {
-  followTlsSecret(container)
+  // A task writes the key store when it connects.
+  if (process.argv[2] !== 'task') followTlsSecret(container)
   const role = roleOf(await roleOrRun(process.argv.slice(2)), container)
   if (role === 'broker' && container.env.VIVARIUM_RACK_NODE_LABEL)
     process.env.KAFKA_BROKER_RACK = await (await import('./node-label.ts')).readRackOfNode(container)

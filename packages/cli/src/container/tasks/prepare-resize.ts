@@ -8,17 +8,20 @@
  * Invariants:
  * - The task succeeds only if no broker that is about to be removed has a replica.
  * - An upgrade that removes no broker goes ahead while the cluster is down, because it may be the repair.
+ *   The same applies while the certificate is missing, because the upgrade may be about to request it.
  */
-import { type Cluster, KafkaError } from '@vivarium/kafka-client'
-import { errorCode } from '@vivarium/kafka-protocol'
-import { rebalance } from '@vivarium/kafka-protocol/internal'
-import { metadataOf } from '../../kafka-tools/cluster.ts'
+import { setTimeout as delay } from 'node:timers/promises'
+import { KafkaError } from '@vivarium/kafka-client'
 import { ToolError } from '../../tool/tool-error.ts'
+import { type Brokers, describeBrokers } from './brokers.ts'
 import { brokerCountIn, type TaskContext } from './task.ts'
 
 /** Brokers learn of the last reassignment a moment after the controller has completed it. */
 const metadataAttempts = 30
 const metadataBackoffMs = 1_000
+/** A removed pod stays in DNS while it shuts down, and usually for another 30 s in caches. */
+const dnsAttempts = 90
+const dnsBackoffMs = 1_000
 
 export async function prepareResize(context: TaskContext): Promise<void> {
   const count = brokerCountIn(context, 'BROKER_COUNT')
@@ -49,36 +52,14 @@ export async function prepareResize(context: TaskContext): Promise<void> {
     )
 }
 
-interface Brokers {
-  readonly registered: ReadonlySet<number>
-  readonly withReplicas: ReadonlySet<number>
-  readonly drained: readonly number[]
-}
-
-async function describeBrokers(cluster: Cluster): Promise<Brokers> {
-  const status = await cluster.controller(rebalance, {}, answer => [answer.errorCode])
-  if (status.errorCode !== errorCode.NONE)
-    throw new ToolError(`the controller responds with error ${status.errorCode} ${status.problem}`.trim())
-  const { brokers, topics } = await metadataOf(cluster, null)
-  if (brokers.length === 0) throw new ToolError('the broker that responded has no metadata yet')
-  const partitions = topics.flatMap(topic => topic.partitions)
-  return {
-    registered: new Set(brokers.map(({ nodeId }) => nodeId)),
-    withReplicas: new Set(partitions.flatMap(({ replicaNodes }) => replicaNodes)),
-    drained: status.drained,
-  }
-}
-
 /**
  * An id stays drained after its broker was removed, so a broker that is added again would get no replicas.
  * A drained broker that still has a pod was drained by an operator, and stays drained.
  */
 async function undrainReturning(context: TaskContext, count: number, brokers: Brokers): Promise<void> {
-  const previousCount = brokerCountIn(context, 'PREVIOUS_BROKER_COUNT', count)
   for (const id of brokers.drained) {
     if (id >= count) continue
-    const isReturning = id >= previousCount || !(brokers.registered.has(id) || (await context.hasPod(id)))
-    if (!isReturning) {
+    if (!(await wasRemoved(context, id, brokers))) {
       context.report(
         `broker-${id} stays drained. To give it replicas again, run: vivarium drain ${id} --undo`,
       )
@@ -90,6 +71,18 @@ async function undrainReturning(context: TaskContext, count: number, brokers: Br
         `broker-${id} is still marked as drained. Fix: see the error above, and upgrade again`,
       )
   }
+}
+
+/** Returns whether the StatefulSet lacks the pod of a broker. Without PREVIOUS_BROKER_COUNT, only DNS can tell. */
+async function wasRemoved(context: TaskContext, id: number, brokers: Brokers): Promise<boolean> {
+  if (context.env.PREVIOUS_BROKER_COUNT) return id >= brokerCountIn(context, 'PREVIOUS_BROKER_COUNT')
+  if (!(await context.hasPod(id))) return !brokers.registered.has(id)
+  context.report(`broker-${id} is drained. Waiting to see whether its pod is being removed.`)
+  for (let attempt = 0; attempt < dnsAttempts; attempt++) {
+    await delay(dnsBackoffMs)
+    if (!(await context.hasPod(id))) return true
+  }
+  return false
 }
 
 async function drain(context: TaskContext, ids: readonly number[]): Promise<void> {

@@ -1,13 +1,11 @@
 // Creates the topics and users that a Helm release declares. The task can be repeated, and deletes nothing.
-import { setTimeout as delay } from 'node:timers/promises'
+import { readFileSync } from 'node:fs'
 import { Admin, KafkaError } from '@vivarium/kafka-client'
 import { z } from 'zod'
-import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { ToolError } from '../../tool/tool-error.ts'
 import { EnvironmentError, withoutFinalLineBreak } from '../environment.ts'
+import { untilRegistered } from './brokers.ts'
 import { brokerCountIn, type TaskContext } from './task.ts'
-
-const pollMs = 2_000
 
 const topicSchema = z.strictObject({
   name: z.string(),
@@ -19,12 +17,10 @@ const topicSchema = z.strictObject({
 const schema = z.strictObject({
   topics: z.array(topicSchema).default([]),
   users: z.array(z.strictObject({ name: z.string(), passwordVariable: z.string() })).default([]),
-  /** Whether to start a rebalance, which moves replicas to brokers that were just added. */
-  rebalance: z.boolean().default(false),
 })
 
 export async function provision(context: TaskContext): Promise<void> {
-  const { topics, users, rebalance } = readDeclaration(context)
+  const { topics, users } = readDeclaration(context)
   const logins = users.map(({ name, passwordVariable }) => {
     const password = withoutFinalLineBreak(context.env[passwordVariable] ?? '')
     if (password === '')
@@ -33,6 +29,7 @@ export async function provision(context: TaskContext): Promise<void> {
       )
     return { name, password }
   })
+  // New partitions are spread only over the brokers that are registered.
   await untilRegistered(context, brokerCountIn(context, 'BROKER_COUNT'))
   await using cluster = await context.connect()
   const admin = new Admin(cluster)
@@ -42,47 +39,45 @@ export async function provision(context: TaskContext): Promise<void> {
     context.report(`Set the password of the user ${name}.`)
   }
   const existing = new Set(await admin.listTopics({ listInternal: true }))
+  // A mistake in the declaration of one topic must not leave the other applications without their topics.
+  const problems: string[] = []
   for (const topic of topics) {
-    const { name, partitions = -1, replicationFactor = -1, config } = topic
-    if (existing.has(name)) await updateTopic(context, admin, topic)
-    else {
-      await admin.createTopics([{ name, partitions, replicationFactor, configs: config }])
-      context.report(`Created the topic ${name}.`)
+    try {
+      if (existing.has(topic.name)) await updateTopic(context, admin, topic)
+      else await createTopic(context, admin, topic)
+    } catch (error) {
+      const isRefusal = error instanceof ToolError || (error instanceof KafkaError && !error.isRetriable)
+      if (!isRefusal) throw error
+      problems.push(`${topic.name}: ${error.message}`)
     }
   }
-  if (rebalance && (await context.runCommand(['rebalance', '--no-wait'])) !== 0)
+  if (problems.length > 0)
     throw new ToolError(
-      'The new brokers have no replicas yet. Fix: see the error above, and run vivarium rebalance',
+      `${problems.length} of ${topics.length} topics could not be set up as declared:\n${problems.join('\n')}`,
     )
 }
 
+/** Linux limits a variable to 128 KiB, so a long declaration needs a file. */
 function readDeclaration({ env }: TaskContext): z.infer<typeof schema> {
+  const file = env.PROVISION_FILE
   try {
-    return schema.parse(JSON.parse(env.PROVISION ?? ''))
+    return schema.parse(JSON.parse(file ? readFileSync(file, 'utf8') : (env.PROVISION ?? '')))
   } catch (error) {
     const problem = error instanceof z.ZodError ? z.prettifyError(error) : (error as Error).message
     throw new EnvironmentError(
-      `PROVISION is invalid: ${problem}. Fix: write it as in {"topics": [{"name": "orders"}]}`,
+      `${file || 'PROVISION'} is invalid: ${problem}. Fix: write it as in {"topics": [{"name": "orders"}]}`,
     )
   }
 }
 
-/** Waits for all brokers, so that new partitions are spread over all of them. The Job's deadline bounds the wait. */
-async function untilRegistered(context: TaskContext, count: number): Promise<void> {
-  for (let reported = ''; ; await delay(pollMs)) {
-    let reason: string
-    try {
-      await using cluster = await context.connect()
-      const { brokers } = await metadataOf(cluster, [])
-      if (brokers.length >= count) return
-      reason = `${brokers.length} of ${count} are registered`
-    } catch (error) {
-      if (!(error instanceof KafkaError || error instanceof ToolError)) throw error
-      reason = error.message
-    }
-    if (reason !== reported) context.report(`Waiting for the brokers: ${reason}`)
-    reported = reason
-  }
+async function createTopic(
+  context: TaskContext,
+  admin: Admin,
+  topic: z.infer<typeof topicSchema>,
+): Promise<void> {
+  const { name, partitions = -1, replicationFactor = -1, config } = topic
+  await admin.createTopics([{ name, partitions, replicationFactor, configs: config }])
+  context.report(`Created the topic ${name}.`)
 }
 
 async function updateTopic(

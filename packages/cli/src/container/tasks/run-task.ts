@@ -10,14 +10,17 @@ import { KafkaError } from '@vivarium/kafka-client'
 import { connectWith } from '../../kafka-tools/client-properties.ts'
 import { ToolError } from '../../tool/tool-error.ts'
 import { type Container, EnvironmentError, PropertiesFile } from '../environment.ts'
+import { followTlsSecret } from '../tls-secret.ts'
 import { clientPropertiesOf } from '../watchers.ts'
+import { finishResize } from './finish-resize.ts'
 import { prepareResize } from './prepare-resize.ts'
 import { provision } from './provision.ts'
 import type { TaskContext } from './task.ts'
 
 const usage = `Usage: task run COMMAND …    run a vivarium command with the cluster's address and credentials
        task prepare-resize   drain the brokers whose id is BROKER_COUNT or higher
-       task provision        create the topics and users in PROVISION`
+       task finish-resize    start a rebalance if one of BROKER_COUNT brokers is new
+       task provision        create the topics and users in PROVISION or PROVISION_FILE`
 
 const retryForMs = 30_000
 
@@ -26,6 +29,7 @@ export async function runTask([name, ...args]: readonly string[], container: Con
   try {
     if (name === 'run' && args.length > 0) return await (await contextOf(container)).runCommand(args)
     if (name === 'prepare-resize' && args.length === 0) await prepareResize(await contextOf(container))
+    else if (name === 'finish-resize' && args.length === 0) await finishResize(await contextOf(container))
     else if (name === 'provision' && args.length === 0) await provision(await contextOf(container))
     else throw new EnvironmentError(usage)
     return 0
@@ -44,10 +48,17 @@ async function contextOf(container: Container): Promise<TaskContext> {
       'BOOTSTRAP_SERVERS is not set. Fix: run the task in the container of a monitor, or set the variable',
     )
   const properties = await clientPropertiesOf(container)
+  const requireKeyStore = keyStoreOnDemand(container)
   return {
     env,
-    connect: () => connectWith(properties, { bootstrapServers, clientId: 'vivarium-task', retryForMs }),
-    runCommand: args => runCommand([...args, '--bootstrap-server', bootstrapServers], properties),
+    async connect() {
+      requireKeyStore()
+      return connectWith(properties, { bootstrapServers, clientId: 'vivarium-task', retryForMs })
+    },
+    async runCommand(args) {
+      requireKeyStore()
+      return runCommand([...args, '--bootstrap-server', bootstrapServers], properties)
+    },
     async hasPod(id) {
       if (!env.BROKER_HOST)
         throw new EnvironmentError('BROKER_HOST is not set. Fix: give a name such as broker-{id}.broker')
@@ -57,6 +68,23 @@ async function contextOf(container: Container): Promise<TaskContext> {
       )
     },
     report: console.log,
+  }
+}
+
+/**
+ * Returns a function that writes the key store at its first successful call. A task may run before the
+ * certificate is issued, and then treats the missing certificate like a cluster that does not respond.
+ */
+function keyStoreOnDemand(container: Container): () => void {
+  let isWritten = false
+  return () => {
+    if (isWritten) return
+    try {
+      followTlsSecret(container)
+    } catch (error) {
+      throw error instanceof EnvironmentError ? new ToolError(error.message) : error
+    }
+    isWritten = true
   }
 }
 
