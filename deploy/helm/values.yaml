@@ -1,4 +1,5 @@
 # docs/guides/kubernetes.md explains how to use these values. values.schema.json rejects unknown and invalid values.
+# Helm removes a key that has no value, such as `config:` alone. The schema then reports a missing property; write `config: {}`.
 
 # The names of all resources begin with this name. The default is the name of the release.
 fullnameOverride: ""
@@ -33,7 +34,8 @@ containerSecurityContext:
 
 # The sections zookeeper, broker, registry, monitor, dashboard, jobs and backup all accept these values for their pods:
 #   resources, nodeSelector, tolerations, affinity, topologySpreadConstraints, priorityClassName, serviceAccountName,
-#   podLabels, podAnnotations, extraEnv, extraEnvFrom, extraVolumes, extraVolumeMounts, terminationGracePeriodSeconds
+#   podLabels, podAnnotations, extraEnv, extraEnvFrom, extraVolumes, extraVolumeMounts, terminationGracePeriodSeconds,
+#   initContainers (with `restartPolicy: Always` for a sidecar)
 # By default, the pods of a section prefer different nodes and zones. `antiAffinity: required` insists on different nodes.
 
 zookeeper:
@@ -60,9 +62,9 @@ broker:
     podLabel: topology.kubernetes.io/zone
     # The label of the node that holds the rack, instead of podLabel. It adds a ClusterRole that may get nodes.
     nodeLabel: ""
-  # Whether an upgrade drains the brokers that it removes. Otherwise such an upgrade is refused.
+  # Whether an upgrade drains the brokers that it removes. Otherwise such an upgrade is refused. A rollback always drains.
   drainOnScaleDown: true
-  # Whether an upgrade that adds brokers starts a rebalance.
+  # Whether an upgrade or a rollback starts a rebalance if it adds brokers, or finds a broker without replicas.
   rebalanceOnScaleUp: true
   resources:
     requests: { cpu: 100m, memory: 1Gi }
@@ -138,16 +140,21 @@ external:
   type: LoadBalancer
   # Each broker advertises POD.DOMAIN. With NodePort, the default is the address of the broker's node.
   domain: ""
-  # With NodePort, broker N uses this port plus N.
+  # With NodePort, a name or an address that all brokers advertise instead, such as localhost for ports that kind forwards.
+  host: ""
+  # With NodePort, broker N uses this port plus N. Each release needs a range of its own.
   firstNodePort: 30094
   # In the annotations of the Services, {pod} stands for the name of the broker's pod.
   annotations: {}
   loadBalancerSourceRanges: []
+  loadBalancerClass: ""
+  # Cluster or Local. With Local, brokers see the addresses of their clients, but only a broker's own node forwards to it.
+  externalTrafficPolicy: ""
 
 networkPolicy:
   enabled: false
   # Each list holds NetworkPolicy peers. An empty list admits only the pods of this release.
-  # These peers may use the brokers, the schema registry and the dashboard.
+  # These peers may use the brokers, the schema registry and the dashboard. Browsers outside Kubernetes need an ipBlock.
   clients: [{ namespaceSelector: {} }]
   zookeeperClients: []
   # These peers may use port 8080 of the servers, which has the metrics, and also ZooKeeper's AdminServer.
@@ -162,7 +169,7 @@ metrics:
 # Topics to create, such as { name: orders, partitions: 12, replicationFactor: 3, config: { retention.ms: 604800000 } }.
 topics: []
 
-# The Jobs that drain brokers, and create topics and users.
+# The Jobs that drain brokers, start rebalances, and create topics and users.
 jobs:
   activeDeadlineSeconds: 86400
   resources:
@@ -171,12 +178,23 @@ jobs:
 backup:
   enabled: false
   schedule: "0 3 * * *"
+  # The time zone of the schedule, such as Europe/Berlin. The default is the time zone of the control plane.
+  timeZone: ""
+  # A backup that takes longer fails, and the next backup resumes it.
+  activeDeadlineSeconds: 82800
   # Set either s3://bucket/prefix as the destination, with credentials in extraEnvFrom, or the name of a volume claim.
   destination: ""
   existingClaim: ""
+  # The directory in the claim. Releases that share a claim need different directories.
+  directory: vivarium
   keepWithin: 30d
   # Further options of `vivarium backup`, such as --s3-endpoint.
   extraArgs: []
+  # A template for a Job that restores from the same place. It does not need `backup.enabled`.
+  restore:
+    enabled: false
+    # Further options of `vivarium restore`, such as --s3-endpoint, --topic or --dry-run.
+    extraArgs: []
   resources:
     requests: { cpu: 100m, memory: 256Mi }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, test } from 'node:test'
+import { parseProperties } from '@vivarium/platform'
 import { helm, plainManifests, render } from './chart.ts'
 import { fetchPeer } from './peers.ts'
 import { linesOf, pathOf } from './programs.ts'
@@ -17,7 +18,18 @@ const everything = {
   networkPolicy: { enabled: true, metricsClients: [{ podSelector: { matchLabels: { app: 'prometheus' } } }] },
   metrics: { annotations: true, podMonitor: { enabled: true, labels: { release: 'prometheus' } } },
   topics: [{ name: 'orders' }],
-  backup: { enabled: true, destination: 's3://backups/kafka' },
+  backup: { enabled: true, destination: 's3://backups/kafka', restore: { enabled: true } },
+}
+
+const nodePorts = { enabled: true, type: 'NodePort' }
+
+/** Returns the variables of the container of a StatefulSet, a Deployment or a Job. */
+function variablesOf(workload: {
+  spec: { template: { spec: { containers: { env: { name: string; value?: string }[] }[] } } }
+}) {
+  return Object.fromEntries(
+    workload.spec.template.spec.containers[0]!.env.map(({ name, value }) => [name, value]),
+  )
 }
 
 /** Returns the resources of a release by `Kind/name`. */
@@ -79,13 +91,81 @@ describe('the Helm chart', { skip }, () => {
 
   test('large numbers, false and special characters in settings reach the broker unchanged', async () => {
     const config = { 'log.retention.bytes': 1e12, 'delete.topic.enable': false, 'a_b-c': '$(POD): "x" #' }
-    const { spec } = (await resourcesOf({ broker: { config } })).get('StatefulSet/kafka-broker')
-    const variables: { name: string; value: string }[] = spec.template.spec.containers[0].env
-    assert.partialDeepStrictEqual(Object.fromEntries(variables.map(({ name, value }) => [name, value])), {
+    const resources = await resourcesOf({ broker: { config } })
+    assert.partialDeepStrictEqual(variablesOf(resources.get('StatefulSet/kafka-broker')), {
       KAFKA_LOG_RETENTION_BYTES: '1000000000000',
       KAFKA_DELETE_TOPIC_ENABLE: 'false',
       KAFKA_A__B___C: '$$(POD): "x" #',
     })
+  })
+
+  test('backslashes in a setting survive the properties file that the image writes', async () => {
+    const rule = String.raw`RULE:^CN=(\w+)\.example$/x/`
+    const resources = await resourcesOf({ broker: { config: { rule } } })
+    const expanded = variablesOf(resources.get('StatefulSet/kafka-broker')).KAFKA_RULE!.replaceAll('$$', '$')
+    assert.equal(parseProperties(`rule=${expanded}`, 'broker.conf').get('rule')?.value, rule)
+  })
+
+  test('thirty brokers, 2,000 topics and the longest name stay within the limits of Kubernetes and Linux', async () => {
+    const topics = Array.from({ length: 2_000 }, (_, index) => ({
+      name: `orders-${index}`,
+      partitions: 12,
+      config: { 'cleanup.policy': 'compact' },
+    }))
+    const resources = await resourcesOf({ ...everything, broker: { replicas: 30 }, topics }, 'x'.repeat(40))
+    const maxNameLengths: Record<string, number> = { StatefulSet: 52, CronJob: 52, Job: 63, Service: 63 }
+    for (const [name, resource] of resources) {
+      assert.ok(resource.metadata.name.length <= (maxNameLengths[resource.kind] ?? 253), name)
+      if (resource.spec?.template) assert.ok(JSON.stringify(variablesOf(resource)).length < 128 * 1024, name)
+    }
+  })
+
+  test('a rollback drains brokers even if upgrades do not', async () => {
+    const resources = await resourcesOf({ broker: { drainOnScaleDown: false, rebalanceOnScaleUp: false } })
+    const hooks = [...resources.values()].flatMap(
+      ({ metadata }) => metadata.annotations?.['helm.sh/hook'] ?? [],
+    )
+    assert.deepEqual(hooks, ['pre-rollback'])
+  })
+
+  test('all brokers can advertise one host, which the certificate then covers', async () => {
+    for (const [host, field] of Object.entries({ localhost: 'dnsNames', '192.0.2.7': 'ipAddresses' })) {
+      const resources = await resourcesOf({ tls: everything.tls, external: { ...nodePorts, host } })
+      const { KAFKA_ADVERTISED_LISTENERS } = variablesOf(resources.get('StatefulSet/kafka-broker'))
+      assert.equal(KAFKA_ADVERTISED_LISTENERS!.split(',')[1], `EXTERNAL://${host}:{30094+id}`)
+      assert.ok(resources.get('Certificate/kafka-tls').spec[field].includes(host))
+    }
+  })
+
+  test('the options for load balancers, sidecars, super users and backups reach their resources', async () => {
+    const service = { loadBalancerClass: 'example.com/internal', externalTrafficPolicy: 'Local' }
+    const initContainers = [{ name: 'proxy', image: 'proxy', restartPolicy: 'Always' }]
+    const resources = await resourcesOf({
+      ...everything,
+      external: { ...everything.external, ...service },
+      broker: { initContainers, config: { 'super.users': 'User:admin;User:ops' } },
+      backup: { ...everything.backup, timeZone: 'Europe/Berlin' },
+    })
+    assert.partialDeepStrictEqual(resources.get('Service/kafka-broker-0-external').spec, service)
+    assert.deepEqual(
+      resources.get('StatefulSet/kafka-broker').spec.template.spec.initContainers,
+      initContainers,
+    )
+    assert.match(variablesOf(resources.get('Deployment/kafka-dashboard')).CONFIG_EXTRA!, /"User:ops"/)
+    assert.partialDeepStrictEqual(resources.get('CronJob/kafka-backup').spec, {
+      timeZone: 'Europe/Berlin',
+      jobTemplate: { spec: { activeDeadlineSeconds: 82_800 } },
+    })
+  })
+
+  test('the network policy admits every pod of the release', async () => {
+    const resources = await resourcesOf(everything)
+    const [ownPods] = resources.get('NetworkPolicy/kafka-broker').spec.ingress[0].from
+    for (const [name, { spec }] of resources) {
+      const pod = spec?.template ?? spec?.jobTemplate?.spec.template
+      if (pod)
+        assert.ok(ownPods.podSelector.matchExpressions[0].values.includes(pod.metadata.labels.app), name)
+    }
   })
 
   test('the network policy admits only the release to ZooKeeper by default', async () => {
@@ -119,6 +199,21 @@ describe('the Helm chart', { skip }, () => {
       [{ topics: [{ name: 'orders', replicationFactor: 4 }] }, /orders has replicationFactor 4/],
       [{ commonLabels: { app: 'mine' } }, /sets the label app/],
       [{ fullnameOverride: 'x'.repeat(41) }, /at most 40/],
+      [{ broker: { config: null } }, /broker.*missing property 'config'/],
+      [{ tls: null }, /missing property 'tls'/],
+      [{ image: { tag: null } }, /missing property 'tag'/],
+      [{ broker: { config: { 'transaction.state.log.min.isr': 4 } } }, /min.isr=4, but broker.replicas is 3/],
+      [
+        { external: { ...nodePorts, loadBalancerSourceRanges: ['10.0.0.0/8'] } },
+        /does not apply to node ports/,
+      ],
+      [{ external: { ...everything.external, host: 'localhost' } }, /exclude each other/],
+      [{ external: nodePorts, tls: everything.tls }, /which the certificate lacks/],
+      [
+        { monitor: { alertsSecret: 'alerts', alerts: { receivers: [{}] } } },
+        /replaces all of monitor.alerts/,
+      ],
+      [{ backup: { restore: { enabled: true } } }, /backup.destination/],
     ]
     for (const [values, message] of refusals) await assert.rejects(render(values), message)
   })

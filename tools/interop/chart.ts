@@ -31,7 +31,7 @@ export async function render(values: object, release = 'kafka'): Promise<Documen
   return documents
 }
 
-const plainValues = { plainNames: true, clusterDomain: '', broker: { drainOnScaleDown: false } }
+const plainValues = { plainNames: true, clusterDomain: '' }
 
 const tlsValues = {
   ...plainValues,
@@ -62,7 +62,8 @@ export async function plainManifests(): Promise<Record<string, string>> {
   }
 }
 
-function manifestOf(resources: readonly Document[], introduction: readonly string[]): string {
+function manifestOf(rendered: readonly Document[], introduction: readonly string[]): string {
+  const resources = rendered.filter(resource => !resource.hasIn(['metadata', 'annotations', 'helm.sh/hook']))
   const head = [
     ...introduction,
     '',

@@ -1,6 +1,7 @@
 // Runs the chart with TLS, SASL and its optional features on a real Kubernetes cluster, and the plain manifests with TLS.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
+import { issueCertificate, kcatWithCertificate } from './engines/certificate.ts'
 import { nodeAddress, startKubernetes } from './engines/kubernetes.ts'
 import { Release } from './engines/release.ts'
 import { prepareEngines, type Sandbox } from './engines/sandbox.ts'
@@ -9,14 +10,10 @@ import { quote } from './site/shell.ts'
 const skip = await prepareEngines('kubernetes', 'helm')
 const password = 'a "quoted" \\ $(POD), [password]'
 
-/** Issues a certificate for these alternative names, and stores it in the Secret vivarium-tls. */
-async function issueCertificate(sandbox: Sandbox, names: readonly string[]): Promise<void> {
-  const request = 'openssl req -x509 -newkey rsa:2048 -nodes -days 365'
-  await sandbox.run(`
-    [ -f ca.crt ] || ${request} -subj /CN=authority -keyout ca.key -out ca.crt
-    ${request} -subj /CN=kafka -CA ca.crt -CAkey ca.key -keyout tls.key -out tls.crt \
-      -addext basicConstraints=CA:FALSE -addext ${quote(`subjectAltName=${names}`)}
-    kubectl create secret generic vivarium-tls --from-file ca.crt,tls.crt,tls.key --dry-run=client --output yaml | kubectl apply --filename -`)
+/** Returns the command with which the user billing reaches the topic orders through a node port. */
+function kcatAt(port: number): string {
+  return `kcat -m 60 -b ${nodeAddress}:${port} -t orders -X security.protocol=SASL_SSL -X ssl.ca.location=ca.crt \
+      -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=billing -X sasl.password=${quote(password)}`
 }
 
 describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, () => {
@@ -45,6 +42,14 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
   let release: Release
   const tool = (line: string) => sandbox.run(`kubectl exec kafka-monitor-0 -- task run ${line}`)
 
+  async function runCronJob(name: string): Promise<void> {
+    await sandbox.run(`kubectl create job ${name} --from cronjob/${name}`)
+    const outcome = await sandbox.until(
+      `kubectl get job ${name} --output jsonpath='{.status.conditions[*].type}' | grep -oE 'Complete|Failed'`,
+    )
+    assert.equal(outcome, 'Complete', await sandbox.run(`kubectl logs job/${name}`))
+  }
+
   before(async () => {
     sandbox = await startKubernetes()
     release = new Release(sandbox, 'secure', 'kafka')
@@ -56,8 +61,7 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
   after(() => sandbox?.[Symbol.asyncDispose]())
 
   test('a user declared in the Helm values can access a declared topic through the node ports after getting ACLs', async () => {
-    const kcat = `kcat -m 60 -b ${nodeAddress}:30094 -t orders -X security.protocol=SASL_SSL -X ssl.ca.location=ca.crt \
-      -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=billing -X sasl.password=${quote(password)}`
+    const kcat = kcatAt(30094)
     await assert.rejects(sandbox.run(`echo refused | ${kcat} -P`), /authorization failed/)
     await tool(
       'kafka-acls --add --allow-principal User:billing --operation Read --operation Write --topic orders',
@@ -89,14 +93,16 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
   test('the CronJob takes a backup', async () => {
     const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
     const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'backups' }, spec }
-    await sandbox.run(
-      'kubectl create --filename -; kubectl create job now --from cronjob/kafka-backup',
-      JSON.stringify(claim),
+    await sandbox.run('kubectl create --filename -', JSON.stringify(claim))
+    await runCronJob('kafka-backup')
+  })
+
+  test('an upgrade that would change the password of the brokers is refused', async () => {
+    const sasl = { ...values.sasl, existingSecret: '' }
+    await assert.rejects(
+      release.helm('upgrade', { ...values, sasl }),
+      /kafka-admin does not have that password/,
     )
-    const outcome = await sandbox.until(
-      "kubectl get job now --output jsonpath='{.status.conditions[*].type}' | grep -oE 'Complete|Failed'",
-    )
-    assert.equal(outcome, 'Complete', await sandbox.run('kubectl logs job/now'))
   })
 
   test('the servers and the dashboard present a renewed certificate without a restart', async () => {
@@ -109,6 +115,80 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
       await sandbox.until(`openssl x509 -noout -serial <<<"$(${handshake})" | grep ${serial}`)
     }
     assert.equal(await sandbox.run(restarts), before)
+  })
+
+  describe('a second, small release with the longest name, in the same namespace', () => {
+    const name = 'copy'.padEnd(40, 'y')
+    const small = {
+      ...values,
+      tls: { existingSecret: 'issued-later' },
+      sasl: { enabled: true, authorization: true },
+      zookeeper: { replicas: 1 },
+      broker: { replicas: 1 },
+      monitor: { replicas: 1 },
+      registry: { enabled: false },
+      external: { ...values.external, host: nodeAddress, firstNodePort: 31094 },
+      topics: [],
+      backup: { existingClaim: 'backups', restore: { enabled: true } },
+    }
+    const kcat = kcatAt(31094)
+    const helm = (action: 'install' | 'upgrade', broker: object, flags = '') =>
+      new Release(sandbox, 'secure', name).helm(
+        action,
+        { ...small, broker: { ...small.broker, ...broker } },
+        flags,
+      )
+    const assertRecords = async () => assert.equal(await sandbox.until(`${kcat} -C -e | sort`), '0\n1\n2')
+    const untilSecondBrokerIsUsed = () => sandbox.until(`${kcat} -L | grep 'replicas: 1, isrs'`)
+
+    test('an installation that failed for lack of its certificate can be upgraded', async () => {
+      await assert.rejects(helm('install', {}, '--timeout 1s'), /INSTALLATION FAILED/)
+      await helm('upgrade', { rebalanceOnScaleUp: false }, '--wait=hookOnly')
+      await issueCertificate(
+        sandbox,
+        names.map(entry => entry.replace('kafka', name)),
+        { secret: 'issued-later' },
+      )
+      await release.untilRolledOut()
+    })
+
+    test('the backup of the first release is restored, with its users and ACLs', async () => {
+      await runCronJob(`${name}-restore`)
+      await assertRecords()
+      await sandbox.run('helm uninstall kafka')
+    })
+
+    test('an upgrade that is repeated after a timeout gives replicas to the added broker', async () => {
+      // Like an upgrade that times out while it waits for the pod, this upgrade does not reach its last hooks.
+      await assert.rejects(helm('upgrade', { replicas: 2 }, '--no-hooks --timeout 3s'), /UPGRADE FAILED/)
+      await helm('upgrade', { replicas: 2 })
+      await untilSecondBrokerIsUsed()
+    })
+
+    test('a wrong setting stops only one broker, and a rollback repairs that broker', async () => {
+      const identity = `kubectl get pod ${name}-broker-0 --output jsonpath='{.metadata.uid}'`
+      const before = await sandbox.run(identity)
+      await helm('upgrade', { replicas: 2, config: { 'log.retention.ms': 'soon' } }, '--wait=hookOnly')
+      await sandbox.until(`kubectl logs ${name}-broker-1 | grep KAFKA_LOG_RETENTION_MS`)
+      await sandbox.run(`helm rollback ${name} --wait --timeout 15m`)
+      assert.equal(await sandbox.run(identity), before)
+    })
+
+    test('a rollback returns replicas to a broker that an upgrade has removed', async () => {
+      await helm('upgrade', { replicas: 1 })
+      await assertRecords()
+      await sandbox.run(`helm rollback ${name} --wait --timeout 15m`)
+      await untilSecondBrokerIsUsed()
+    })
+
+    test('a new installation after helm uninstall has the same records and password', async () => {
+      const readPassword = `kubectl get secret ${name}-admin --output jsonpath='{.data.password}'`
+      const before = await sandbox.run(readPassword)
+      await sandbox.run(`helm uninstall ${name} --cascade foreground --wait --timeout 15m`)
+      await helm('install', { replicas: 2 })
+      await assertRecords()
+      assert.equal(await sandbox.run(readPassword), before)
+    })
   })
 })
 
@@ -130,9 +210,7 @@ test('the plain manifests with mutual TLS serve a client outside their namespace
     kubectl create secret generic monitoring --from-literal secret=$(openssl rand -hex 32)
     kubectl apply --kustomize deploy/kubernetes`)
   await release.untilRolledOut()
-  const tls =
-    '-X security.protocol=SSL -X ssl.ca.location=ca.crt -X ssl.key.location=tls.key -X ssl.certificate.location=tls.crt'
-  await sandbox.until(`${release.consume('zookeeper-logs')} ${tls} | grep zookeeper-2`)
+  await sandbox.until(`${release.consume('zookeeper-logs')} ${kcatWithCertificate} | grep zookeeper-2`)
   const listeners = await sandbox.run('kubectl exec broker-1 -- printenv KAFKA_ADVERTISED_LISTENERS')
   assert.equal(
     listeners,

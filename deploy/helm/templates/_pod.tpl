@@ -5,17 +5,22 @@
 {{ ternary . (toJson .) (kindIs "string" .) | replace "$" "$$" }}
 {{- end }}
 
+{{/* The value of a setting. The image writes it into a properties file, where a single backslash would begin an escape. */}}
+{{- define "vivarium.settingValue" -}}
+{{ include "vivarium.literal" . | replace "\\" "\\\\" }}
+{{- end }}
+
 {{/* Settings as variables of the image: log.dirs becomes KAFKA_LOG_DIRS. Arguments: prefix, settings. */}}
 {{- define "vivarium.settingsAsEnv" -}}
 {{- $prefix := first . }}
 {{- range $key, $value := last . }}
 - name: {{ $prefix }}{{ $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
-  value: {{ include "vivarium.literal" $value | quote }}
+  value: {{ include "vivarium.settingValue" $value | quote }}
 {{- end }}
 {{- end }}
 
 {{/*
-A pod template with one container. Arguments: root, component, the component's values.
+A pod template. Arguments: root, component, the component's values.
 The template "vivarium.COMPONENT.pod" provides what is particular to the component: `container` (fields of the
 container), and optionally `env`, `volumes`, `volumeMounts`, `annotations` and `spec` (fields of the pod).
 */}}
@@ -36,7 +41,7 @@ metadata:
   {{- end }}
 spec:
   {{- $defaults := dict "enableServiceLinks" false "automountServiceAccountToken" false }}
-  {{- $chosen := pick $values "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" "terminationGracePeriodSeconds" }}
+  {{- $chosen := pick $values "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" "terminationGracePeriodSeconds" "initContainers" }}
   {{- mergeOverwrite $defaults $chosen ($own.spec | default dict) | toYaml | nindent 2 }}
   {{- include "vivarium.spreading" (list $name $values) | nindent 2 }}
   securityContext: {{- toYaml $root.Values.podSecurityContext | nindent 4 }}
@@ -75,6 +80,8 @@ spec:
 {{- $root := first . }}
 {{- $tlsSecret := include "vivarium.tlsSecret" $root }}
 {{- $clientSecret := $root.Values.existingCluster.clientSecret }}
+{{- /* The resize Job runs before the upgrade that may create these Secrets. Argo CD even runs it before the installation. */}}
+{{- $optional := eq (last .) "resize" | ternary ", optional: true" "" }}
 env:
   - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
   {{- if $tlsSecret }}
@@ -83,7 +90,7 @@ env:
   {{- end }}
   {{- if and $root.Values.sasl.enabled (ne (last .) "zookeeper") }}
   - name: VIVARIUM_SASL_PASSWORD
-    valueFrom: { secretKeyRef: { name: {{ include "vivarium.adminSecret" $root | quote }}, key: password } }
+    valueFrom: { secretKeyRef: { name: {{ include "vivarium.adminSecret" $root | quote }}, key: password{{ $optional }} } }
   {{- end }}
 volumeMounts:
   - { name: tmp, mountPath: /tmp }
@@ -97,7 +104,7 @@ volumeMounts:
 volumes:
   - { name: tmp, emptyDir: {} }
   {{- if $tlsSecret }}
-  - { name: tls, secret: { secretName: {{ quote $tlsSecret }} } }
+  - { name: tls, secret: { secretName: {{ quote $tlsSecret }}{{ $optional }} } }
   - { name: keystore, emptyDir: { medium: Memory } }
   {{- end }}
   {{- if $clientSecret }}

@@ -58,7 +58,7 @@ super.users: User:admin
 {{- $rack := .Values.broker.rack }}
 {{- $advertised := printf "%s://$(POD).%s:9092" (include "vivarium.broker.listener" .) (include "vivarium.domain" (list . "broker")) }}
 {{- if $external.enabled }}
-  {{- $host := empty $external.domain | ternary "$(NODE_ADDRESS)" "$(POD).$(EXTERNAL_DOMAIN)" }}
+  {{- $host := empty $external.domain | ternary ($external.host | default "$(NODE_ADDRESS)") "$(POD).$(EXTERNAL_DOMAIN)" }}
   {{- $port := eq $external.type "NodePort" | ternary (printf "{%d+id}" (int $external.firstNodePort)) "9094" }}
   {{- $advertised = printf "%s,EXTERNAL://%s:%s" $advertised $host $port }}
 {{- end }}
@@ -78,7 +78,7 @@ env:
   - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
   {{- if and $external.enabled $external.domain }}
   - { name: EXTERNAL_DOMAIN, value: {{ quote $external.domain }} }
-  {{- else if $external.enabled }}
+  {{- else if and $external.enabled (not $external.host) }}
   - { name: NODE_ADDRESS, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
   {{- end }}
   - { name: KAFKA_ADVERTISED_LISTENERS, value: {{ quote $advertised }} }

@@ -13,6 +13,10 @@
 {{- with .Values.external.domain }}
   {{- $names = append $names (print "*." .) }}
 {{- end }}
+{{- $addresses := .Values.tls.certManager.ipAddresses | default list }}
+{{- with .Values.external.host }}
+  {{- if regexMatch "^[0-9.]+$" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $names = append $names . }}{{ end }}
+{{- end }}
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata: {{- include "vivarium.metadata" (list . "tls") | nindent 2 }}
@@ -20,8 +24,8 @@ spec:
   secretName: {{ include "vivarium.tlsSecret" . }}
   issuerRef: {{- toYaml .Values.tls.certManager.issuerRef | nindent 4 }}
   commonName: {{ include "vivarium.name" (list . "broker") }}
-  dnsNames: {{- concat $names .Values.tls.certManager.extraDnsNames | uniq | toYaml | nindent 4 }}
-  {{- with .Values.tls.certManager.ipAddresses }}
+  dnsNames: {{- concat $names (.Values.tls.certManager.extraDnsNames | default list) | uniq | toYaml | nindent 4 }}
+  {{- with uniq $addresses }}
   ipAddresses: {{ toJson . }}
   {{- end }}
   # The servers also present this certificate when they connect to each other.

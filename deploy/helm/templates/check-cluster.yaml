@@ -50,6 +50,19 @@ Refuses installations and upgrades that would lose the data in the namespace, or
     {{- fail (printf "zookeeper.replicas is %d, but the existing cluster has %d volume claims named data-%s-N. Empty or missing ZooKeeper servers could lose its metadata. Fix: keep the size of the ensemble, and restore missing claims; for a new cluster, delete the old claims first" $ensembleSize $zookeeperClaims $zookeeper) }}
   {{- end }}
 
+  {{- /* A broker with a new password could not log in to the other brokers. */}}
+  {{- $containers := lookup "apps/v1" "StatefulSet" $namespace $broker | dig "spec" "template" "spec" "containers" (list dict) }}
+  {{- range (first $containers).env }}
+    {{- $currentSecret := dig "valueFrom" "secretKeyRef" "name" "" . }}
+    {{- $nextSecret := include "vivarium.adminSecret" $ }}
+    {{- if and (eq .name "VIVARIUM_SASL_PASSWORD") $currentSecret (ne $currentSecret $nextSecret) }}
+      {{- $password := lookup "v1" "Secret" $namespace $currentSecret | dig "data" "password" "" }}
+      {{- if and $password (ne $password (lookup "v1" "Secret" $namespace $nextSecret | dig "data" "password" "")) }}
+        {{- fail (printf "The brokers log in to each other with the password in the Secret %s, and the Secret %s does not have that password. Fix: keep sasl.existingSecret as it was, or copy the password" $currentSecret $nextSecret) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+
   {{- if or .Release.IsInstall (not .Values.broker.drainOnScaleDown) }}
     {{- $firstRemoved := printf "%s-%d" $broker $brokerCount }}
     {{- $isRunning := gt (include "vivarium.currentBrokers" . | int) $brokerCount }}

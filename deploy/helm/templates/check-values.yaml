@@ -1,5 +1,6 @@
 {{- /* Refuses values that contradict each other. This file renders no resource. */}}
 {{- $values := .Values }}
+{{- $usesBackups := or $values.backup.enabled $values.backup.restore.enabled }}
 
 {{- if not (regexMatch "^([a-z][-a-z0-9]{0,39}-)?$" (include "vivarium.prefix" .)) }}
   {{- fail "The name of the release cannot begin the names of Services and pods. Fix: set fullnameOverride to at most 40 letters, digits and hyphens, beginning with a letter" }}
@@ -28,7 +29,7 @@
   {{- end }}
 {{- else }}
   {{- $forServers := dict "tls" (include "vivarium.tlsSecret" .) "sasl" $values.sasl.enabled "external" $values.external.enabled
-    "topics" $values.topics "backup" $values.backup.enabled "metrics" (or $values.metrics.annotations $values.metrics.podMonitor.enabled) }}
+    "topics" $values.topics "backup" $usesBackups "metrics" (or $values.metrics.annotations $values.metrics.podMonitor.enabled) }}
   {{- range $key, $isSet := $forServers }}
     {{- if $isSet }}
       {{- fail (printf "%s applies to the chart's own servers, and existingCluster installs none. Fix: remove it; credentials belong in existingCluster.clientSecret" $key) }}
@@ -49,7 +50,7 @@
   {{- end }}
 {{- end }}
 {{- range $key, $value := $values.broker.config }}
-  {{- if and (regexMatch "replication\\.factor$|^min\\.insync\\.replicas$" $key) (gt (int $value) (int $values.broker.replicas)) }}
+  {{- if and (regexMatch "replication\\.factor$|\\.min\\.isr$|^min\\.insync\\.replicas$" $key) (gt (int $value) (int $values.broker.replicas)) }}
     {{- fail (printf "broker.config has %s=%v, but broker.replicas is %v. Fix: lower the setting, or add brokers" $key $value $values.broker.replicas) }}
   {{- end }}
 {{- end }}
@@ -66,10 +67,26 @@
 {{- if and $values.external.enabled (eq $values.external.type "LoadBalancer") (not $values.external.domain) }}
   {{- fail "Brokers behind load balancers need names to advertise. Fix: set external.domain, or external.type=NodePort" }}
 {{- end }}
+{{- if and $values.external.domain $values.external.host }}
+  {{- fail "external.domain and external.host exclude each other. Fix: use external.host only with NodePort, and without a domain" }}
+{{- end }}
+{{- if and $values.external.enabled (eq $values.external.type "NodePort") }}
+  {{- range list "loadBalancerSourceRanges" "loadBalancerClass" }}
+    {{- if get $values.external . }}
+      {{- fail (printf "external.%s does not apply to node ports. Fix: remove it, or set external.type=LoadBalancer" .) }}
+    {{- end }}
+  {{- end }}
+  {{- if and $values.tls.certManager.issuerRef (not (or $values.external.domain $values.external.host $values.tls.certManager.ipAddresses)) }}
+    {{- fail "The brokers would advertise the addresses of their nodes, which the certificate lacks. Fix: set external.host or external.domain, or list the nodes in tls.certManager.ipAddresses" }}
+  {{- end }}
+{{- end }}
+{{- if and $values.monitor.alertsSecret (values $values.monitor.alerts | compact) }}
+  {{- fail "monitor.alertsSecret replaces all of monitor.alerts. Fix: move the rules and receivers into the Secret" }}
+{{- end }}
 {{- if and $values.networkPolicy.enabled (or $values.metrics.annotations $values.metrics.podMonitor.enabled) (not $values.networkPolicy.metricsClients) }}
   {{- fail "networkPolicy would keep Prometheus from scraping the servers. Fix: name its pods in networkPolicy.metricsClients" }}
 {{- end }}
-{{- if and $values.backup.enabled (eq (empty $values.backup.destination) (empty $values.backup.existingClaim)) }}
+{{- if and $usesBackups (eq (empty $values.backup.destination) (empty $values.backup.existingClaim)) }}
   {{- fail "A backup needs exactly one place. Fix: set either backup.destination or backup.existingClaim" }}
 {{- end }}
 

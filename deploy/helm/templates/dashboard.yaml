@@ -4,7 +4,7 @@
   {{- $config = merge $config (dict "tls" (dict "certificate" "/run/vivarium/keystore.pem" "key" "/run/vivarium/keystore.pem")) }}
 {{- end }}
 {{- if .Values.sasl.authorization }}
-  {{- $config = merge $config (dict "superUsers" (list "User:admin")) }}
+  {{- $config = merge $config (dict "superUsers" (dig "super.users" "User:admin" .Values.broker.config | splitList ";")) }}
 {{- end }}
 {{- $registry := .Values.existingCluster.schemaRegistry }}
 {{- if and .Values.registry.enabled (include "vivarium.hasServers" .) }}

@@ -1,40 +1,48 @@
-{{/* A Job that Helm runs as a hook. It stays until the next run, so that its log can be read. Arguments: root, component, hooks. */}}
+{{/*
+A Job that Helm runs as a hook. It stays until the next run, so that its log can be read.
+Arguments: root, component, name, hooks, weight. Helm runs the Job with the lowest weight first.
+*/}}
 {{- define "vivarium.hook" -}}
-{{- $component := slice . 0 2 }}
 {{- $values := (first .).Values.jobs -}}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "vivarium.metadata" $component | nindent 2 }}
+  {{- include "vivarium.metadata" (slice . 0 3) | nindent 2 }}
   annotations:
-    helm.sh/hook: {{ last . }}
+    helm.sh/hook: {{ index . 3 }}
+    helm.sh/hook-weight: {{ last . | quote }}
     helm.sh/hook-delete-policy: before-hook-creation
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 1
   activeDeadlineSeconds: {{ int $values.activeDeadlineSeconds }}
   ttlSecondsAfterFinished: 86400
-  template: {{- include "vivarium.pod" (append $component $values) | nindent 4 }}
+  template: {{- include "vivarium.pod" (append (slice . 0 2) $values) | nindent 4 }}
+{{- end }}
+
+{{/* The variables of the Jobs that run before and after a change of the number of brokers. */}}
+{{- define "vivarium.resizeEnv" -}}
+{{- $broker := list . "broker" -}}
+{{ include "vivarium.clientEnv" . }}
+- { name: BROKER_COUNT, value: {{ quote .Values.broker.replicas }} }
+- { name: BROKER_HOST, value: "{{ include "vivarium.name" $broker }}-{id}.{{ include "vivarium.domain" $broker }}" }
+{{- with .previousBrokerCount }}
+- { name: PREVIOUS_BROKER_COUNT, value: {{ quote . }} }
+{{- end }}
 {{- end }}
 
 {{- define "vivarium.resize.pod" -}}
-{{- $broker := list . "broker" }}
 spec: { restartPolicy: Never }
 container:
   args: [task, prepare-resize]
-env:
-  {{- include "vivarium.clientEnv" . | nindent 2 }}
-  - { name: BROKER_COUNT, value: {{ quote .Values.broker.replicas }} }
-  - { name: BROKER_HOST, value: "{{ include "vivarium.name" $broker }}-{id}.{{ include "vivarium.domain" $broker }}" }
-  {{- with include "vivarium.currentBrokers" . | int }}
-  - { name: PREVIOUS_BROKER_COUNT, value: {{ quote . }} }
-  {{- end }}
+env: {{- include "vivarium.resizeEnv" . | nindent 2 }}
 {{- end }}
 
-{{/* "true" if this upgrade adds brokers that are to get replicas. */}}
-{{- define "vivarium.needsRebalance" -}}
-{{- $current := include "vivarium.currentBrokers" . | int }}
-{{- if and .Values.broker.rebalanceOnScaleUp $current (lt $current (int .Values.broker.replicas)) }}true{{ end }}
+{{- define "vivarium.rebalance.pod" -}}
+spec: { restartPolicy: Never }
+container:
+  args: [task, finish-resize]
+env: {{- include "vivarium.resizeEnv" . | nindent 2 }}
 {{- end }}
 
 {{- define "vivarium.provision.pod" -}}
@@ -44,23 +52,47 @@ container:
 env:
   {{- include "vivarium.clientEnv" . | nindent 2 }}
   - { name: BROKER_COUNT, value: {{ quote .Values.broker.replicas }} }
-  {{- $users := list }}
+  - { name: PROVISION_FILE, value: /etc/vivarium/provision.json }
   {{- range $index, $user := .Values.sasl.users }}
-  {{- $users = append $users (dict "name" $user.name "passwordVariable" (printf "PASSWORD_%d" $index)) }}
   - name: PASSWORD_{{ $index }}
     valueFrom: { secretKeyRef: { name: {{ quote $user.secretName }}, key: {{ $user.secretKey | default "password" | quote }} } }
   {{- end }}
-  {{- $declaration := dict "topics" (.Values.topics | default list) "users" $users "rebalance" (eq (include "vivarium.needsRebalance" .) "true") }}
-  - { name: PROVISION, value: {{ include "vivarium.literal" $declaration | quote }} }
+volumeMounts: [{ name: declaration, mountPath: /etc/vivarium }]
+volumes: [{ name: declaration, configMap: { name: {{ include "vivarium.name" (list . "provision") }} } }]
 {{- end }}
 
 {{- if include "vivarium.hasServers" . }}
+{{- /*
+A rollback runs the Jobs that Helm rendered for the earlier revision. The number of brokers from that time would mislead
+these Jobs, so only the Jobs of an upgrade get it.
+*/}}
+{{- $upgrade := set (pick . "Values" "Release" "Chart") "previousBrokerCount" (include "vivarium.currentBrokers" . | int) }}
 {{- if .Values.broker.drainOnScaleDown }}
 ---
-{{ include "vivarium.hook" (list . "resize" "pre-upgrade,pre-rollback") }}
+{{ include "vivarium.hook" (list $upgrade "resize" "resize" "pre-upgrade" 0) }}
 {{- end }}
-{{- if or .Values.topics .Values.sasl.users (include "vivarium.needsRebalance" .) }}
+{{- /* check-cluster.yaml cannot refuse a rollback, so a rollback always drains. */}}
 ---
-{{ include "vivarium.hook" (list . "provision" "post-install,post-upgrade") }}
+{{ include "vivarium.hook" (list . "resize" "rollback-resize" "pre-rollback" 0) }}
+{{- if .Values.broker.rebalanceOnScaleUp }}
+---
+{{ include "vivarium.hook" (list $upgrade "rebalance" "rebalance" "post-upgrade" 0) }}
+---
+{{ include "vivarium.hook" (list . "rebalance" "rollback-rebalance" "post-rollback" 0) }}
+{{- end }}
+{{- if or .Values.topics .Values.sasl.users }}
+{{- $users := list }}
+{{- range $index, $user := .Values.sasl.users }}
+  {{- $users = append $users (dict "name" $user.name "passwordVariable" (printf "PASSWORD_%d" $index)) }}
+{{- end }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "vivarium.metadata" (list . "provision") | nindent 2 }}
+data:
+  provision.json: {{ dict "topics" (.Values.topics | default list) "users" $users | toJson | quote }}
+{{- /* This Job runs last, because new topics would give replicas to the empty brokers that the rebalance Job looks for. */}}
+---
+{{ include "vivarium.hook" (list . "provision" "provision" "post-install,post-upgrade" 1) }}
 {{- end }}
 {{- end }}

@@ -9,7 +9,7 @@
   "monitor" dict
 }}
 {{- $ownPods := list }}
-{{- range concat (keys $peersByComponent | sortAlpha) (list "resize" "provision" "backup") }}
+{{- range concat (keys $peersByComponent | sortAlpha) (list "resize" "rebalance" "provision" "backup" "restore") }}
   {{- $ownPods = append $ownPods (include "vivarium.name" (list $ .)) }}
 {{- end }}
 {{- if not (include "vivarium.hasServers" .) }}

@@ -26,7 +26,7 @@ env:
   - name: ZOO_CFG_EXTRA
     value: >-
       {{- range $key, $value := mergeOverwrite (include "vivarium.zookeeper.settings" . | fromYaml) .Values.zookeeper.config }}
-      {{ $key }}={{ include "vivarium.literal" $value }}
+      {{ $key }}={{ include "vivarium.settingValue" $value }}
       {{- end }}
   {{- if .Values.monitor.enabled }}
   - { name: VIVARIUM_LOG_LISTEN, value: ":9181" }
