@@ -90,7 +90,10 @@ monitor:
   # A Secret whose key `secret` protects the servers' logs. With TLS or SASL, the default is a generated Secret.
   existingSecret: ""
   # Further settings of monitor.json.
-  config: {}
+  config:
+    # A server that was shut down gracefully raises no alert for this long. Its pod must be scheduled and started
+    # again, and DNS caches then hide the new address for another 30 s. Alerts about crashes are not delayed.
+    restartSeconds: 120
   storage: { size: 1Gi, className: "" }
   resources:
     requests: { cpu: 50m, memory: 256Mi }

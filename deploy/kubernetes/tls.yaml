@@ -735,6 +735,8 @@ spec:
               value: '*=http://{host}:8080/metrics'
             - name: MONITOR_PAIR
               value: monitor-0.monitor.$(NAMESPACE).svc:9183,monitor-1.monitor.$(NAMESPACE).svc:9183
+            - name: CONFIG_EXTRA
+              value: '{"restartSeconds":120}'
           volumeMounts:
             - mountPath: /var/lib/vivarium
               name: data

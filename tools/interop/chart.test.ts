@@ -120,6 +120,12 @@ describe('the Helm chart', { skip }, () => {
     }
   })
 
+  test('the grace period for restarts outlasts the DNS cache, also beside other settings of the monitor', async () => {
+    const resources = await resourcesOf({ monitor: { config: { canary: true } } })
+    const { CONFIG_EXTRA } = variablesOf(resources.get('StatefulSet/kafka-monitor'))
+    assert.deepEqual(JSON.parse(CONFIG_EXTRA!), { canary: true, restartSeconds: 120 })
+  })
+
   test('a rollback drains brokers even if upgrades do not', async () => {
     const resources = await resourcesOf({ broker: { drainOnScaleDown: false, rebalanceOnScaleUp: false } })
     const hooks = [...resources.values()].flatMap(
