@@ -34,8 +34,8 @@ import {
   removeRestoreMarkers,
   writeRestoreMarker,
 } from '../restore-markers.ts'
+import { restoreApplications } from '../znodes/applications.ts'
 import { configUpdate, patternOf } from '../znodes/entities.ts'
-import { restoreApplications } from './applications.ts'
 import { EntityWriter } from './entity-writer.ts'
 import { warnOfDeletedRecords } from './expired-records.ts'
 import { restorePositions } from './positions.ts'

@@ -26,8 +26,8 @@ import {
 import { unsavedTopics } from '../take/cut.ts'
 import { DamageReport } from '../verify/damage-report.ts'
 import { verifyRecords, verifyZnodes } from '../verify/verify-backup.ts'
+import { type ApplicationPlan, planApplications } from '../znodes/applications.ts'
 import { entitiesAmong, patternOf } from '../znodes/entities.ts'
-import { type ApplicationPlan, planApplications } from './applications.ts'
 import { withoutRetentionDefaults } from './broker-defaults.ts'
 import { conflictOfOverrides } from './expired-records.ts'
 

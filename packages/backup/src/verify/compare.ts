@@ -61,7 +61,7 @@ export function compareWithCluster(connections: Connections, backup: Backup): Pr
         continue
       }
       const result = await compareTopic(connections, { saved, live, onBytes })
-      // In the original cluster, a topic with a new id was either restored or created anew. In another cluster, the
+      // In the original cluster, a topic with a new id was either restored or created again. In another cluster, the
       // same holds for the monitor's topics. Only the records can tell the two cases apart.
       const mayBeUnrelated =
         cluster.clusterId === backup.clusterId ? live.topicId !== saved.topicId : monitoringTopics.test(topic)

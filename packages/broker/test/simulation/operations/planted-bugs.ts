@@ -97,7 +97,7 @@ const bugs: Readonly<Record<string, PlantedBug & { needs: Partial<Features> }>> 
   },
   'a restore writes into the chroot of another cluster': {
     needs: { hasBackups: true },
-    file: 'backup/src/restore/applications.ts',
+    file: 'backup/src/znodes/applications.ts',
     right: 'if (neighbours.some(neighbour => belongsTo(neighbour, path))) return',
     wrong: '',
   },

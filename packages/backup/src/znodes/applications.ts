@@ -11,9 +11,9 @@ import type { Connections } from '../connections.ts'
 import { inParallel } from '../parallel.ts'
 import type { Backup, SavedZnode } from '../repository/format.ts'
 import { digestOf } from '../repository/object-names.ts'
-import { kindOf } from '../znodes/kafka-znodes.ts'
-import { ifDenied, ifMissing, isWithin } from '../znodes/paths.ts'
-import { createZnodes } from '../znodes/znode-creation.ts'
+import { kindOf } from './kafka-znodes.ts'
+import { ifDenied, ifMissing, isWithin } from './paths.ts'
+import { createZnodes } from './znode-creation.ts'
 
 const concurrency = 64
 /** Every broker creates these znodes when it starts. A chroot that has both belongs to a Kafka cluster. */
