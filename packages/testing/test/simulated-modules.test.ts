@@ -156,3 +156,113 @@ test('a simulation that passes warns of state that survives crashes', async t =>
   })
   assert.match(`${warn.mock.calls[0]!.arguments[0]}`, /may have missed bugs.*\n {2}cache in /)
 })
+
+const tsconfigOf = (compilerOptions: object) => JSON.stringify({ compilerOptions })
+
+test('each process has its own working directory, which is the root of its package by default', async () => {
+  const main = project({
+    'src/main.cjs': `const { readFileSync } = require('fs')
+      // graceful-fs caches the working directory in the same way.
+      const cached = process.cwd(); process.cwd = () => cached
+      const names = [readFileSync('name'), readFileSync(require('path').resolve('name'))]
+      process.chdir(__dirname)
+      require('report')([...names, readFileSync('name')].join())`,
+    'package.json': '{}',
+    name: 'root',
+    'src/name': 'src',
+  })
+  const before = process.cwd()
+  await simulate(calm, async sim => {
+    const reports: string[] = []
+    const mocks = { report: (names: string) => reports.push(names) }
+    sim.process('first', { mocks }, main)
+    sim.process('second', { mocks, cwd: dirname(main) }, main)
+    assert.throws(() => sim.process('third', { cwd: main }, main), /cwd must name an existing directory/)
+    await sim.elapse(100)
+    assert.deepEqual(reports.sort(), ['root,root,src', 'src,src,src'])
+  })
+  assert.equal(process.cwd(), before)
+})
+
+for (const [module, expected] of [
+  ['commonjs', 'configured'],
+  ['esnext', undefined],
+])
+  test(`imports run in the same order as after tsc with the module format ${module}`, async () => {
+    const main = project({
+      'main.ts': `import report from 'report'
+        process.env.SETTING = 'configured'
+        export * from './other'
+        import * as all from './settings'
+        import { setting } from './settings'
+        report([setting, all.setting])`,
+      'other.ts': "import './settings'; export const other = 1",
+      'settings.ts': 'export const setting = process.env.SETTING',
+      'tsconfig.json': tsconfigOf({ module }),
+    })
+    assert.deepEqual(await reportsOf(main), [[expected, expected]])
+  })
+
+for (const [target, expected] of [
+  ['es2017', [1, 2, 'got', 'got', ['set']]],
+  ['es2022', [undefined, 2, undefined, 'set', []]],
+])
+  test(`class fields behave as after tsc with the target ${target}`, async () => {
+    const main = project({
+      'main.ts': `import report from 'report'
+        const written: string[] = []
+        const column = () => {}
+        const accessor = () => ({ get: () => 'got', set: (value: string) => written.push(value) })
+        class Entity { constructor(values: object) { Object.assign(this, values) } }
+        @column class Order extends Entity {
+          id!: number
+          @column declare total: number
+          @accessor injected!: string
+          @accessor observed = 'set'
+        }
+        const { id, total, injected, observed } = new Order({ id: 1, total: 2 })
+        report([id, total, injected, observed, written])`,
+      'base.json': tsconfigOf({ target, experimentalDecorators: true }),
+      'tsconfig.json': '{ "extends": "./base.json" }',
+    })
+    assert.deepEqual(await reportsOf(main), [expected])
+  })
+
+test('the metadata of decorators can mention enums, classes and types from declaration files', async () => {
+  const main = project({
+    'main.ts': `const types = {}; const Reflect = { metadata: (key, value) => () => void (types[key] = value) }
+      import { Order } from './declared'
+      import { Color, Size, Database } from './values'
+      const inject = () => {}
+      @inject class Service { constructor(a: Order, b: Color, c: Size, d: Database) {} }
+      require('report')(types['design:paramtypes'].map(type => type.name))`,
+    'declared.d.ts': 'export interface Order {}',
+    'values.ts': "export enum Color { Red = 'red' }; export enum Size { Small }; export class Database {}",
+  })
+  assert.deepEqual(await reportsOf(main), [['Object', 'String', 'Number', 'Database']])
+})
+
+test('unsupported syntax and native clients are refused with advice, and the program is not accused', async () => {
+  for (const source of ['namespace Counter { export let count = 0 }', '@logged class Service {}'])
+    await assert.rejects(
+      reportsOf(project({ 'main.ts': source, 'tsconfig.json': tsconfigOf({}) })),
+      /cannot be simulated: .*main\.ts.*pass the compiled entry point/s,
+    )
+  const main = project({
+    'main.cjs': "require('report')(require('zookeeper'))",
+    'node_modules/zookeeper/index.js': '',
+  })
+  await assert.rejects(reportsOf(main), /cannot be simulated: .*native client zookeeper.*`mocks`/)
+  assert.deepEqual(await reportsOf(main, 1, { zookeeper: 'fake' }), ['fake'])
+})
+
+test('a failure of the first run shows the ports and the last output of the programs', () =>
+  assert.rejects(
+    reportsOf(
+      project({
+        'main.cjs':
+          "require('http').createServer().listen(5, '127.0.0.1'); console.error('%s is not set', 'TOPIC')",
+      }),
+    ),
+    /app#1 began to listen on port 5.*last output of the programs:\n.* app#1: TOPIC is not set/s,
+  ))

@@ -50,7 +50,8 @@ export class Actor implements SimulatedProcess {
   readonly disk: InstanceDisk
   /** The globals that the modules of the process have assigned. */
   readonly globals: Record<string | symbol, unknown> = Object.create(null)
-  /** The `process.env` and `process.argv` of a program that is a module. Other programs share those of the test. */
+  /** The working directory, environment and arguments of a module. A function uses the values of the test runner. */
+  cwd: string | undefined
   env: NodeJS.ProcessEnv | undefined
   argv: string[] | undefined
   /** Objects that must not be garbage collected while the process runs, because that would change the run. */

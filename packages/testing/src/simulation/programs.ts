@@ -1,8 +1,8 @@
-import { isAbsolute } from 'node:path'
+import { statSync } from 'node:fs'
+import { dirname, isAbsolute, resolve as resolvePath } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Actor, firstLine } from './actor.ts'
-import { globalObjectOf } from './interception/globals.ts'
-import { Compiler } from './modules/compiler.ts'
+import { Compiler, packageRootOf } from './modules/compiler.ts'
 import { Loader, type ProgramModule } from './modules/loader.ts'
 import { checkNames } from './options.ts'
 
@@ -22,6 +22,8 @@ type Environment = Readonly<Record<string, string>>
 export interface ModuleOptions<Exports> {
   /** The number of processes that run the program at the same time. Default: 1. */
   instances?: number
+  /** The working directory. Default: the directory of the module's package.json, as under `npm start`. */
+  cwd?: URL | string
   /** Variables to add to `process.env`, of which each process has its own copy. */
   env?: Environment | ((context: ProcessContext) => Environment)
   /**
@@ -38,7 +40,13 @@ export function mainOf(
   program: Program | URL | string,
   options: ModuleOptions<unknown>,
 ): (actor: Actor, context: ProcessContext) => unknown {
-  checkNames('sim.process: unknown option', Object.keys(options), ['instances', 'env', 'mocks', 'start'])
+  checkNames('sim.process: unknown option', Object.keys(options), [
+    'instances',
+    'cwd',
+    'env',
+    'mocks',
+    'start',
+  ])
   if (typeof program === 'function') {
     const misplaced = Object.keys(options).find(name => name !== 'instances')
     if (misplaced !== undefined)
@@ -51,11 +59,13 @@ export function mainOf(
   if (start !== undefined && typeof start !== 'function')
     throw new TypeError('sim.process: start must be a function, such as ({ main }) => main()')
   const module = findModule(`${program}`, options)
+  const cwd = workingDirectoryOf(module, options)
   const inherited = { ...process.env }
   return async (actor, context) => {
+    actor.cwd = cwd
     actor.env = { ...inherited, ...(typeof env === 'function' ? env(context) : env) }
     actor.argv = module.isMain ? [process.execPath, module.path] : process.argv.slice(0, 2)
-    const exports = await new Loader(module, globalObjectOf(actor)).start()
+    const exports = await new Loader(module, actor).start()
     await start?.(exports, context)
   }
 }
@@ -82,6 +92,14 @@ function findModule(location: string, { mocks = {}, start }: ModuleOptions<unkno
     isMain: start === undefined,
     mocks: new Map(Object.entries(mocks).map(([name, exports]) => [keyOf(toPath(name)), exports])),
   }
+}
+
+function workingDirectoryOf({ path }: ProgramModule, { cwd }: ModuleOptions<unknown>): string {
+  if (cwd === undefined) return packageRootOf(dirname(path)) ?? process.cwd()
+  const directory = resolvePath(toPath(`${cwd}`))
+  if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory())
+    throw new Error(`sim.process: the option cwd must name an existing directory, but got ${directory}`)
+  return directory
 }
 
 function toPath(location: string): string {

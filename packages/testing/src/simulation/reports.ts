@@ -45,6 +45,7 @@ export function failureOf(run: Run, which: string, notes: readonly string[]): Er
     `${which} ${verdict}: ${Object(error).message ?? inspect(error)}`.trimEnd(),
     ...notes,
     (isFull ? fullTimeline(events) : relevantTimeline(events, error)).join('\n'),
+    run.lastOutput.length > 0 ? ['The last output of the programs:', ...run.lastOutput].join('\n  ') : '',
     `Replay it with the option { seed: '${seed}' }, or with VIVARIUM_SEED=${seed}` +
       (isFull ? '' : "\nTo see every event, add the option { timeline: 'full' }, or VIVARIUM_TIMELINE=full"),
   ])

@@ -28,6 +28,8 @@ export class Run {
   readonly http = new HttpServices()
   readonly realWork = new RealWork()
   readonly losses = new Losses()
+  /** The latest output of the programs in the first run, where a logged error often explains a failure. */
+  readonly lastOutput: string[] = []
   /** Tasks that release real resources. They run outside the simulation when the run has ended. */
   readonly cleanups: (() => unknown)[] = []
   readonly actors: Actor[] = []

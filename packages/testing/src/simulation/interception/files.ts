@@ -1,5 +1,6 @@
 import fs from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
+import { resolve as resolvePath } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Actor, context } from '../actor.ts'
 import type { Handler, Patches } from './patches.ts'
@@ -113,7 +114,9 @@ class FileOperation {
     const path = this.#args[index]
     if (this.#actor.program === null || index >= this.#access.length) return null
     if (path instanceof URL) return fileURLToPath(path)
-    return typeof path === 'string' || Buffer.isBuffer(path) ? `${path}` : null
+    if (typeof path !== 'string' && !Buffer.isBuffer(path)) return null
+    const { cwd } = this.#actor
+    return cwd === undefined || path === '' ? `${path}` : resolvePath(cwd, `${path}`)
   }
 
   /** Returns the arguments, with their paths on the disk of the instance. */

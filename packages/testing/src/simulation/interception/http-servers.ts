@@ -51,5 +51,6 @@ function listen(actor: Actor, server: Server, requestedPort: number): void {
   })
   actor.handles.add(handle)
   listeners.add(listener)
+  actor.did(() => `began to listen on port ${listener.port}`)
   process.nextTick(() => server.emit('listening'))
 }

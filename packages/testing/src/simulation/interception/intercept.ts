@@ -13,6 +13,7 @@
  *     treatment    applies to                                      files
  *     simulated    timers, clocks, random numbers                  timers.ts, clocks.ts
  *                  signals, exit, environment, output, globals     process-object.ts, globals.ts
+ *                  the working directory                           working-directory.ts
  *                  HTTP requests, `listen`                         http-clients.ts, http-servers.ts
  *                  sockets of kafkajs and node-zookeeper-client    foreign-clients.ts
  *     real, while  file operations, on a copy-on-write disk        files.ts
@@ -54,6 +55,7 @@ import {
   type NodeImmediate,
   type NodeTimeout,
 } from './timers.ts'
+import { interceptWorkingDirectory } from './working-directory.ts'
 
 interceptCrypto()
 
@@ -92,6 +94,7 @@ export function intercept(): () => void {
       interceptRandom,
       interceptClearImmediate,
       interceptProcess,
+      interceptWorkingDirectory,
       interceptOutput,
       interceptTimeoutSignals,
       interceptMonitors,

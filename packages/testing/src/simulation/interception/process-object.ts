@@ -1,10 +1,13 @@
 import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { format, parseEnv } from 'node:util'
+import { format, parseEnv, stripVTControlCharacters } from 'node:util'
 import { type Actor, context, currentActor, realGlobal } from '../actor.ts'
 import { type Handler, type Patches, processes } from './patches.ts'
 
 type Listener = ((...args: unknown[]) => unknown) & { listener?: unknown }
+
+const maxKeptWrites = 8
+const maxKeptLength = 300
 
 const isProcess = (target: unknown) => processes.some(candidate => candidate === target)
 
@@ -97,16 +100,22 @@ function bind(actor: Actor, listener: Listener): Listener {
 
 /** Hundreds of runs would flood the terminal, so only a replay has output. The runner's code for output must run in real time. */
 export function interceptOutput(patches: Patches): void {
-  const print = (actor: Actor, write: (prefix: string) => unknown) => {
-    const { options, world, history } = actor.run
+  const print = (actor: Actor, text: () => string, write: (prefix: string) => unknown) => {
+    const { options, world, history, plan, lastOutput } = actor.run
     const prefix = `${((world.nowMs - history.startMs) / 1_000).toFixed(3)} s ${actor.name}:`
     if (actor.program === null || (options.seed !== undefined && !actor.isOver))
       context.run(undefined, write, prefix)
+    else if (plan.number === 0 && !actor.isOver) {
+      const line = stripVTControlCharacters(text()).trim().slice(0, maxKeptLength).replace(/\s+/g, ' ')
+      if (lastOutput.push(`${prefix} ${line}`) > maxKeptWrites) lastOutput.shift()
+    }
   }
   for (const name of ['log', 'info', 'debug', 'warn', 'error', 'trace'])
     patches.replace(console, name, (actor, args, original) =>
-      print(actor, prefix =>
-        actor.program === null ? original(...args) : original(prefix, format(...args)),
+      print(
+        actor,
+        () => format(...args),
+        prefix => (actor.program === null ? original(...args) : original(prefix, format(...args))),
       ),
     )
   for (const target of processes)
@@ -114,7 +123,11 @@ export function interceptOutput(patches: Patches): void {
   for (const stream of new Set(processes.flatMap(({ stdout, stderr }) => [stdout, stderr])))
     patches.replace(stream, 'write', (actor, args, original) => {
       const done = typeof args.at(-1) === 'function' ? args.pop() : null
-      print(actor, () => original(...args))
+      print(
+        actor,
+        () => `${args[0]}`,
+        () => original(...args),
+      )
       if (done !== null) process.nextTick(done)
       return true
     })

@@ -1,21 +1,4 @@
-/** The parts of Babel's syntax tree that the plugin reads. */
-interface Node {
-  readonly type: string
-  readonly kind?: string
-  readonly computed?: boolean
-  readonly static?: boolean
-  readonly key?: Node
-  readonly params?: Node[]
-  readonly expression?: { callee?: Node }
-  readonly body?: { body: Node[] }
-  value?: Node | null
-}
-
-interface Babel {
-  readonly template: { statement(code: string): (parts: Record<string, unknown>) => Node }
-}
-
-type Program = { traverse(visitor: { Class(path: { node: Node }): void }): void }
+import type { Node, Plugin } from './babel.ts'
 
 /**
  * A Babel plugin that initializes the fields of a class after its parameter properties, as TypeScript does for the
@@ -28,7 +11,7 @@ type Program = { traverse(visitor: { Class(path: { node: Node }): void }): void 
  *
  * The plugin moves the initializers into the constructor. Babel later assigns the parameter properties before them.
  */
-export function fieldsAfterParameters({ template }: Babel) {
+export const fieldsAfterParameters: Plugin = ({ template }) => {
   const assign = template.statement('this.KEY = VALUE')
   const moveInitializers = ({ node }: { node: Node }) => {
     const members = node.body!.body
@@ -49,22 +32,41 @@ export function fieldsAfterParameters({ template }: Babel) {
     statements.splice(afterSuper, 0, ...fields.map(({ key, value }) => assign({ KEY: key, VALUE: value })))
     for (const field of fields) field.value = null
   }
-  // `pre` runs before any other plugin has changed the classes.
-  return { visitor: {}, pre: ({ path }: { path: Program }) => path.traverse({ Class: moveInitializers }) }
+  return { pre: ({ path }) => path.traverse({ Class: moveInitializers }) }
 }
 
 /**
- * Code to append to a compiled module, where it replaces two helpers of Babel so that decorators behave as with
- * TypeScript's `experimentalDecorators`. Babel's own helpers pass a descriptor to the decorator of a field, which
- * NestJS takes for the index of a parameter, and throw when that field is initialized.
+ * Removes the fields that only declare a type. Such a field would hide an accessor that a decorator has defined, or
+ * erase a value that the base class has assigned. With `assignsFields`, that applies to every field without an
+ * initializer, and the other fields are assigned instead of defined, so that they call setters.
  */
-export const decoratorHelpers = `
-function _applyDecoratedDescriptor(target, key, decorators, descriptor) {
-  const given = 'initializer' in descriptor ? undefined : descriptor
-  const result = decorators.reduceRight((last, decorate) => decorate(target, key, last) || last, given)
-  if (given !== undefined) Object.defineProperty(target, key, result)
-  return descriptor
+export function classFields(assignsFields: boolean): Plugin {
+  return ({ template }) => {
+    const typeOnly = new Set<Node>()
+    const noteField = ({ node }: { node: Node }) => {
+      if (node.declare || (assignsFields && !node.value)) typeOnly.add(node)
+      // Babel gives each decorated field an initializer, and then rejects these two modifiers.
+      if (node.decorators?.length) {
+        node.declare = false
+        node.definite = false
+      }
+    }
+    // `name = value` becomes `#_field0 = this.name = value`, which keeps the order and the lines of the initializers.
+    const toAssignment = (member: Node, index: number): Node => {
+      const { type, key, value, computed } = member
+      if (type !== 'ClassProperty' || member.static || computed || key!.type !== 'Identifier' || !value)
+        return member
+      const privateName = { type: 'PrivateName', id: { type: 'Identifier', name: `_field${index}` } }
+      const assignment = template.expression('this.KEY = VALUE')({ KEY: key, VALUE: value })
+      return { ...member, type: 'ClassPrivateProperty', key: privateName, value: assignment }
+    }
+    const rewriteFields = ({ node }: { node: Node }) => {
+      const members = node.body!.body.filter(member => !typeOnly.has(member))
+      node.body!.body = assignsFields ? members.map(toAssignment) : members
+    }
+    return {
+      pre: ({ path }) => path.traverse({ ClassProperty: noteField }),
+      post: ({ path }) => path.traverse({ Class: rewriteFields }),
+    }
+  }
 }
-function _initializerWarningHelper(field, self) {
-  return field.initializer?.call(self)
-}`

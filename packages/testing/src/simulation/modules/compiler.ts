@@ -5,7 +5,8 @@ import { runInThisContext } from 'node:vm'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { createJiti, Jiti } from 'jiti'
 import { context, realGlobal } from '../actor.ts'
-import { decoratorHelpers, fieldsAfterParameters } from './class-fields.ts'
+import { decoratorHelpers } from './decorators.ts'
+import { pluginsFor, settingsOf } from './typescript.ts'
 
 /** The way in which a module is asked for. Packages may export different files for the two. */
 export type LoadKind = 'import' | 'require'
@@ -34,6 +35,9 @@ export interface CompiledModule {
   /** Returns the body of the module. The body of an imported ES module is asynchronous. */
   readonly bind: (scope: ModuleScope) => () => unknown
 }
+
+/** A file has a syntax error, or syntax that jiti does not support. */
+export class CompileError extends SyntaxError {}
 
 /** Jest replaces node:module with an imitation. */
 const { createRequire } = realGlobal.process.getBuiltinModule('node:module')
@@ -116,18 +120,22 @@ export class Compiler {
       }
     }
     const async = kind === 'import'
+    const settings = ts ? settingsOf(path, isNativeEsm) : null
     const code = this.#jiti.transform({
-      source,
+      // jiti's cache notices only changes of the source, so the settings become a part of the source.
+      source: `${source}\n// ${JSON.stringify(settings)}`,
       filename: path,
       ts,
       async,
       retainLines: true,
-      babel: { plugins: ts ? [fieldsAfterParameters] : [] },
+      babel: { plugins: settings === null ? [] : pluginsFor(settings) },
     })
     const [, failure] = /^exports\.__JITI_ERROR__ = (\{.*\})/.exec(code) ?? []
     if (failure !== undefined) {
       const { line, message } = JSON.parse(failure)
-      throw new SyntaxError(`${path}:${line}: ${message}`)
+      throw new CompileError(
+        `${path}${line > 0 ? `:${line}` : ''}: ${message.trim()}\nIf your own compiler accepts this file, build the service, and pass the compiled entry point to sim.process`,
+      )
     }
     return {
       hasEsExports: code.includes('Object.defineProperty(exports, "__esModule"'),
@@ -149,14 +157,19 @@ function cached<T>(cache: Map<string, T>, key: string, compute: () => T): T {
 /** Compiled files are kept for the next test run, in the nearest node_modules. A project without packages has little to compile. */
 function cacheDirectoryOf(directory: string): string | false {
   const packages = join(directory, 'node_modules')
-  if (existsSync(packages)) return join(packages, '.cache', 'vivarium-simulation-1')
+  if (existsSync(packages)) return join(packages, '.cache', 'vivarium-simulation-2')
   return dirname(directory) !== directory && cacheDirectoryOf(dirname(directory))
 }
 
+/** Returns the nearest directory that has a package.json, or null if there is no such directory. */
+export function packageRootOf(directory: string): string | null {
+  if (existsSync(join(directory, 'package.json'))) return directory
+  return dirname(directory) === directory ? null : packageRootOf(dirname(directory))
+}
+
 function isInEsmPackage(directory: string): boolean {
-  const manifest = join(directory, 'package.json')
-  if (existsSync(manifest)) return JSON.parse(readFileSync(manifest, 'utf8')).type === 'module'
-  return dirname(directory) !== directory && isInEsmPackage(dirname(directory))
+  const root = packageRootOf(directory)
+  return root !== null && JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).type === 'module'
 }
 
 function toFunction(code: string, path: string, isAsync: boolean): CompiledModule['bind'] {

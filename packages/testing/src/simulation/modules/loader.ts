@@ -14,9 +14,12 @@
 import nodeModule, { createRequire, isBuiltin } from 'node:module'
 import { dirname } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { context } from '../actor.ts'
-import { Compiler, type LoadKind } from './compiler.ts'
-import { isShared, loadShared, substitutes } from './shared-modules.ts'
+import { type Actor, context } from '../actor.ts'
+import { globalObjectOf } from '../interception/globals.ts'
+import { refuse } from '../interception/real-io.ts'
+import { type CompiledModule, CompileError, Compiler, type LoadKind } from './compiler.ts'
+import { typeImportPrefix } from './imports.ts'
+import { isShared, loadShared, nativeClients, substitutes } from './shared-modules.ts'
 
 /** The state of one file in one process. CommonJS code sees this object as `module`. */
 interface Module {
@@ -42,14 +45,16 @@ export interface ProgramModule {
 
 export class Loader {
   readonly #program: ProgramModule
+  readonly #actor: Actor
   readonly #global: object
   readonly #compiler: Compiler
   /** The modules by path. Programs see this object as `require.cache`. */
   readonly #registry: Record<string, Module> = Object.create(null)
 
-  constructor(program: ProgramModule, global: object) {
+  constructor(program: ProgramModule, actor: Actor) {
     this.#program = program
-    this.#global = global
+    this.#actor = actor
+    this.#global = globalObjectOf(actor)
     this.#compiler = Compiler.of(program.path)
   }
 
@@ -62,6 +67,15 @@ export class Loader {
 
   /** Returns the path of a module that this process must evaluate, or the exports of any other module. */
   #find(specifier: string, from: string, kind: LoadKind, parent: Module): string | { exports: unknown } {
+    if (specifier.startsWith(typeImportPrefix)) {
+      try {
+        return this.#find(specifier.slice(typeImportPrefix.length), from, kind, parent)
+      } catch (error) {
+        if (!/MODULE_NOT_FOUND|NOT_EXPORTED/.test(Object(error).code)) throw error
+        // The module consists of type declarations, so it exports nothing at run time.
+        return { exports: {} }
+      }
+    }
     const { mocks } = this.#program
     const name = specifier.replace(/^node:/, '')
     if (mocks.has(name)) return { exports: mocks.get(name) }
@@ -71,13 +85,28 @@ export class Loader {
     // In production, the imports of a file that is compiled to CommonJS are calls of `require`.
     const path = this.#compiler.resolve(specifier, from, parent.isNativeEsm ? kind : 'require')
     if (mocks.has(path)) return { exports: mocks.get(path) }
+    if (nativeClients.has(name) && path.includes('node_modules'))
+      throw refuse(
+        this.#actor,
+        `the native client ${name}`,
+        `Use ${nativeClients.get(name)}, or replace your module around the client with the option \`mocks\` of sim.process`,
+      )
     return isBuiltin(path) || path.endsWith('.node') ? { exports: loadShared(path, from) } : path
+  }
+
+  #compile(path: string, kind: LoadKind): CompiledModule {
+    try {
+      return this.#compiler.compile(path, kind)
+    } catch (error) {
+      if (error instanceof CompileError) this.#actor.run.refuse(error)
+      throw error
+    }
   }
 
   #load(path: string, kind: LoadKind, parent: Module | null): Module {
     const known = this.#registry[path]
     if (known !== undefined) return known
-    const { hasEsExports, isNativeEsm, bind } = this.#compiler.compile(path, kind)
+    const { hasEsExports, isNativeEsm, bind } = this.#compile(path, kind)
     const module: Module = {
       exports: {},
       filename: path,

@@ -12,6 +12,13 @@ const polyfills = /^(reflect-metadata|source-map-support|core-js)(\/|$)/
 /** The names of the kafkajs adapter in the package `vivarium`, and as a package of its own. */
 const adapterNames = ['vivarium/kafkajs', '@vivarium/kafkajs']
 
+/** Clients that open their sockets in native code, and so would reach a real cluster, each with its alternatives. */
+export const nativeClients: ReadonlyMap<string, string> = new Map([
+  ['zookeeper', 'vivarium/zookeeper or node-zookeeper-client'],
+  ['node-rdkafka', 'vivarium/kafka or kafkajs'],
+  ['@confluentinc/kafka-javascript', 'vivarium/kafka or kafkajs'],
+])
+
 const loaded = new Map<string, unknown>()
 
 /** Whether all processes use the same copy of a module. */

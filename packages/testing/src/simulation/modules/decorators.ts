@@ -1,0 +1,53 @@
+import type { Plugin } from './babel.ts'
+
+/**
+ * Code to append to a compiled module. The first two functions replace helpers of Babel, so that decorators behave as
+ * with TypeScript's `experimentalDecorators`. Babel's own helpers pass a descriptor to the decorator of a field, which
+ * NestJS takes for the index of a parameter, and throw when that field is initialized.
+ */
+export const decoratorHelpers = `
+function _applyDecoratedDescriptor(target, key, decorators, descriptor) {
+  const given = 'initializer' in descriptor ? undefined : descriptor
+  const result = decorators.reduceRight((last, decorate) => decorate(target, key, last) || last, given)
+  if (result !== undefined) Object.defineProperty(target, key, result)
+  return descriptor
+}
+function _initializerWarningHelper(field, self) {
+  return field.initializer?.call(self)
+}
+function _designType(type) {
+  if (Array.isArray(type)) return type.map(_designType)
+  if (typeof type !== 'object' || type === null) return type
+  const kinds = new Set(Object.values(type).map(value => typeof value))
+  if (kinds.has('number')) return Number
+  return kinds.size === 1 && kinds.has('string') ? String : Object
+}`
+
+/**
+ * Corrects the decorators with which jiti records types, whose form is `Reflect.metadata?.(key, type) || (t => t)`.
+ * The type of an enum becomes String or Number, as ORMs and validators expect. The fallback for programs without
+ * reflect-metadata must return nothing, because its result would replace the descriptor of the decorated member.
+ */
+export const typeMetadata: Plugin = ({ template }) => ({
+  post({ path }) {
+    path.traverse({
+      OptionalCallExpression(call) {
+        if (call.node.loc || !call.get('callee').matchesPattern('Reflect.metadata')) return
+        call.parent.right = template.expression('() => {}')({})
+        const args = call.node.arguments!
+        args[1] = template.expression('_designType(TYPE)')({ TYPE: args[1] })
+      },
+    })
+  },
+})
+
+/** jiti would call a standard decorator with the arguments of an experimental decorator. */
+export const refuseDecorators: Plugin = () => ({
+  pre({ path }) {
+    path.traverse({
+      Decorator() {
+        throw new SyntaxError('Decorators are supported only with experimentalDecorators in tsconfig.json')
+      },
+    })
+  },
+})

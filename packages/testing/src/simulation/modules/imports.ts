@@ -1,0 +1,71 @@
+import type { Node, Path, Plugin } from './babel.ts'
+
+/** Precedes the specifier of a module that may exist only as type declarations. */
+export const typeImportPrefix = 'types-of:'
+
+/** The priority with which Babel hoists imports and exports. */
+const hoistedImport = 3
+
+const isImport = ({ type }: Node) => type === 'ImportDeclaration'
+const positionOf = ({ loc }: Node) => loc?.start.index ?? -1
+
+function referencesTo({ specifiers = [] }: Node, program: Path): Path[] {
+  return specifiers.flatMap(({ local }) => program.scope.getBinding(local.name)?.referencePaths ?? [])
+}
+
+/**
+ * Marks the imports whose names are used only as types. Babel keeps such an import if the metadata of a decorator
+ * mentions the type, because Babel cannot tell an interface from a class.
+ */
+export const markTypeImports: Plugin = () => ({
+  pre({ ast, path }) {
+    const isType = ({ parent }: Path) =>
+      /^TS(TypeReference|QualifiedName|ExpressionWithTypeArguments)$/.test(parent.type)
+    for (const declaration of ast.program.body.filter(isImport)) {
+      // Babel does not list the references in type annotations, so a type may have no references at all.
+      if (declaration.specifiers!.length > 0 && referencesTo(declaration, path).every(isType))
+        declaration.source!.value = typeImportPrefix + declaration.source!.value
+    }
+  },
+})
+
+/**
+ * Moves the imports that Babel has hoisted back to their places. Services rely on that order for their configuration:
+ *
+ *     dotenv.config()
+ *     import { pool } from './database'
+ */
+export const importsInSourceOrder: Plugin = () => {
+  const markers = new Map<number, Node>()
+  return {
+    pre({ ast: { program }, path }) {
+      // Babel removes the declaration of an import, so an empty statement keeps its place.
+      program.body = program.body.flatMap(statement => {
+        // An export from another module is an import, too.
+        if (!statement.source) return [statement]
+        const position = positionOf(statement)
+        // A module that uses a name above its import was written for a compiler that hoists imports.
+        if (
+          isImport(statement) &&
+          referencesTo(statement, path).some(({ node }) => positionOf(node) < position)
+        )
+          return [statement]
+        markers.set(position, { type: 'EmptyStatement' })
+        return [markers.get(position)!, statement]
+      })
+    },
+    post({ ast: { program } }) {
+      const compiledImports = new Map<Node, Node[]>([...markers.values()].map(marker => [marker, []]))
+      const others: Node[] = []
+      let destination = others
+      for (const statement of program.body) {
+        // A hoisted statement without a position initializes the names of the import that precedes it.
+        if (statement._blockHoist !== hoistedImport) destination = others
+        else if (statement.loc)
+          destination = compiledImports.get(markers.get(positionOf(statement))!) ?? others
+        destination.push(statement)
+      }
+      program.body = others.flatMap(statement => compiledImports.get(statement) ?? [statement])
+    },
+  }
+}
