@@ -45,7 +45,7 @@ export interface ClusterOptions {
   kafkaOpts?: string
 }
 
-/** `elapse` runs all timers for at most this time. The rest only changes the wall clock. */
+/** `elapse` runs timers for at most this long. Any further time only moves the wall clock forward. */
 const maxElapseMs = 3 * 60_000
 /**
  * Time advances in steps shorter than any heartbeat interval, so that `elapse` does not expire sessions between brokers and servers.
@@ -53,14 +53,15 @@ const maxElapseMs = 3 * 60_000
 const stepMs = 400
 const readyTimeoutMs = 30_000
 const graceForClientsMs = 100
-/** A cluster without requests for this long is probably forgotten. */
+/** If a cluster gets no requests for this long, the test has probably forgotten to stop the cluster. */
 const forgottenAfterMs = 30_000
 
 /** Short timeouts, and fewer partitions and replicas than in production. */
 function brokerDefaults(brokers: number): Settings {
   return {
     'zookeeper.session.timeout.ms': 2_000,
-    // The session timeout is as short, and a test that raises it expects a paused broker to keep its partitions.
+    // The session timeout is already short. A test that raises the timeout expects a paused broker to keep
+    // its partitions.
     'vivarium.fast.failover.timeout.ms': 0,
     'zookeeper.connection.timeout.ms': readyTimeoutMs,
     'group.initial.rebalance.delay.ms': 0,
@@ -97,11 +98,11 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   }
 }
 
-/** A cluster for tests. `startCluster` creates one. */
+/** A cluster for tests, which `startCluster` creates. */
 export class TestCluster implements AsyncDisposable {
-  /** All brokers, the one with id 1 first. */
+  /** All brokers, in the order of their ids. */
   readonly brokers: EmbeddedBroker[] = []
-  /** All ZooKeeper servers, the one with id 1 first. */
+  /** All ZooKeeper servers, in the order of their ids. */
   readonly servers: EmbeddedServer[] = []
   readonly #surroundings: Surroundings
   readonly #forgottenTimer: NodeJS.Timeout
@@ -221,7 +222,8 @@ export class TestCluster implements AsyncDisposable {
 
   /** Address of the schema registry. In a `secure` cluster, clients need the credentials and certificate in `access`. */
   get schemaRegistry(): string {
-    if (this.#registry === null) throw new Error('start the cluster with { schemaRegistry: true } to get one')
+    if (this.#registry === null)
+      throw new Error('start the cluster with { schemaRegistry: true } to get a schema registry')
     return this.#registry.url
   }
 
@@ -405,7 +407,7 @@ export class TestCluster implements AsyncDisposable {
     if (forgotten.length > 0) process.emitWarning(warningOf(forgotten), 'OpenClientWarning')
   }
 
-  /** Finds clients that were not closed. Waits briefly for those that are just closing. */
+  /** Finds clients that were not closed. Waits briefly for clients that are still closing. */
   async #forgottenClients(): Promise<{ client: string; member: string }[]> {
     const { wiring } = this.#surroundings
     const deadlineMs = performance.now() + graceForClientsMs

@@ -8,7 +8,7 @@ import { ZooKeeperDialect, zooKeeperErrors, zooKeeperRequests } from './zookeepe
 /** Settings of a server, by key as in `zoo.cfg` or `server.properties`. */
 export type Settings = Readonly<Record<string, string | number | boolean>>
 
-/** The ports of a server; the last two are for the other servers. */
+/** The ports of a ZooKeeper server: for clients, for the quorum protocol, and for leader election. */
 export interface ServerPorts {
   client: number
   quorum: number
@@ -40,7 +40,7 @@ export class EmbeddedServer extends Member {
   readonly ports: ServerPorts
   protected readonly known = { requests: zooKeeperRequests, errors: zooKeeperErrors }
   readonly #settings: Settings
-  /** Ports of all servers, by id − 1. */
+  /** The ports of all servers, in the order of the servers' ids. */
   readonly #ensemble: readonly ServerPorts[]
   #running: ZooKeeperServer | null = null
 

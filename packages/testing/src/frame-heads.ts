@@ -1,4 +1,4 @@
-/** Bytes of a frame that are kept, besides its length. */
+/** The number of bytes to keep from the start of each frame, after the length prefix. */
 const headBytes = 12
 
 /** Finds the first bytes of each frame in a stream. Keeps no reference to the bytes, because a server may reuse their memory. */

@@ -65,7 +65,7 @@ function refuseStruct(fields: Fields, asked: Struct, code: number): Struct {
   return response
 }
 
-/** Fields whose name in requests differs from that in responses. */
+/** Fields that have different names in a request and in its response. */
 const otherNames: Readonly<Record<string, string>> = {
   partitionIndex: 'partition',
   name: 'topic',

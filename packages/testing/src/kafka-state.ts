@@ -52,13 +52,13 @@ export interface GroupState {
   id: string
   /** `Stable`, `Empty`, `PreparingRebalance` … */
   state: string
-  /** Client ids of its members. */
+  /** The client ids of the group's members. */
   members: string[]
   /** Consumer lag: records that the group has not committed yet. For a share group: unacknowledged records. */
   lag: number
 }
 
-/** A group cannot be deleted, because it has members. */
+/** Thrown when a group cannot be deleted because the group still has members. */
 export class GroupInUseError extends Error {}
 
 const pollMs = 5
@@ -126,7 +126,7 @@ export class KafkaState {
     }))
   }
 
-  /** `except`: a group whose members are not consumers. */
+  /** Describes the groups. `except` names a group to omit because its members are not consumers. */
   async groups(except: string | null): Promise<GroupState[]> {
     const ids = (await this.#admin.listGroups()).map(({ groupId }) => groupId)
     return Promise.all(
@@ -187,7 +187,7 @@ export class KafkaState {
     return behind
   }
 
-  /** Whether a range of offsets has no record that is committed, or still may be. */
+  /** Whether a range of offsets contains neither committed records nor records of open transactions. */
   async #isEmpty({ topic, partition }: TopicPartition, offset: number, end: number): Promise<boolean> {
     const [stable] = await this.#admin.listOffsets([{ topic, partition }], 'latest', {
       isReadCommitted: true,
@@ -221,7 +221,7 @@ export class KafkaState {
     })
   }
 
-  /** Deletes all groups and these topics. */
+  /** Deletes all groups and the given topics. */
   async clear(topics: readonly string[]): Promise<void> {
     const groups = (await this.#admin.listGroups()).map(({ groupId }) => groupId)
     await Promise.all(groups.map(id => this.#deleteGroup(id)))

@@ -35,7 +35,7 @@ export interface World {
 
 /** A running broker or ZooKeeper server. */
 export interface Server {
-  /** Shuts it down gracefully. */
+  /** Shuts the server down gracefully. */
   stop(): Promise<void>
 }
 
@@ -60,7 +60,7 @@ export abstract class Member<Request extends string = string> implements Endpoin
   protected abstract newDialect(): Dialect
   protected abstract readonly known: { requests: ReadonlySet<string>; errors: ReadonlySet<string> }
 
-  /** The folder of its data. */
+  /** The data directory of this member. */
   protected get folder(): string {
     return join(this.surroundings.folder, this.name.replace(' ', '-'))
   }
@@ -76,7 +76,7 @@ export abstract class Member<Request extends string = string> implements Endpoin
 
   /** Starts this member. Resolves when it accepts clients. */
   async start(): Promise<void> {
-    if (this.#life !== null) throw new Error(`${this.name} runs already`)
+    if (this.#life !== null) throw new Error(`${this.name} is already running`)
     const { clock, activity, wiring } = this.surroundings
     const life = new ProcessLife(activity)
     this.#life = life

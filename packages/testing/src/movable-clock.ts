@@ -2,7 +2,10 @@ import type { Clock, Timer } from '@vivarium/platform'
 
 /** Interval at which this clock reads the machine's time. */
 const beatMs = 50
-/** At most this much time counts between two readings, so that the clock stops while the process does. */
+/**
+ * The clock advances by at most this much between two readings, so it stands still while the process is
+ * suspended.
+ */
 const maxBeatMs = 200
 
 interface Planned {

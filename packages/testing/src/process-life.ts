@@ -10,7 +10,7 @@ const idleTimeoutMs = 1_000
 
 /** Counts events in the members of a cluster, to find out when they are idle. */
 export class Activity {
-  /** Calls into a member: received bytes, timers, finished disk operations. */
+  /** The number of events that members have handled: received bytes, timers and finished disk operations. */
   calls = 0
   /** Unfinished disk operations. */
   pending = 0
@@ -19,7 +19,7 @@ export class Activity {
 
   /**
    * Resolves when the members are idle, and wait neither for a disk nor for each other. Counts turns of the event loop, so that a
-   * slow machine gives them as many as a quick one.
+   * slow machine gives the members as many turns as a fast machine.
    */
   async rest(isUnderWay: () => boolean): Promise<void> {
     const deadlineMs = performance.now() + idleTimeoutMs
@@ -82,7 +82,8 @@ export class ProcessLife {
     this.#state = 'over'
     this.#held = []
     for (const task of this.#onEnd.splice(0)) task()
-    // If a file was closed during a write, the rest could go to another file that gets its descriptor.
+    // If a file were closed during a write, the remaining bytes could go to another file that reuses the
+    // descriptor.
     await Promise.allSettled(this.#operations)
     await Promise.all([...this.#files].map(file => file.close()))
     this.#files.clear()
@@ -160,7 +161,10 @@ export class ProcessLife {
     }
   }
 
-  /** Runs a disk operation. Once this process has exited, it does not start, or its result is dropped. */
+  /**
+   * Runs a disk operation. After this process has exited, no operation starts, and pending results are
+   * dropped.
+   */
   #operation<T>(operation: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.isOver) return

@@ -14,7 +14,7 @@ export interface NewRecord {
   key?: Content
   value: Content
   headers?: Readonly<Record<string, Content>>
-  /** Default: by the key, as Java's producer chooses it. */
+  /** Default: the partition that Java's producer would choose for the key. */
   partition?: number
   timestampMs?: number
 }

@@ -3,7 +3,10 @@ import { background, type Clock, sleep } from '@vivarium/platform'
 import { pushTo } from '@vivarium/platform/internal/base'
 import { FrameHeads } from './frame-heads.ts'
 
-/** A fault to inject into requests. With only a delay, requests are then served as usual. */
+/**
+ * A fault to inject into requests. If the fault is only a delay, the server then processes the requests as
+ * usual.
+ */
 export interface Fault {
   /** The server responds with this error without processing the request. Example: `NOT_LEADER_OR_FOLLOWER`. */
   error?: string
@@ -48,7 +51,7 @@ export class Faults {
   }
 }
 
-/** The parts of a request that faults need. */
+/** The information about a request that is needed to inject a fault. */
 export interface SeenRequest {
   name: string
   isAnswered: boolean
@@ -75,7 +78,7 @@ export interface Ends {
   seen: (request: string) => void
 }
 
-/** Longer than any request or response. */
+/** A size limit that no valid request or response reaches. */
 const maxFrameBytes = 512 * 1024 * 1024
 
 /** Sits between a client and a server, and applies the faults to requests. */
@@ -86,7 +89,10 @@ export class RequestGate {
   readonly #ends: Ends
   readonly #requests = new FrameDecoder(maxFrameBytes)
   readonly #answers = new FrameHeads()
-  /** Requests that wait behind one with a fault; null while no request has a fault. */
+  /**
+   * The requests that are queued behind a request with an injected fault, or null if there is no such
+   * request.
+   */
   #queue: Buffer[] | null = null
   /** Requests in flight. */
   #unanswered = 0

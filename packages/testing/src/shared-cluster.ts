@@ -10,9 +10,14 @@ export interface Hooks {
 /** Jest allows a hook only five seconds by default, which a busy machine can exceed. */
 const hookTimeoutMs = 60_000
 
-/** Starts a cluster before the first test, resets it before each subsequent one, and stops it after the last. */
+/**
+ * Starts a cluster before the first test, resets the cluster between tests, and stops it after the last test.
+ */
 export function shareCluster(hooks: Hooks, options: ClusterOptions): () => TestCluster {
-  /** The last one is in use. The others keep serving the consumers that failed tests have left behind. */
+  /**
+   * Tests use the last cluster. The earlier clusters keep serving the consumers that failed tests have left
+   * behind.
+   */
   const clusters: TestCluster[] = []
   hooks.beforeEach(async () => {
     const current = clusters.at(-1)

@@ -9,7 +9,10 @@ export interface WireOptions {
   connection: Connection
   /** Whether the other end opened the connection. */
   isIncoming: boolean
-  /** Name of the member at the other end; null for a program outside the cluster. Known once bytes have arrived from there. */
+  /**
+   * Name of the member at the other end; null for a program outside the cluster. The name is known once the
+   * first bytes have arrived.
+   */
   peer: () => string | null
 }
 
@@ -31,7 +34,10 @@ export class Wire implements Connection {
   receivedBytes = 0
   readonly #connection: Connection
   readonly #peer: () => string | null
-  /** Injects faults into a client's requests. null between members; undefined until the first bytes show who is connected. */
+  /**
+   * Injects faults into a client's requests. The value is null if the peer is a member, and undefined until
+   * the first bytes identify the peer.
+   */
   #gate: RequestGate | null | undefined
   #isPaused = false
   #isCut = false

@@ -7,7 +7,7 @@ const host = '127.0.0.1'
 
 type ListenOptions = Parameters<Network['listen']>[2]
 
-/** The parts of a member that are needed to connect it. */
+/** The properties of a member that the cluster's network uses. */
 export interface Endpoint {
   readonly name: string
   /** Returns the gate that injects faults into a client's requests to this member. */
@@ -100,7 +100,7 @@ export class Wiring {
     for (const wire of this.#wires) wire.setCut(this.#isCut(wire.owner.name, wire.peer))
   }
 
-  /** Whether a member has sent bytes that another is ready for and has not received yet. */
+  /** Whether bytes are in flight from one member to another member that is able to receive them. */
   get hasBytesUnderWay(): boolean {
     const sent = new Map<string, number>()
     for (const { local, remote, sentBytes } of this.#wires)
@@ -168,7 +168,7 @@ class Port {
   }
 
   async open(onConnection: (connection: Connection) => void, options?: ListenOptions): Promise<void> {
-    // When the port was reserved, it was not known yet that it needs TLS.
+    // The port was reserved before the server's TLS settings were known.
     if (options?.tls !== undefined) await this.close()
     await this.#closing
     if (this.#listener === null) await this.#listen(options)

@@ -8,7 +8,7 @@ import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../src/index.ts'
 import { KafkaDialect } from '../src/kafka-dialect.ts'
 
-test('the other brokers replace a killed one, which returns with its data at its old address', async () => {
+test('other brokers take over from a killed broker, which restarts with its data at its old address', async () => {
   await using cluster = await startCluster({ brokers: 3 })
   await cluster.createTopic('orders', { replicationFactor: 3 })
   await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers })

@@ -39,7 +39,7 @@ describe('a test that leaves its consumer open does not break the next', () => {
 describe('records', () => {
   const cluster = useCluster()
 
-  test('what is produced is consumed, as text or as bytes', async () => {
+  test('produced records can be consumed as text or as bytes', async () => {
     const full = { key: 'anna', value: null, headers: { source: 'shop' }, timestampMs: Date.now() }
     await cluster().produce('orders', ['ä', full])
     const [first, second] = await cluster().consume('orders')
@@ -53,7 +53,7 @@ describe('records', () => {
     assert.deepEqual((await cluster().consume('orders', { raw: true }))[2]!.value, Buffer.of(0xff))
   })
 
-  test('consume waits for a count, also in a topic that does not exist yet', async () => {
+  test('consume waits for the given number of records, even if the topic does not exist yet', async () => {
     await assert.rejects(cluster().consume('invoices'), /topic invoices does not exist/)
     const consumed = cluster().consume('invoices', { count: 2, timeoutMs: 60_000 })
     for (const value of ['a', 'b']) await cluster().produce('invoices', [value])

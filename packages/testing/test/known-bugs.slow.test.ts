@@ -1,5 +1,5 @@
 // Twenty programs with bugs from public reports, and their corrected twins. By default a sample runs; `TWIN_RUNS=1000` runs all, and
-// each twin that often.
+// each twin 1,000 times.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { simulate } from '@vivarium/testing'
@@ -34,7 +34,7 @@ for (const [name, bug] of all.filter(([name]) => twinRuns > 0 || sample.test(nam
     simulate({ brokers, runs: twinRuns || 5 }, sim => bug.test(sim, true)))
 }
 
-// Runs in which a twin has found a bug of our own consumer.
+// Regression tests: with these seeds, a corrected program exposed a bug in Vivarium's consumer.
 for (const [title, name, seed] of [
   [
     'a commit that waits for a rebalance does not undo the commits of another member',

@@ -7,7 +7,7 @@ import { startCluster } from '../src/index.ts'
 
 const schema = '{"type":"record","name":"Order","fields":[]}'
 
-test('a cluster has a schema registry, which forgets its schemas with a reset', async () => {
+test('a cluster has a schema registry, whose schemas are deleted by a reset', async () => {
   await using cluster = await startCluster({ schemaRegistry: true })
   const registry = new RegistryClient(cluster.schemaRegistry)
   assert.equal(await registry.register('orders-value', { schema }), 1)

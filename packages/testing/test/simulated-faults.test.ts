@@ -100,7 +100,7 @@ test('a restart runs the handler of SIGTERM, and a pause stops timers', async ()
   assert.deepEqual([...seen].sort(), ['exit 0', 'paused'])
 })
 
-test('a failure that its seed does not repeat is reported as such', async () => {
+test('the report says if the seed does not reproduce the failure', async () => {
   let runs = 0
   const { message } = await failureOf(simulate({ brokers: 0 }, () => assert.notEqual(++runs, 2)))
   assert.match(message, /went differently.*state that outlives a run/s)

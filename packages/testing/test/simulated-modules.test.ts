@@ -23,7 +23,10 @@ function project(files: Record<string, string>): string {
   return join(directory, Object.keys(files)[0]!)
 }
 
-/** Runs a program until it has called the function of the module `report` so often, and returns the arguments. */
+/**
+ * Runs a program until it has called the function of the module `report` `count` times, and returns the
+ * arguments.
+ */
 async function reportsOf(main: string, count = 1, mocks = {}): Promise<unknown[]> {
   const reports: unknown[] = []
   await simulate(calm, async sim => {
@@ -102,7 +105,7 @@ test('the modules of earlier runs are garbage collected', async () => {
   assert.ok(states.filter(state => state.deref() !== undefined).length <= 3)
 })
 
-test('a module that cannot be loaded is named with its place', async () => {
+test('the error for a module that cannot be loaded names the file and the line', async () => {
   await assert.rejects(reportsOf('./main.ts'), /URL or absolute path of a module/)
   await assert.rejects(reportsOf(join(root, 'missing.ts')), /cannot find the program's module/)
   await assert.rejects(
@@ -128,7 +131,7 @@ function mailing(form: 'module' | 'function') {
   }
 }
 
-test('a cache that is empty after a restart is found', async () => {
+test('simulate finds the bug of a program whose cache is empty after a restart', async () => {
   await simulate({ brokers: 0, runs: 2, faults: [] }, mailing('module'))
   await assert.rejects(
     simulate({ brokers: 0, faults: ['kill'] }, mailing('module')),

@@ -1,4 +1,4 @@
-// The world as a simulated process sees it.
+// Tests of the timers, clocks, random numbers, errors and I/O of a simulated process.
 import assert from 'node:assert/strict'
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { execFile } from 'node:child_process'
@@ -98,7 +98,7 @@ test('timers keep their order, arguments and context, and can be cleared', async
   assert.deepEqual(order, ['tick', 'immediate', 'timeout in context', 'interval', 'interval'])
 })
 
-test('calendars follow simulated time', async () => {
+test('Temporal and Intl date formats follow simulated time', async () => {
   const years = await resultOf(() => {
     const format = new Intl.DateTimeFormat('en', { year: 'numeric' })
     const { Now } = Reflect.get(globalThis, 'Temporal')
@@ -108,7 +108,7 @@ test('calendars follow simulated time', async () => {
   assert.deepEqual(new Set(years), new Set(['2023']))
 })
 
-test('a process cannot use a client of the test, or one that has outlived its process', async () => {
+test('a process cannot use a client of the test, or a client of a process that has exited', async () => {
   await assert.rejects(
     simulate(calm, async sim => {
       const zk = await ZooKeeper.connect('zookeeper:2181')
@@ -131,7 +131,7 @@ test('a process cannot use a client of the test, or one that has outlived its pr
   )
 })
 
-test('loops that spin until a time come to an end', async () => {
+test('a busy loop that waits for the clock terminates', async () => {
   await resultOf(async () => {
     for (const end = Date.now() + 50; Date.now() < end; ) await timers.setImmediate()
     for (const end = Date.now() + 50; Date.now() < end; );
@@ -157,7 +157,7 @@ test('random numbers and ids follow the seed', async () => {
   assert.match(`${first[0]}`, /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/)
 })
 
-test('code beside a simulation keeps the real clock, and the globals are restored', async () => {
+test('code outside a simulation keeps the real clock, and the globals are restored', async () => {
   const globals = () => [
     Date,
     Date.now,
@@ -243,7 +243,7 @@ test('a process that exits has no further effect, and is restarted unless its co
   assert.equal(process.exitCode, undefined)
 })
 
-test('real I/O fails the run with its place, even if the program catches the error', async () => {
+test('real I/O fails the run and names the call site, even if the program catches the error', async () => {
   // Nothing listens here, and no call gets that far.
   const [host, port] = ['127.0.0.1', 0]
   const uses: [RegExp, () => unknown][] = [
@@ -266,7 +266,7 @@ test('real I/O fails the run with its place, even if the program catches the err
   assert.ok(await resultOf(async () => gzipSync('a') && import('./known-bugs/shop.ts')))
 })
 
-test('bad input is refused with the fix', async t => {
+test('invalid arguments are rejected with a message that says how to correct them', async t => {
   const run = (options: object, body: (sim: Simulation) => unknown = () => {}) =>
     simulate({ ...calm, ...options }, body)
   await assert.rejects(run({ run: 5 }), /unknown option 'run': use runs/)

@@ -28,9 +28,12 @@ export function currentActor(): Actor | undefined {
   return context.getStore()?.actor
 }
 
-/** The wall clock at the start of each run, as the simulator's machines have it. */
+/** The wall-clock time of the simulated machines at the start of each run. */
 export const epochMs = 1_700_000_000_000
-/** Code that reads the clock more often without waiting is in a busy loop, which would otherwise never end. */
+/**
+ * After this many reads of the clock without a wait, each read advances the time, so that a busy loop can
+ * end.
+ */
 const maxClockReads = 100_000
 
 /** Code with its own timers, connections and random numbers: one process from start to exit, or the test itself. */
@@ -56,7 +59,7 @@ export class Actor implements SimulatedProcess {
   argv: string[] | undefined
   /** Objects that must not be garbage collected while the process runs, because that would change the run. */
   readonly retained: object[] = []
-  /** Takes the listeners that the program adds to `process`. */
+  /** Holds the listeners that the program adds to `process`. */
   readonly events = new EventEmitter()
   /** Timers, connections and calls that have not finished. Each says whether it keeps the process alive. */
   readonly handles = new Set<{ isAlive(): boolean; close?(): void }>()
@@ -70,7 +73,7 @@ export class Actor implements SimulatedProcess {
   exitCode = 0
   /** Whether the program's function has returned. */
   hasReturned = false
-  /** Whether it listens to an emitter, which may be the test's. */
+  /** Whether the process listens to an event emitter. The emitter may belong to the test. */
   isListening = false
   /** Called with the exit code, unless the process was killed. */
   onExit: (code: number) => void = () => {}
@@ -113,7 +116,10 @@ export class Actor implements SimulatedProcess {
     return this.run.world.nowMs + this.#busyMs
   }
 
-  /** Fails the run if another process uses a client of this one, because that client would survive its user's faults. */
+  /**
+   * Fails the run if another process uses a client that this actor created. Faults of that process would not
+   * affect the client.
+   */
   checkUser(): void {
     const user = currentActor()
     if (user === undefined || user === this || (user.program === null && user.run === this.run)) return
@@ -126,7 +132,9 @@ export class Actor implements SimulatedProcess {
     )
   }
 
-  /** A timer of a client library. Unlike those of the program, it is no step. */
+  /**
+   * Starts a timer for a client library. Faults strike at the program's own timers, but not at these timers.
+   */
   #timer(delayMs: number, task: () => void, repeats: boolean): Timer {
     this.checkUser()
     const scope = new AsyncResource('SimulatedTimer')
@@ -159,7 +167,7 @@ export class Actor implements SimulatedProcess {
     else this.#held.push(task)
   }
 
-  /** Runs code of the program. An exception is an uncaught one. */
+  /** Runs code of the program. If the code throws, the process handles the error as an uncaught exception. */
   enter(task: () => void): void {
     if (this.isOver) return
     try {
@@ -193,13 +201,16 @@ export class Actor implements SimulatedProcess {
     this.run.history.add(this, 'work', () => `${this.name} ${text()}${outcome()}`)
   }
 
-  /** Stops the process, as SIGSTOP does. Returns a function that continues it, first with the interrupted task. */
+  /**
+   * Stops the process, as SIGSTOP does. Returns a function that resumes the process, beginning with the
+   * interrupted task.
+   */
   pause(interrupted: () => void): () => void {
     const held = new Fifo<() => void>()
     for (const task of [interrupted, ...(this.#held?.takeAll() ?? [])]) held.push(task)
     this.#held = held
     const pause = ++this.#pauses
-    // Each task gets an event of its own, so that its promises settle before the next one.
+    // Each task runs in a separate event, so that its promises settle before the next task starts.
     const resume = () => {
       if (this.isOver || pause !== this.#pauses) return
       const task = held.shift()
@@ -234,14 +245,15 @@ export class Actor implements SimulatedProcess {
       error = thrown
     }
     this.run.history.add(this, 'life', () => `${this.name} crashed: ${firstLine(error)}`)
-    // Later runs have rebalances at awkward moments even before a fault, and a program may rely on its restart then.
+    // A crash fails only the first run. Later runs have badly timed rebalances even without a fault, and a
+    // program may handle them by restarting.
     if (this.run.plan.number === 0) this.run.fail(error)
     this.#end(1)
   }
 
   /** Exits if nothing keeps the process alive. */
   exitIfIdle(): void {
-    // The program may be waiting for a promise or an event of the test, which is no handle.
+    // The program may be waiting for a promise or an event of the test, which `handles` does not track.
     if (!this.#isSignalled && this.exitCode === 0 && (!this.hasReturned || this.isListening)) return
     for (const handle of this.handles) if (handle.isAlive()) return
     this.exit(this.exitCode)

@@ -34,7 +34,7 @@ export function networkOf(actor: Actor, network: Network, protocol: Protocol): N
   }
 }
 
-/** Makes a step of each request and each response. */
+/** Turns each request and each response into a step at which a fault can strike. */
 function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (task: () => void) => void) {
   const operations =
     protocol === 'kafka' ? new KafkaOperations(actor, inner.remote.host) : new ZooKeeperOperations(actor)
@@ -48,7 +48,10 @@ function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (tas
     failure = Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' })
     inner.destroy()
   }
-  /** Frames that have not been sent; null ends the connection. A fault that holds up the first one holds up all. */
+  /**
+   * Frames that have not been sent; null ends the connection. A fault that delays the first frame also delays
+   * the frames behind it.
+   */
   const unsent = new Fifo<Buffer | null>()
   // A step needs an event of its own: a fault in the middle of the program's code could not stop that code.
   const enqueue = (frame: Buffer | null) => {

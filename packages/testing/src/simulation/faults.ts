@@ -14,7 +14,7 @@ interface Strike {
   readonly actor: Actor
   readonly step: Step
   readonly chance: Chance
-  /** The moment in words: "after it …, and before it …". */
+  /** Describes the moment of the fault for the timeline: "after it …, and before it …". */
   readonly moment: () => string
   /** Adds the fault to the timeline. */
   readonly tell: (text: () => string) => void
@@ -23,7 +23,7 @@ interface Strike {
 /** Each fault continues or ends its step, and resolves when it is over. */
 const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = {
   async kill({ run, actor, step, chance, moment, tell }) {
-    // An operation can be stuck on its way while the program goes on, if that does not wait for it.
+    // A program that does not await an operation keeps running while the operation is delayed.
     if (step.phase === 'before' && step.name !== 'timer' && chance.happens(0.6))
       await run.sleep(chance.between(10, chance.pick([2_500, 8_000])))
     if (actor.isOver) return
@@ -73,7 +73,7 @@ const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = 
     const downMs = chance.between(1_000, 10_000)
     tell(() => `${server.name} failed for ${seconds(downMs)} ${moment().replace('it', actor.name)}`)
     servers.isDegraded = true
-    // Its last writes reach no replica, so those with acks=1 can be lost.
+    // The server's last writes reach no replica, so records that were written with acks=1 can be lost.
     const healed = run.faults.isolate(server.machine.host, chance.between(1, 500))
     step.proceed()
     await healed
@@ -106,7 +106,10 @@ const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = 
   },
 }
 
-/** Most outages last beyond the sessions of the process, so that others take over its work. */
+/**
+ * Most outages last longer than the session timeout of the process, so that other processes take over its
+ * work.
+ */
 function outageMs({ sessionMs }: Actor, chance: Chance): number {
   return chance.happens(0.2) ? chance.between(200, 5_000) : sessionMs + chance.between(3_000, 15_000)
 }
@@ -115,11 +118,11 @@ function seconds(ms: number): string {
   return `${(ms / 1_000).toFixed(1)} s`
 }
 
-/** Counts the steps of a run, and strikes those that its plan names. */
+/** Counts the steps of a run, and injects faults at the steps that the run's plan names. */
 export class Faults {
   readonly sites = new Map<string, Site>()
   readonly struck: PlannedFault[] = []
-  /** Number of reasons for which no fault may begin. */
+  /** The number of pending operations of the test during which no fault may begin. */
   holds = 0
   readonly #run: Run
   readonly #pending: Set<PlannedFault>
@@ -132,7 +135,9 @@ export class Faults {
     this.#pending = new Set(run.plan.faults)
   }
 
-  /** The time from which all faults are over and programs have recovered; Infinity while one lasts. */
+  /**
+   * The time from which all faults are over and programs have recovered; Infinity while a fault is active.
+   */
   get calmAtMs(): number {
     return this.#active > 0 ? Infinity : this.#calmAtMs
   }
@@ -177,10 +182,11 @@ export class Faults {
       if (lastWork === null) return step.isWork ? `before it ${step.text()}` : 'while it was starting'
       return `after it ${lastWork()}${step.isWork ? `, and before it ${step.text()}` : ''}`
     }
-    // A fault has its own random numbers, so that it stays the same when others are removed.
+    // A fault has its own random numbers, so that it stays the same when other faults are removed from the
+    // plan.
     const chance = new Chance(crc32(`${run.plan.number} ${fault.name} ${fault.site} ${fault.nth}`))
     const tell = (text: () => string) => {
-      // Texts name the outcome of a request, which must not be a later one.
+      // The text is computed now, because it must not include a response that arrives after the fault.
       const now = text()
       run.history.add(actor, 'fault', () => now)
     }

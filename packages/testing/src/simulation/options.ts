@@ -16,7 +16,7 @@ export const faultNames = [
 
 export type FaultName = (typeof faultNames)[number]
 
-/** The faults of a wrapped object, as opposed to those of its caller. */
+/** The faults that affect a call of a wrapped object instead of the calling process. */
 export const callFaults = ['dropResponse', 'error', 'delay'] as const
 
 export type CallFault = (typeof callFaults)[number]
@@ -34,7 +34,10 @@ export interface SimulationOptions {
   runs?: number
   /** The kinds of faults that may strike. Default: all. */
   faults?: readonly FaultName[]
-  /** Replays the one run that a failure has named, with the programs' output. Default: the variable VIVARIUM_SEED. */
+  /**
+   * The seed from a failure report. Replays only that run, and prints the programs' output. Default: the
+   * variable VIVARIUM_SEED.
+   */
   seed?: string | undefined
   /**
    * Whether the timeline of a failure shows the events that concern the failure, or all events. Default: the

@@ -34,7 +34,8 @@ export function siteOf(program: string, { name, phase }: Step): string {
 }
 
 /**
- * The speeds at which runs take turns. Some bugs need a backlog of records, others a steady flow or work that outlasts a rebalance.
+ * Successive runs cycle through these paces. Some bugs need a backlog of records, and other bugs need a
+ * steady flow, or work that outlasts a rebalance.
  * `callMs`: longest latency of a wrapped call. `produceMs`: time over which `produce` spreads its records.
  */
 const paces = [
@@ -92,7 +93,7 @@ export class Planner {
     const sites = [...(this.#sites[number % paces.length] ?? this.#sites[0] ?? [])]
     const possible = faultNames.filter(name => sites.some(([, { faults }]) => faults.includes(name)))
     if (possible.length === 0) return { number, faults: [] }
-    // Faults often strike close together, so that one hits the recovery from another.
+    // Faults often strike close together, so that a fault interrupts the recovery from the previous fault.
     const shared = chance.below(1_000)
     const faults = Array.from({ length: chance.pick(faultCounts) }, () => {
       const name = weighted(chance, possible, one => weights[one])
@@ -113,7 +114,10 @@ function weighted<T>(chance: Chance, items: readonly T[], weightOf: (item: T) =>
   })!
 }
 
-/** Lists the plans with fewer faults than a failed one, the smallest first. Faults may need other timing to fail alone. */
+/**
+ * Lists the plans that have fewer faults than a failed plan, the smallest first. The remaining faults may
+ * cause the failure only with a different timing.
+ */
 export function* simplerPlans({ number, faults }: Plan): Generator<Plan> {
   const subsets = Array.from({ length: 2 ** faults.length - 1 }, (_, bits) =>
     faults.filter((_, index) => bits & (1 << index)),

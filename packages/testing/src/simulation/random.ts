@@ -18,7 +18,7 @@ export function seededCrypto(actor: Actor) {
     bytes[8] = (bytes[8]! & 0x3f) | 0x80
     return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
   }
-  /** Adds the form with a callback to a synchronous function. */
+  /** Extends a synchronous function so that it also accepts a callback. */
   const orCallback =
     (compute: (...args: never[]) => unknown) =>
     (...args: unknown[]) => {

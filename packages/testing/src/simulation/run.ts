@@ -12,7 +12,7 @@ import { Supervisor } from './supervisor.ts'
 import { History } from './timeline/history.ts'
 import { Losses } from './timeline/losses.ts'
 
-/** The simulated time for which a test may wait for anything but the simulation. */
+/** The longest simulated time for which a test may wait outside the methods of `sim`. */
 const idleLimitMs = 15 * 60_000
 const startLimitMs = 60_000
 
@@ -41,7 +41,9 @@ export class Run {
   isReadingFiles = false
   /** Whether a program was given as a function, so that its processes share their modules. */
   sharesModules = false
-  /** Number of the test's calls of the simulation that have not returned. They have their own timeouts. */
+  /**
+   * Number of the test's calls of the simulation that have not returned. These calls have their own timeouts.
+   */
   waits = 0
   readonly #disks = new Map<string, InstanceDisk>()
   #isOver = false
@@ -111,7 +113,8 @@ export class Run {
     }
     this.history.startMs = this.world.nowMs
     const actor = new Actor(this, 'the test', null)
-    // The end is an event of its own, so that rejections which Node is about to report still count.
+    // The run ends in a separate event, so that unhandled rejections which Node is about to report still fail
+    // the run.
     const end = () => this.world.timeline.after(0, () => this.#stop())
     actor.call(async () => test(actor)).then(end, error => this.fail(error))
     for (let idleMs = 0; idleMs < idleLimitMs; idleMs = this.waits > 0 ? 0 : idleMs + 1_000)

@@ -93,7 +93,10 @@ export class Server {
 /** The cluster of one run. */
 export class Servers {
   readonly all: Server[] = []
-  /** Whether a fault has taken a server. A well-configured cluster survives the loss of one at a time. */
+  /**
+   * Whether a server is down because of a fault. A well-configured cluster survives the loss of one server at
+   * a time.
+   */
   isDegraded = false
   readonly #world: World
 
@@ -141,7 +144,7 @@ export class Servers {
     return { host: this.#world.chance.pick(hosts), port: ports[protocol] }
   }
 
-  /** Returns the id itself if the topic has been deleted. */
+  /** Returns the name of a topic, or its id if the topic has been deleted. */
   topicName(topicId: string): string {
     const names = this.all.map(
       ({ running }) => running instanceof KafkaBroker && running.metadata.topicName(topicId),

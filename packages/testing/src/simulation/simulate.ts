@@ -27,7 +27,7 @@ export function simulate(options: SimulationOptions, test: Test): Promise<void>
 export async function simulate(...args: [Test] | [SimulationOptions, Test]): Promise<void> {
   const [given, test] = args.length === 1 ? [{}, args[0]] : args
   if (typeof test !== 'function')
-    throw new TypeError('simulate takes options if any, and the function of the test')
+    throw new TypeError('simulate needs a test function: call simulate(test) or simulate(options, test)')
   const options = checkOptions(given)
   const execute = async (plan: Plan) => {
     const run = new Run(options, plan)

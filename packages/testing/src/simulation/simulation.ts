@@ -42,7 +42,7 @@ export interface Simulation {
   process(name: string, options: { instances?: number }, program: Program): void
   /**
    * Turns an object or function of the test into a remote service. Calls from processes take time, appear in the timeline, and can be
-   * slow, fail, or lose their response; `faults` names those that are possible. All calls return promises.
+   * slow, fail, or lose their response; `faults` selects among these faults. All calls return promises.
    */
   wrap<T extends object>(name: string, target: T, options?: { faults?: readonly CallFault[] }): Wrapped<T>
   /**
@@ -69,7 +69,7 @@ export interface Simulation {
 }
 
 const maxChunks = 10
-/** Time in which the effects of a commit arrive everywhere, such as the markers of a transaction. */
+/** The time that the effects of a commit, such as transaction markers, need to reach all brokers. */
 const settleMs = 500
 /** Counting a group's lag exactly is expensive, and rarely needed. */
 const exactAfterMs = 60_000
@@ -137,7 +137,7 @@ export function simulationOf(test: Actor): Simulation {
       programs.add(name)
       run.http.hosts.add(name.toLowerCase())
       if (typeof program === 'function') run.sharesModules = true
-      // The earliest note has the original functions, so it is restored last.
+      // The first snapshot holds the original functions, so that snapshot is restored last.
       else run.cleanups.unshift(noteSharedFunctions())
       for (let instance = 1; instance <= instances; instance++)
         void run.supervisor.add(name, `${name}#${instance}`, actor =>
@@ -193,7 +193,7 @@ export function simulationOf(test: Actor): Simulation {
       const exactFromMs = run.world.nowMs + exactAfterMs
       const isCaughtUp = async () => {
         problem = await kafka().whyBehind(group, run.world.nowMs > exactFromMs)
-        // Brokers do not tell the topics of a group while it rebalances, so its lag may be incomplete.
+        // Brokers do not report the topics of a group while it rebalances, so its lag may be incomplete.
         if (
           problem === '' &&
           /Rebalance$/.test((await new Admin(kafka().cluster).describeConsumerGroups([group]))[0].state)

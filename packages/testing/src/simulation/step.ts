@@ -12,9 +12,12 @@ export interface Operation extends Pick<Step, 'name' | 'isWork' | 'text'> {
 export interface Step {
   /** The request, method or timer, such as `OffsetCommit`. Plans count the steps of each name. */
   readonly name: string
-  /** `before`: the operation has had no effect yet. `after`: it has, but the process does not know. */
+  /**
+   * `before`: the operation has had no effect yet. `after`: the operation has taken effect, but the process
+   * has not received the response.
+   */
   readonly phase: 'before' | 'after'
-  /** Whether it changes or reads the program's data, unlike a heartbeat. */
+  /** Whether the operation changes or reads the program's data, unlike a heartbeat. */
   readonly isWork: boolean
   /** Describes the operation in the past tense: `committed offset 17 of orders-0`. */
   readonly text: () => string
@@ -24,6 +27,9 @@ export interface Step {
   readonly server?: string
   /** Continues the operation. */
   proceed(): void
-  /** Makes the operation fail. Only steps that can have `error` or `dropResponse` have it. */
+  /**
+   * Makes the operation fail. This function exists only if the step allows the fault `error` or
+   * `dropResponse`.
+   */
   fail?(): void
 }

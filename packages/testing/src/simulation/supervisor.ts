@@ -5,12 +5,15 @@ import type { Run } from './run.ts'
 const graceMs = 30_000
 const restartDelayMs = 1_000
 
-/** One instance of a program, which one process after another runs. */
+/** One instance of a program. Each restart of the instance creates a new process. */
 interface Instance {
   readonly program: string
   readonly name: string
   readonly main: (actor: Actor) => unknown
-  /** The process that is restarted if it fails. An older one may still run. */
+  /**
+   * The process that is restarted if it fails. During a rolling update, the previous process may still be
+   * running.
+   */
   current: Actor | null
 }
 
@@ -49,7 +52,10 @@ export class Supervisor {
     })
   }
 
-  /** Ends the supervision of a process. Returns its instance, unless that has been given to another process. */
+  /**
+   * Ends the supervision of a process. Returns its instance, or null if another process has taken over the
+   * instance.
+   */
   #release(actor: Actor): Instance | null {
     const instance = this.#instances.get(actor)!
     if (instance.current !== actor) return null

@@ -4,7 +4,10 @@ import { checkInteger } from './options.ts'
 
 const defaultTimeoutMs = 5 * 60_000
 
-/** The ways in which the test waits. It must not judge a program while a fault lasts, or before the program has recovered. */
+/**
+ * The ways in which the test waits. The test must not judge a program while a fault lasts, or before the
+ * program has recovered.
+ */
 export class Waits {
   readonly #test: Actor
 
@@ -31,7 +34,9 @@ export class Waits {
     while (!this.#isCalm) await this.#sleep(500)
   }
 
-  /** Runs a task after the current faults have ended, and lets no new one begin until it has finished. */
+  /**
+   * Runs a task after the current faults have ended, and holds back new faults until the task has finished.
+   */
   async withoutFaults<T>(task: () => T | Promise<T>): Promise<T> {
     const { faults } = this.#test.run
     faults.holds++

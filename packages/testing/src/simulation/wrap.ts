@@ -6,7 +6,7 @@ import { paceOf } from './plan.ts'
 
 type Method = (...args: unknown[]) => unknown
 
-/** An object whose methods return promises, or a function that does. */
+/** The type of a wrapped object or function, in which every call returns a promise. */
 export type Wrapped<T> = T extends (...args: never[]) => unknown
   ? Asynchronous<T>
   : { [K in keyof T]: Asynchronous<T[K]> }

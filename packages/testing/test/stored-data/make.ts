@@ -1,4 +1,5 @@
-// node --conditions=source packages/testing/test/stored-data/make.ts FILE Packs the data folder of a cluster of this release,
+// node --conditions=source packages/testing/test/stored-data/make.ts FILE: packs the data folder of a cluster
+// of this release,
 // for stored-data.test.ts. Run it once for each release.
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -84,7 +84,8 @@ export function interceptRandom(patches: Patches): void {
 }
 
 /**
- * CommonJS modules keep these functions in constants, so they are replaced as early as possible, and stay so. Jest loads this module
+ * CommonJS modules keep these functions in constants, so they are replaced as early as possible, and never
+ * restored. Jest loads this module
  * once for each test file.
  */
 export function interceptCrypto(): void {

@@ -123,7 +123,7 @@ export function intercept(): () => void {
   }
 }
 
-/** Fake timers create no resource of Node's. */
+/** Detects fake timers by the fact that they create no asynchronous resource in Node. */
 function hasRealTimers(): boolean {
   const types: string[] = []
   const probe = createHook({ init: (_, type) => void types.push(type) }).enable()

@@ -71,7 +71,8 @@ function interceptListeners(patches: Patches): void {
     const handler: Handler = (actor, [event, listener], original, self) => {
       if (isProcess(self)) return add.call(actor.events, event, listener) && self
       if (typeof listener !== 'function' || actor.program === null) return original(event, listener)
-      // Node finds the wrapper of `once` by its identity, so that one is only removed at the exit.
+      // Node removes a `once` listener by its identity, so such a listener must not be wrapped. It is still
+      // removed when the process exits.
       const bound = listener.listener === undefined ? bind(actor, listener) : listener
       actor.cleanups.push(() => removeListener.call(self, event, bound))
       actor.isListening = true
@@ -98,7 +99,10 @@ function bind(actor: Actor, listener: Listener): Listener {
   return Object.assign(bound, { listener })
 }
 
-/** Hundreds of runs would flood the terminal, so only a replay has output. The runner's code for output must run in real time. */
+/**
+ * Hundreds of runs would flood the terminal, so only a replay has output. The test runner's output handlers
+ * must run outside the simulation.
+ */
 export function interceptOutput(patches: Patches): void {
   const print = (actor: Actor, text: () => string, write: (prefix: string) => unknown) => {
     const { options, world, history, plan, lastOutput } = actor.run

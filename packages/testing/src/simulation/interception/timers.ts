@@ -28,7 +28,10 @@ const immediateMs = 0.25
 
 const cancellations = new WeakMap<object, () => void>()
 
-/** Calls the program after a delay, as a step. Returns a function that cancels it. */
+/**
+ * Calls the program after a delay, in a step at which a fault can strike. Returns a function that cancels the
+ * call.
+ */
 function wake(actor: Actor, delayMs: number, scope: AsyncResource, isDue: () => boolean, task: () => void) {
   const proceed = () => isDue() && scope.runInAsyncScope(() => actor.enter(task))
   const text = () => 'continued after a timer'
@@ -51,7 +54,7 @@ export function adoptTimeout(actor: Actor, timer: NodeTimeout): void {
     if (timer._repeat === null) {
       actor.handles.delete(handle)
       clearTimeout(timer)
-      // `refresh` can start it again.
+      // The callback is restored, because `refresh` can restart a timer that has fired.
       Object.assign(timer, { _onTimeout, _timerArgs })
     } else arm()
     _onTimeout.apply(timer, _timerArgs ?? [])

@@ -29,7 +29,7 @@ export function isShared(specifier: string): boolean {
 export function loadShared(specifier: string, from: string): unknown {
   return getOrInsert(loaded, `${from}\0${specifier}`, () =>
     context.run(undefined, () => {
-      // The real kafkajs needs real sockets, so a program gets the adapter instead, if that is installed.
+      // A program that imports kafkajs gets Vivarium's adapter, if the adapter is installed.
       const adapter = specifier === 'kafkajs' ? adapterNames.find(isInstalled) : undefined
       return adapter === undefined ? createRequire(from)(specifier) : createRequire(ownLocation)(adapter)
     }),

@@ -36,7 +36,7 @@ const offsets = ({ topics }: OffsetCommitRequest, nameOf: NameOf) =>
     )
     .join(', ')
 
-/** The requests that are a program's work. */
+/** Describes the requests that do a program's work, as opposed to housekeeping such as heartbeats. */
 const kafkaTexts: Readonly<Record<string, (request: never, nameOf: NameOf) => string>> = {
   Produce: ({ topicData }: ProduceRequest, nameOf) => {
     const parts = topicData.flatMap(({ name, topicId, partitionData }) =>

@@ -11,7 +11,10 @@ export interface AcknowledgedBatch {
   readonly text: () => string
 }
 
-/** Adds the losses to the timeline of which no response tells a program: expired sessions and truncated records. */
+/**
+ * Adds expired sessions and truncated records to the timeline. No response tells a program about these
+ * losses.
+ */
 export class Losses {
   readonly #sessionOwners = new Map<bigint, Actor>()
   readonly #unreplicated: { actor: Actor; batch: AcknowledgedBatch }[] = []

@@ -31,7 +31,7 @@ interface Wording {
   readonly result?: (body: ByteReader, request: ByteReader) => string
 }
 
-/** The requests that are a program's work. */
+/** Describes the requests that do a program's work, as opposed to housekeeping such as heartbeats. */
 const wordings: readonly Wording[] = [
   {
     names: /^create/,
