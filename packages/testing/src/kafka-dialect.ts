@@ -58,7 +58,7 @@ function refuseStruct(fields: Fields, asked: Struct, code: number): Struct {
       if (value !== undefined && typeof value !== 'object') response[name] = value
     } else if ('errorCode' in parts || Object.values(parts).some(hasErrorCodes)) {
       response[name] = listFor(parts, asked).map(one => refuseStruct(parts, one, code))
-      isRefusedInParts ||= (response[name] as unknown[]).length > 0
+      if ((response[name] as unknown[]).length > 0) isRefusedInParts = true
     }
   }
   if ('errorCode' in fields) response.errorCode = isRefusedInParts ? 0 : code

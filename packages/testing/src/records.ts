@@ -116,7 +116,11 @@ function storedRecord(
   }
   const content = (part: unknown) => (isDecoded ? part : decode(part as Buffer | null))
   return {
-    ...{ partition, offset, timestampMs, key: content(key), value: content(value) },
+    partition,
+    offset,
+    timestampMs,
+    key: content(key),
+    value: content(value),
     headers: Object.fromEntries(headers.map(([name, bytes]) => [name, decode(bytes)])),
   }
 }
