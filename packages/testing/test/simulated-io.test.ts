@@ -1,15 +1,18 @@
 // HTTP, timeouts and the thread pool in a simulation, and the timelines of failures.
 import assert from 'node:assert/strict'
 import { pbkdf2 } from 'node:crypto'
-import { createServer } from 'node:http'
+import { once } from 'node:events'
+import { createServer, get } from 'node:http'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { brotliCompress, gunzip, gzip } from 'node:zlib'
+import { brotliCompress, gunzip, gzip, gzipSync } from 'node:zlib'
 import { type Simulation, simulate } from '@vivarium/testing'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { Kafka } from 'kafkajs'
+import { consumerBugs } from './known-bugs/consumers.ts'
+import { producerBugs } from './known-bugs/producers.ts'
 
 const calm = { brokers: 0, runs: 1 }
 /** Nothing listens here, and no request gets that far. */
@@ -77,6 +80,71 @@ test('the test reaches the server of a process by the name of the process, until
       ['hello', 'ECONNRESET', 'ECONNREFUSED'],
     )
   }))
+
+test('fetch decompresses a response', () =>
+  simulate(calm, async sim => {
+    sim.http(
+      origin,
+      () => new Response(gzipSync('hello'), { status: 201, headers: { 'content-encoding': 'gzip' } }),
+    )
+    const response = await fetch(origin)
+    assert.deepEqual([response.status, await response.text()], [201, 'hello'])
+  }))
+
+const upgradeHeaders = { connection: 'upgrade', upgrade: 'echo' }
+
+test('an upgraded connection carries bytes in both directions until the server exits', () =>
+  simulate(calm, async sim => {
+    sim.process('localhost', () => {
+      setTimeout(() => process.exit(0), 1_000)
+      createServer()
+        .on('upgrade', (_, socket) => {
+          socket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n')
+          socket.pipe(socket)
+        })
+        .listen(5, '127.0.0.1')
+    })
+    await sim.elapse(100)
+    const [, socket] = await once(get('http://localhost:5', { headers: upgradeHeaders }), 'upgrade')
+    socket.write('hello')
+    assert.equal(`${await socket.toArray()}`, 'hello')
+  }))
+
+test('a request to upgrade the connection to a handler of sim.http is refused with advice', () =>
+  assert.rejects(
+    simulate(calm, sim => {
+      sim.http(origin, () => new Response())
+      return once(get(origin, { headers: upgradeHeaders }), 'response')
+    }),
+    /cannot be simulated.*echo connection.*its own sim.process/,
+  ))
+
+test('the timeline explains why an endless event stream does not arrive', () =>
+  assert.rejects(
+    simulate(calm, () => {
+      createServer((_, response) =>
+        response.setHeader('content-type', 'text/event-stream').write('data: 1'),
+      ).listen(5, '127.0.0.1')
+      return fetch('http://localhost:5/events', { signal: AbortSignal.timeout(1_000) })
+    }),
+    /began an event stream at \/events/,
+  ))
+
+test('the timeline names the acknowledged records that a failover has lost', () =>
+  assert.rejects(
+    simulate({ faults: ['failover'] }, sim =>
+      producerBugs['only the leader acknowledges a record']!.test(sim, false),
+    ),
+    /the failover lost \d+ records? of .*acknowledged with acks=1/,
+  ))
+
+test('the timeline says that the group session of a paused consumer has expired', () =>
+  assert.rejects(
+    simulate({ brokers: 1, faults: ['pause'] }, sim =>
+      consumerBugs['a handler is not idempotent']!.test(sim, false),
+    ),
+    /group session had expired/,
+  ))
 
 test('kafkajs and node-zookeeper-client reach the simulated cluster', () => {
   const { createClient } = createRequire(import.meta.url)('node-zookeeper-client')

@@ -1,15 +1,37 @@
 // Converts between node:http, which reads and writes sockets, and the Request and Response objects of `fetch`.
 import http, { type IncomingMessage } from 'node:http'
 import type { Server } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { brotliDecompressSync, unzipSync, zstdDecompressSync } from 'node:zlib'
+import type { Actor } from '../actor.ts'
 import { MemorySocket } from './memory-socket.ts'
 
 /** Headers that describe one connection or the real time, and are not forwarded. */
 const localHeaders = /^(connection|keep-alive|transfer-encoding|content-length|expect|host|date)$/i
 
-/** Returns a socket for an HTTP client. `send` gets each request that the client writes to the socket. */
+const decompressors = new Map<string | null, (body: ArrayBuffer) => Buffer<ArrayBuffer>>([
+  ['gzip', unzipSync],
+  ['deflate', unzipSync],
+  ['br', brotliDecompressSync],
+  ['zstd', zstdDecompressSync],
+])
+
+/** Decompresses the body of a response, as `fetch` does. Clients of node:http decompress bodies themselves. */
+export async function decompressed(response: Response): Promise<Response> {
+  const decompress = decompressors.get(response.headers.get('content-encoding'))
+  if (decompress === undefined || response.body === null) return response
+  const plain = new Response(decompress(await response.arrayBuffer()), response)
+  return Object.defineProperty(plain, 'url', { value: response.url })
+}
+
+/**
+ * Returns a socket for an HTTP client. `send` gets each request that the client writes to the socket, except for a
+ * request to change the protocol, which goes to `upgrade` together with the other end of the socket.
+ */
 export function socketTo(
   origin: string,
   send: (url: string, init: RequestInit) => Promise<Response>,
+  upgrade: (request: IncomingMessage, socket: Duplex) => void,
 ): MemorySocket {
   const [clientSide, serverSide] = MemorySocket.pair()
   const server = http.createServer(async (incoming, outgoing) => {
@@ -32,12 +54,13 @@ export function socketTo(
       clientSide.destroy(Object(error).cause ?? error)
     }
   })
+  server.on('upgrade', upgrade)
   server.emit('connection', serverSide)
   return clientSide
 }
 
 /** Sends a request to a server of node:http, as if a client had connected to the server. */
-export async function askServer(server: Server, request: Request): Promise<Response> {
+export async function askServer(actor: Actor, server: Server, request: Request): Promise<Response> {
   const body = Buffer.from(await request.arrayBuffer())
   const { host, pathname, search } = new URL(request.url)
   const [clientSide, serverSide] = MemorySocket.pair()
@@ -52,6 +75,13 @@ export async function askServer(server: Server, request: Request): Promise<Respo
     }
     new http.ClientRequest(options, resolve).on('error', reject).end(body)
   })
+  if (incoming.headers['content-type']?.startsWith('text/event-stream'))
+    actor.run.history.add(
+      actor,
+      'notice',
+      () =>
+        `${actor.name} began an event stream at ${pathname}, but the simulation delivers a response only when it has ended`,
+    )
   return new Response(await bodyOf(incoming), {
     status: incoming.statusCode!,
     statusText: incoming.statusMessage!,

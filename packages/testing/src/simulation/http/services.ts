@@ -8,6 +8,8 @@ export type HttpHandler = (request: Request) => Response | Promise<Response>
 export interface HttpService {
   readonly handler: HttpHandler
   readonly faults: readonly CallFault[]
+  /** Returns the servers that are listening at the moment. A handler of `sim.http` has no servers. */
+  readonly listeners?: () => Listener[]
 }
 
 export interface Listener {
@@ -44,7 +46,7 @@ export class HttpServices {
       if (listeners.length === 0) throw connectionError('ECONNREFUSED', url.host)
       return deliver(caller.chance.pick(listeners), request)
     }
-    return { handler, faults: callFaults }
+    return { handler, faults: callFaults, listeners: candidates }
   }
 }
 
@@ -54,7 +56,7 @@ function deliver({ actor, server }: Listener, request: Request): Promise<Respons
     const handle = { isAlive: () => true, close: () => reject(connectionError('ECONNRESET', actor.name)) }
     const serve = () => {
       actor.did(() => `received ${request.method} ${new URL(request.url).pathname}`)
-      void askServer(server, request)
+      void askServer(actor, server, request)
         .then(resolve, reject)
         .finally(() => actor.handles.delete(handle))
     }

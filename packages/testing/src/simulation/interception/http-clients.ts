@@ -1,14 +1,16 @@
-import http, { type ClientRequest } from 'node:http'
+import http, { type ClientRequest, type IncomingMessage } from 'node:http'
 import net from 'node:net'
+import type { Duplex } from 'node:stream'
 import tls from 'node:tls'
 import { type Actor, isAssertion, realGlobal } from '../actor.ts'
 import { brief } from '../brief.ts'
-import { socketTo } from '../http/bridges.ts'
+import { decompressed, socketTo } from '../http/bridges.ts'
 import type { HttpService } from '../http/services.ts'
+import { openTunnel } from '../http/tunnel.ts'
 import { callFaults } from '../options.ts'
 import { callRemote } from '../wrap.ts'
 import type { Patches } from './patches.ts'
-import { areSocketsFaked, refuse } from './real-io.ts'
+import { areSocketsFaked, refuse, useFake } from './real-io.ts'
 
 type Fetch = typeof fetch
 
@@ -30,15 +32,30 @@ export function interceptHttpClients(patches: Patches): void {
   }
   const connect = (actor: Actor, url: URL, client: string) => {
     const service = serviceFor(actor, url, client)
+    const upgrade = (request: IncomingMessage, socket: Duplex) => {
+      const listeners = typeof service === 'function' ? undefined : service.listeners?.()
+      if (listeners === undefined)
+        refuse(
+          actor,
+          `a ${request.headers.upgrade} connection to ${url.origin}`,
+          `${useFake}. The server can also run in its own sim.process`,
+        )
+      else if (listeners.length === 0) socket.destroy()
+      else openTunnel({ actor, socket }, request, actor.chance.pick(listeners))
+    }
     // Clients of node:http follow redirects themselves.
-    return socketTo(url.origin, (target, init) =>
-      send(actor, service, [target, { ...init, redirect: 'manual' }]),
+    return socketTo(
+      url.origin,
+      (target, init) => send(actor, service, [target, { ...init, redirect: 'manual' }]),
+      upgrade,
     )
   }
 
-  patches.replace(globalThis, 'fetch', async (actor, args) =>
-    send(actor, serviceFor(actor, urlOf(args[0]), 'fetch'), args as Parameters<Fetch>),
-  )
+  patches.replace(globalThis, 'fetch', async (actor, args) => {
+    const service = serviceFor(actor, urlOf(args[0]), 'fetch')
+    const response = await send(actor, service, args as Parameters<Fetch>)
+    return service === stub ? response : decompressed(response)
+  })
 
   patches.replace(http.Agent.prototype, 'addRequest', (actor, [request, { host, port, path }]) => {
     const { protocol, path: target = path } = request as ClientRequest
