@@ -18,6 +18,9 @@ function brokerDefaults(brokers: number): Settings {
   return {
     'zookeeper.session.timeout.ms': 12_000,
     'zookeeper.connection.timeout.ms': 120_000,
+    // Heartbeats between brokers would be about half of all events. They only detect a frozen broker, and no fault
+    // freezes a broker. The other brokers still notice a crash at once, because its connections close.
+    'vivarium.fast.failover.timeout.ms': 0,
     'default.replication.factor': replicas,
     'min.insync.replicas': minIsr,
     'group.initial.rebalance.delay.ms': 0,
