@@ -12,6 +12,22 @@ interface Properties {
   privateProperties?: { name: string; value?: Runtime.RemoteObject }[]
 }
 
+interface Scope {
+  readonly description: string
+  readonly object: Record<string, unknown>
+}
+
+/** Returns the variables of each scope, ending with the top level of the module. */
+function variablesOf(chain: readonly Scope[]): Record<string, unknown>[] {
+  const scopes = chain.filter(({ description }) => !/^(Global|Script)/.test(description))
+  const variables = scopes.map(({ object }) => object)
+  // Vitest runs a module as a block inside a function, so the top level of the module consists of two scopes.
+  const [block, wrapper] = scopes.slice(-2)
+  if (wrapper?.description.startsWith('Closure') && block!.description.startsWith('Block'))
+    variables.splice(-2, 2, { ...wrapper.object, ...block!.object })
+  return variables
+}
+
 /** Reads what JavaScript hides, through V8's inspector: the variables of closures, and private fields. */
 export class Reflection {
   readonly #session: Session
@@ -32,9 +48,7 @@ export class Reflection {
     const internal = (key: string) => internalProperties.find(({ name }) => name === key)?.value
     const scopes = () => {
       const list = this.#toLocal(internal('[[Scopes]]')) ?? []
-      return Array.from(list as { description: string; object: Record<string, unknown> }[])
-        .filter(({ description }) => !/^(Global|Script)/.test(description))
-        .map(({ object }) => object)
+      return variablesOf(Array.from(list as Scope[]))
     }
     return { url: this.#urlOf(internal('[[FunctionLocation]]')?.value.scriptId), scopes }
   }
