@@ -53,7 +53,7 @@ export class LeaderEpochs {
     if (first === undefined) return
     const later = this.#entries.filter(({ startOffset }) => startOffset >= endOffset)
     this.#entries = this.#entries.filter(
-      one => one.startOffset < first.startOffset && one.epoch <= first.epoch,
+      entry => entry.startOffset < first.startOffset && entry.epoch <= first.epoch,
     )
     for (const { epoch, startOffset } of [...observed, ...later]) this.assign(epoch, startOffset)
   }

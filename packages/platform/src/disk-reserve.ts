@@ -175,7 +175,8 @@ export class DiskReserve {
     this.freeBytes = totalBytes > 0 ? usableBytes : Number.POSITIVE_INFINITY
     this.#reserveBytes = effectiveReserveBytes(this.#maxReserveBytes, totalBytes)
     this.#ballastBytes = Math.min(maxBallastBytes, Math.floor(this.#reserveBytes / 2))
-    this.#hasBallast ||= (await disk.stat(this.#ballast))?.sizeBytes === this.#ballastBytes
+    if (!this.#hasBallast)
+      this.#hasBallast = (await disk.stat(this.#ballast))?.sizeBytes === this.#ballastBytes
     const neededBytes = this.#reserveBytes + (this.isFull || !this.#hasBallast ? this.#ballastBytes : 0)
     const hasRoom = this.freeBytes >= neededBytes && this.#waiting === 0
     if (!hasRoom) this.#becomeFull()

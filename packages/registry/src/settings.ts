@@ -247,7 +247,7 @@ async function brokerAccess(
   if (!protocol.startsWith('SASL')) return tls === undefined ? {} : { tls }
   const named = textOf('sasl.mechanism') ?? 'GSSAPI'
   const mechanism =
-    mechanisms.find(one => one === named) ??
+    mechanisms.find(candidate => candidate === named) ??
     fail('sasl.mechanism', `is ${named}, which is not supported`, `use one of ${mechanisms.join(', ')}`)
   const jaas = textOf('sasl.jaas.config')
   const inFile = async () =>

@@ -78,13 +78,14 @@ export class SimulatedNetwork {
    * if the host becomes reachable before then.
    */
   makeUnreachable(host: string, durationMs: number, from: readonly string[] = ['*']): void {
-    for (const one of from) this.#unreachableUntilMs.set(`${one}>${host}`, this.#timeline.nowMs + durationMs)
+    for (const source of from)
+      this.#unreachableUntilMs.set(`${source}>${host}`, this.#timeline.nowMs + durationMs)
   }
 
   #isUnreachable(from: string, to: string): boolean {
     const host = this.#ownerOf(to)
-    const isStale = (one: string) =>
-      this.#timeline.nowMs < (this.#unreachableUntilMs.get(`${one}>${host}`) ?? 0)
+    const isStale = (source: string) =>
+      this.#timeline.nowMs < (this.#unreachableUntilMs.get(`${source}>${host}`) ?? 0)
     return from !== host && (isStale('*') || isStale(from))
   }
 

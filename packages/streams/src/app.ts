@@ -36,7 +36,7 @@ export class App {
    * @example const orders = shop.stream(topic('orders', { value: json<Order>() }))
    */
   stream<K, V>(topic: Topic<K, V>, ...more: readonly Topic<K, V>[]): Stream<K, V> {
-    for (const one of [topic, ...more]) checkArguments('stream', { topic: one })
+    for (const input of [topic, ...more]) checkArguments('stream', { topic: input })
     return new Stream(this.#read(topic, readingOf([topic, ...more])))
   }
 

@@ -191,7 +191,7 @@ export class TestDriver {
    */
   table<K, V>(table: Table<K, V, null> | Table<K, V, never>): TableReader<K, V> {
     const { store } = table
-    const task = this.#tasks.find(one => store !== null && one.task.stores.has(store.name))?.task
+    const task = this.#tasks.find(candidate => store !== null && candidate.task.stores.has(store.name))?.task
     if (store === null || task === undefined) throw new TypeError(notMaterialized)
     return openReader(task, store)
   }

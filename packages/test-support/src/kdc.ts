@@ -89,7 +89,7 @@ export class Kdc implements AsyncDisposable {
   }
 
   writeKrb5Conf(name: string, clockSkewSeconds: number): Promise<string> {
-    const realms = [realm, otherRealm].map(one => `${one} = {\n  kdc = ${host}:${this.#port}\n}`)
+    const realms = [realm, otherRealm].map(name => `${name} = {\n  kdc = ${host}:${this.#port}\n}`)
     const defaults = [
       `default_realm = ${realm}`,
       `clockskew = ${clockSkewSeconds}`,

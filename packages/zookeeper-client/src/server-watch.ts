@@ -92,7 +92,7 @@ export class ServerWatch {
    * Whether the short connect timeout also covers the session handshake. True if the ensemble supports fast
    * failover, or if the client resumes an existing session, which may be about to expire.
    */
-  #isUrgent: boolean
+  #hasShortHandshakeTimeout: boolean
   /** Timer that probes all servers (a roll call) if the current connection attempt hangs. */
   #attemptTimer: Timer | null = null
   #rollCall: Timer | null = null
@@ -108,12 +108,12 @@ export class ServerWatch {
    */
   #replaced: Address[] = []
   /** Round-robin position in the server list, so that each failover query goes to different servers. */
-  #turn = 0
+  #nextServerIndex = 0
 
   constructor(options: WatchOptions, effects: WatchEffects) {
     this.#options = options
     this.#effects = effects
-    this.#isUrgent = options.session !== null
+    this.#hasShortHandshakeTimeout = options.session !== null
   }
 
   // ---- attempts to connect --------------------------------------------------------------------------------
@@ -128,7 +128,7 @@ export class ServerWatch {
    * accepts connections even for a frozen process.
    */
   opened(): void {
-    if (this.#isUrgent) return
+    if (this.#hasShortHandshakeTimeout) return
     this.#stopAsking()
     this.#watchAttempt(this.#host!, Math.max(handshakeTimeoutMs, this.#attemptTimeoutMs))
   }
@@ -222,7 +222,7 @@ export class ServerWatch {
       timeoutMs: Math.max(minTermMs, timeoutMs),
       pingIntervalMs: Math.max(minTermMs, pingIntervalMs),
     }
-    this.#isUrgent = true
+    this.#hasShortHandshakeTimeout = true
     this.#replaced = []
     // The minimum reconnect delay leaves time to probe the servers first. The maximum delay grows with the
     // ping interval, which a server raises when it has many clients, so that a large number of clients do not
@@ -272,7 +272,7 @@ export class ServerWatch {
     const current = this.#host!
     const others = this.#options.hosts.filter(host => host !== current)
     const count = Math.min(askedServers, others.length)
-    const hosts = Array.from({ length: count }, () => others[this.#turn++ % others.length]!)
+    const hosts = Array.from({ length: count }, () => others[this.#nextServerIndex++ % others.length]!)
     const timeouts = count < others.length ? questionTimeouts.furtherServers : questionTimeouts.sameServers
     const timeoutMs = timeouts * terms.timeoutMs
     const message = encodeFailoverQuestion(terms.serverId)

@@ -414,7 +414,7 @@ export class Session {
     this.id = sessionId
     this.password = Buffer.from(passwd ?? Buffer.alloc(16))
     this.isReadOnly = readOnly
-    this.#isSessionShared ||= !readOnly
+    if (!readOnly) this.#isSessionShared = true
     this.lastProblem = null
     this.#options.log.info(
       `Session 0x${formatZxid(sessionId)} established with ${host}:${port}, timeout ${timeOut} ms${readOnly ? ', read-only' : ''}`,

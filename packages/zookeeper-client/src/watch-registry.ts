@@ -80,7 +80,7 @@ export class WatchRegistry {
       for (const listener of only === null ? [...(ofPath ?? [])] : [only]) {
         if (!ofPath?.delete(listener)) continue
         const type = removedEvents[kind]
-        if (!removed.some(one => one.type === type && one.listener === listener))
+        if (!removed.some(removal => removal.type === type && removal.listener === listener))
           removed.push({ type, listener })
       }
       if (ofPath?.size === 0) this.#listeners[kind].delete(path)

@@ -99,7 +99,7 @@ async function main(): Promise<void> {
 
 function isSecured({ clientTls, quorumTls, memberLogins, logins }: ServerSettings): boolean {
   return [clientTls, quorumTls, memberLogins, logins.users, logins.kerberos, logins.requiredSchemes].some(
-    one => one != null,
+    setting => setting != null,
   )
 }
 

@@ -186,7 +186,7 @@ function untilReported(
     check(code, `configuration of ${titleOf(owner)}`)
     const own = entriesOf(owner, configs).filter(({ isOwn }) => isOwn)
     return Object.entries(changes).every(([name, wanted]) => {
-      const entry = own.find(one => one.name === name)
+      const entry = own.find(config => config.name === name)
       if (entry === undefined || wanted === null) return entry === undefined && wanted === null
       return entry.value === null || spellingOf(entry.value) === spellingOf(wanted)
     })

@@ -36,7 +36,7 @@ export async function listKept(cluster: Cluster, name: string | null) {
       const endOffset = Math.max(...complete.map(({ logEndOffset }) => logEndOffset))
       return {
         formerIsr,
-        isr: complete.filter(one => one.logEndOffset === endOffset).map(({ broker }) => broker),
+        isr: complete.filter(replica => replica.logEndOffset === endOffset).map(({ broker }) => broker),
       }
     })
     // Coordinators may still be saving offsets, so brokers can report different numbers of offsets for a

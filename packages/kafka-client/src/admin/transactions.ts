@@ -108,7 +108,7 @@ export async function describeProducers(
     const topics = [...new Set(partitions.map(({ topic }) => topic))]
     if (broker === null) await cluster.refresh(topics)
     const leaderOf = ({ topic, partition }: TopicPartition) => cluster.leaderOf(topic, partition)
-    const byBroker = Map.groupBy(partitions, one => broker ?? leaderOf(one))
+    const byBroker = Map.groupBy(partitions, partition => broker ?? leaderOf(partition))
     return Promise.all(
       [...byBroker].map(([id, list]) => {
         if (id === null) throw noLeader(list[0]!)

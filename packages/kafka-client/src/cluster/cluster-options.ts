@@ -105,7 +105,7 @@ export function checkProtections(options: object, known: object, protections: Pr
 }
 
 function refuseWeaker(source: string, asked: readonly (keyof Protections)[], protections: Protections): void {
-  const lacking = asked.find(one => !protections[one])
+  const lacking = asked.find(protection => !protections[protection])
   if (lacking === undefined) return
   const what = lacking === 'tls' ? 'TLS' : 'authentication'
   throw new KafkaError(

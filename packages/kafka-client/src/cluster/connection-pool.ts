@@ -133,8 +133,10 @@ export class ConnectionPool {
   async #open(address: Address, signal: AbortSignal): Promise<BrokerConnection> {
     // Skip the cluster id check if another connection is still open, because recreating the cluster would
     // have closed that connection.
-    const isInTouch = this.#connections.values().some(one => this.#opened.get(one)?.isClosed === false)
-    const verify = isInTouch ? null : this.#verifier()
+    const hasOpenConnection = this.#connections
+      .values()
+      .some(pooled => this.#opened.get(pooled)?.isClosed === false)
+    const verify = hasOpenConnection ? null : this.#verifier()
     const connection = await BrokerConnection.open(address, this.#settings, signal)
     if (verify !== null && !this.#isClosed)
       await verify(connection).catch((error: unknown) => {

@@ -220,7 +220,7 @@ export class BrokerConnection {
     if (this.#quietUntilMs > 0) await this.#keepQuiet()
     try {
       const frame = await this.#exchange(api, version, body, timeoutMs)
-      this.#hasServed ||= api.key !== saslHandshake.key && api.key !== saslAuthenticate.key
+      if (api.key !== saslHandshake.key && api.key !== saslAuthenticate.key) this.#hasServed = true
       const answer = decodeResponse(api, version, frame).body
       this.#obey(answer)
       return answer

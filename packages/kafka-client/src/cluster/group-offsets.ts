@@ -19,13 +19,13 @@ const resetToEarliest = -2
 export function commitRequestsOf(groupId: string, offsets: readonly EpochOffset[]) {
   const chunks: EpochOffset[][] = []
   let bytes = maxCommitBytes
-  for (const one of offsets) {
+  for (const entry of offsets) {
     if (bytes >= maxCommitBytes) {
       chunks.push([])
       bytes = 0
     }
-    chunks.at(-1)!.push(one)
-    bytes += bytesPerOffset + Buffer.byteLength(`${groupId}${one.topic}${one.metadata ?? ''}`)
+    chunks.at(-1)!.push(entry)
+    bytes += bytesPerOffset + Buffer.byteLength(`${groupId}${entry.topic}${entry.metadata ?? ''}`)
   }
   return chunks.map(chunk =>
     byTopic('name', chunk, ({ partition, offset, metadata = '', lastEpoch = -1 }) => ({

@@ -35,13 +35,13 @@ export const lateMs = 1_000
  * How often the client asks other brokers about an unresponsive broker during the first seconds, when a fast
  * failover is likely.
  */
-const urgentIntervalMs = 150
+const shortIntervalMs = 150
 /**
  * How long the client polls at the short interval. A broker that has not been replaced by then is probably
  * just slow, or will be replaced only when its ZooKeeper session expires.
  */
-const urgentForMs = 4_000
-const calmIntervalMs = 1_000
+const shortIntervalForMs = 4_000
+const longIntervalMs = 1_000
 const witnessesPerRound = 2
 
 interface Coordinated {
@@ -101,7 +101,7 @@ export class SilentBrokers {
    * The ids of the brokers that have a query about late requests in flight. They are not queried again until
    * they respond.
    */
-  readonly #busy = new Set<number>()
+  readonly #witnessesInFlight = new Set<number>()
   #rounds = 0
   #timer: Timer | null = null
   #dueMs = Number.POSITIVE_INFINITY
@@ -148,7 +148,7 @@ export class SilentBrokers {
     this.#checkAt(nextMs)
     const late = [...this.#waits].filter(({ lateFromMs }) => lateFromMs <= nowMs)
     const witnesses = [...this.#cluster.brokers()].filter(
-      ([id]) => !this.#busy.has(id) && late.some(({ brokerId }) => brokerId !== id),
+      ([id]) => !this.#witnessesInFlight.has(id) && late.some(({ brokerId }) => brokerId !== id),
     )
     // Rotate through the other brokers, so that the client does not keep asking the same broker, whose
     // metadata may be stale.
@@ -156,12 +156,12 @@ export class SilentBrokers {
     for (let n = 0; n < Math.min(witnessesPerRound, witnesses.length); n++) {
       const [id, address] = witnesses[(first + n) % witnesses.length]!
       const others = late.filter(({ brokerId }) => brokerId !== id)
-      this.#busy.add(id)
+      this.#witnessesInFlight.add(id)
       this.#question(id, address, others)
         // Ignore a failed query, because it says nothing about the unresponsive broker. The late requests
         // still have their own timeouts.
         .catch(() => {})
-        .finally(() => this.#busy.delete(id))
+        .finally(() => this.#witnessesInFlight.delete(id))
     }
   }
 
@@ -227,6 +227,6 @@ function nextCheckMs({ lateFromMs, lane }: Watched, nowMs: number): number {
   if (nowMs < lateFromMs) return lateFromMs
   // Use the long interval for JoinGroup and SyncGroup. These requests are often slow on a healthy broker,
   // because the coordinator holds them until all members are ready.
-  const isUrgent = nowMs - lateFromMs < urgentForMs && !lane.startsWith('join')
-  return nowMs + (isUrgent ? urgentIntervalMs : calmIntervalMs)
+  const isUrgent = nowMs - lateFromMs < shortIntervalForMs && !lane.startsWith('join')
+  return nowMs + (isUrgent ? shortIntervalMs : longIntervalMs)
 }

@@ -27,7 +27,7 @@ export class TopicWatch {
   /** The topics at the start of the program. Partitions added later contain only records that are newer than the program. */
   #first: ReadonlyMap<string, TopicInfo> = new Map()
   #timer: Timer | null = null
-  #hurryUntilMs = Number.NEGATIVE_INFINITY
+  #fastRefreshUntilMs = Number.NEGATIVE_INFINITY
   #isClosed = false
 
   constructor(
@@ -43,14 +43,14 @@ export class TopicWatch {
     this.#named = new Set(wanted.filter(topic => typeof topic === 'string'))
     this.#patterns = wanted.filter(topic => typeof topic !== 'string')
     this.#onChange = onChange
-    internalsOf(cluster).topics.onRecreated.add(this.#hurry)
+    internalsOf(cluster).topics.onRecreated.add(this.#startFastRefresh)
   }
 
-  readonly #hurry = (): void => {
+  readonly #startFastRefresh = (): void => {
     const nowMs = this.#cluster.clock.monotonicMs()
-    const isHurrying = nowMs < this.#hurryUntilMs
-    this.#hurryUntilMs = nowMs + recreationMs
-    if (this.#counts !== null && !isHurrying) this.#refreshLater()
+    const isRefreshingFast = nowMs < this.#fastRefreshUntilMs
+    this.#fastRefreshUntilMs = nowMs + recreationMs
+    if (this.#counts !== null && !isRefreshingFast) this.#refreshLater()
   }
 
   /** The names of the topics to read. Includes those that are given by name but do not exist yet. */
@@ -80,7 +80,7 @@ export class TopicWatch {
 
   close(): void {
     this.#isClosed = true
-    internalsOf(this.#cluster).topics.onRecreated.delete(this.#hurry)
+    internalsOf(this.#cluster).topics.onRecreated.delete(this.#startFastRefresh)
     this.#timer?.cancel()
   }
 
@@ -138,7 +138,7 @@ export class TopicWatch {
     this.#timer?.cancel()
     const isMissing =
       this.#named.values().some(topic => !this.#counts?.has(topic)) ||
-      this.#cluster.clock.monotonicMs() < this.#hurryUntilMs
+      this.#cluster.clock.monotonicMs() < this.#fastRefreshUntilMs
     // For a pattern, brokers describe all topics, which may be many.
     const mustHurry = this.#assigned.size > 0 && !this.#hasPattern
     const maxMs = isMissing ? missingTopicMs : mustHurry ? assigningMs : Number.POSITIVE_INFINITY

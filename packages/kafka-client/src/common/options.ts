@@ -53,8 +53,8 @@ export function unknownOptions(subject: string, options: object, known: object):
 
 function likelyName(name: string, known: readonly string[]): string | null {
   const letters = lettersOf(name)
-  const isMeant = (one: string) =>
-    [letters, `${letters}ms`].includes(lettersOf(one)) || customary.get(one)?.includes(letters)
+  const isMeant = (knownName: string) =>
+    [letters, `${letters}ms`].includes(lettersOf(knownName)) || customary.get(knownName)?.includes(letters)
   return known.find(isMeant) ?? nearest(name, known)
 }
 

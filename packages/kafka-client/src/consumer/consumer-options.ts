@@ -128,12 +128,12 @@ function checkAssignors({ assignors: list, assignor, protocol }: Omit<GroupConsu
     throw new KafkaError("the option assignors cannot be combined with assignor or with protocol: 'consumer'")
   if (!Array.isArray(list) || list.length === 0)
     throw new KafkaError(`the option assignors is ${describe(list)}; it takes an array with at least one`)
-  for (const one of list)
-    if (typeof one === 'string') checkChoice('assignors', one, Object.keys(assignors))
+  for (const choice of list)
+    if (typeof choice === 'string') checkChoice('assignors', choice, Object.keys(assignors))
     else if (
-      typeof one?.name !== 'string' ||
-      typeof one.subscribe !== 'function' ||
-      typeof one.assign !== 'function'
+      typeof choice?.name !== 'string' ||
+      typeof choice.subscribe !== 'function' ||
+      typeof choice.assign !== 'function'
     )
       throw new KafkaError('a custom assignor needs the string name and the functions subscribe and assign')
 }

@@ -308,7 +308,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     const explicit = Array.isArray(offsets) ? offsets : undefined
     if (explicit === undefined && (offsets as Partial<PartitionOffset> | undefined)?.topic !== undefined)
       throw new KafkaError('commit takes an array such as [{ topic, partition, offset }]')
-    for (const one of explicit ?? []) checkOffset('commit', one)
+    for (const entry of explicit ?? []) checkOffset('commit', entry)
     if (explicit === undefined && this.#loop === null && this.#context.options.commits === false) {
       if (this.#isIterating) this.#finishYielded?.()
       else this.#fetcher.finishAll()
@@ -366,7 +366,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   #setPaused(partitions: readonly TopicPartition[] | undefined, isPaused: boolean): void {
     const { positions } = this.#context
     if (partitions === undefined) this.#context.isAllPaused = isPaused
-    this.#fetcher.setPaused(partitions?.map(one => positions.assigned(one)) ?? positions.all, isPaused)
+    this.#fetcher.setPaused(
+      partitions?.map(partition => positions.assigned(partition)) ?? positions.all,
+      isPaused,
+    )
   }
 
   /**

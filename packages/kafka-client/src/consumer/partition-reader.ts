@@ -255,7 +255,7 @@ export class PartitionReader {
     this.#isRefreshing = true
     try {
       await this.#cluster.refresh([...new Set([...this.#reading.values()].map(({ topic }) => topic))])
-      this.#complainOfMissing()
+      this.#failIfPartitionMissing()
     } catch (error) {
       if (!isRetriable(error)) this.#fail(error as Error)
     } finally {
@@ -264,7 +264,7 @@ export class PartitionReader {
     }
   }
 
-  #complainOfMissing(): void {
+  #failIfPartitionMissing(): void {
     const nowMs = this.#cluster.clock.monotonicMs()
     for (const { topic, partition, missingSinceMs } of this.#reading.values())
       if (!this.#options.awaitsPartitions && missingSinceMs !== null && nowMs - missingSinceMs > missingMs) {
@@ -287,7 +287,10 @@ export class PartitionReader {
     const waiting = new Set(doubtful.length > 0 ? doubtful : all)
     this.#busyLeaders.add(leader)
     for (const reading of waiting) reading.isFetching = true
-    const timer = this.#cluster.clock.every(maxWaitMs + lateMs, () => void this.#findOthers(leader, waiting))
+    const timer = this.#cluster.clock.every(
+      maxWaitMs + lateMs,
+      () => void this.#switchToNewLeaders(leader, waiting),
+    )
     try {
       await (doubtful.length > 0 ? this.#validate(leader, waiting) : this.#fetch(leader, waiting, maxWaitMs))
     } catch (error) {
@@ -393,7 +396,7 @@ export class PartitionReader {
   }
 
   /** For partitions that wait for a late answer, looks for new leaders and reads from these. */
-  async #findOthers(leader: number, waiting: Set<Reading>): Promise<void> {
+  async #switchToNewLeaders(leader: number, waiting: Set<Reading>): Promise<void> {
     const address = this.#cluster.brokers.get(leader)
     if (address !== undefined) internalsOf(this.#cluster).pool.setSuspect(address, true)
     await this.#refresh()

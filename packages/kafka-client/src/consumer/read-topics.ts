@@ -55,10 +55,10 @@ export async function* readTopics<K = Buffer, V = Buffer>(
   from: readonly ReadFrom[] | readonly (Omit<ReadFrom, 'topic'> & { topic: ReadableTopic<K, V> })[],
   options: ReadOptions = {},
 ): AsyncGenerator<ReceivedRecord<NoInfer<K>, NoInfer<V>>[]> {
-  const isTyped = Array.isArray(from) && from.length > 0 && from.every(one => isTypedTopic(one?.topic))
+  const isTyped = Array.isArray(from) && from.length > 0 && from.every(input => isTypedTopic(input?.topic))
   if (!isTyped) checkList(from, 'topic', "[{ topic: 'orders' }]")
   checkOptionNames(cluster, 'readTopics', options, readOptionNames)
-  for (const one of from) checkOptionNames(cluster, 'a topic of readTopics', one, readFromNames)
+  for (const input of from) checkOptionNames(cluster, 'a topic of readTopics', input, readFromNames)
   const decoder = Decoder.of(from.map(({ topic }) => topic))
   const named = from.map(source => {
     // With `untilEnd`, start at the beginning by default, because starting at the end would yield no records.

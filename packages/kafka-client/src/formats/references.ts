@@ -81,7 +81,9 @@ function include(
   defined: Set<string>,
 ): AvroNode {
   if (typeof node === 'string') {
-    const name = [fullName({ name: node }, namespace), node].find(one => defined.has(one) || types.has(one))
+    const name = [fullName({ name: node }, namespace), node].find(
+      candidate => defined.has(candidate) || types.has(candidate),
+    )
     return name === undefined || defined.has(name) ? node : include(types.get(name)!, '', types, defined)
   }
   const name = definedName(node, namespace)

@@ -104,9 +104,9 @@ function run<T>(steps: Steps<T>): Promise<T> {
 
 /** Makes the references of a schema name its context, so that they can be followed as they are. */
 function withContext(found: StoredSchema & { readonly subject?: string }, asked: string): StoredSchema {
-  const references = found.references?.map(one => ({
-    ...one,
-    subject: inContextOf(found.subject ?? asked, one.subject),
+  const references = found.references?.map(reference => ({
+    ...reference,
+    subject: inContextOf(found.subject ?? asked, reference.subject),
   }))
   return references === undefined ? found : { ...found, references }
 }

@@ -99,11 +99,11 @@ export class HttpSession implements RegistrySession {
     if ((found.schemaType ?? 'AVRO') !== 'AVRO') return found.schema
     const used = new Map<string, Answer>()
     const keyOf = ({ subject: name, version }: SchemaReference) => `${version} ${name}`
-    const qualified = (one: Answer, asked: string): Answer => ({
-      ...one,
-      references: (one.references ?? []).map(to => ({
+    const qualified = (answer: Answer, asked: string): Answer => ({
+      ...answer,
+      references: (answer.references ?? []).map(to => ({
         ...to,
-        subject: inContextOf(one.subject ?? asked, to.subject),
+        subject: inContextOf(answer.subject ?? asked, to.subject),
       })),
     })
     const root = qualified(found, subject)

@@ -81,12 +81,12 @@ export function schemasInMemory(): SchemaRegistry {
       return found.schema
     },
     latest: subject => {
-      const index = schemas.findLastIndex(one => one.subject === subject)
+      const index = schemas.findLastIndex(stored => stored.subject === subject)
       if (index < 0) throw new UnknownSchemaError(`no schema of ${subject} has been registered`)
       return { id: index + 1, schema: schemas[index]!.schema }
     },
     register: (subject, schema) => {
-      const index = schemas.findIndex(one => one.subject === subject && one.schema === schema)
+      const index = schemas.findIndex(stored => stored.subject === subject && stored.schema === schema)
       return index < 0 ? schemas.push({ subject, schema }) : index + 1
     },
   }

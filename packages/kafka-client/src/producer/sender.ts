@@ -74,7 +74,7 @@ export class Sender {
    * The id of the cluster that issued the producer id; null for a transactional producer. If the cluster is
    * recreated, the producer needs a new id, because the new cluster may give the old id to another producer.
    */
-  #issuer: string | null = null
+  #issuingClusterId: string | null = null
   /** Number of the current transaction. A record that is added while one ends becomes part of the next. */
   #turn = 0
   #round = 0
@@ -179,7 +179,7 @@ export class Sender {
     for (const batch of batches) batch.lingerUntilMs = 0
     if (this.#lingerTimer !== null) this.#schedule()
     const errors = await Promise.all(batches.map(({ done }) => done))
-    const error = this.failure ?? this.#unreported ?? errors.find(one => one !== null) ?? null
+    const error = this.failure ?? this.#unreported ?? errors.find(outcome => outcome !== null) ?? null
     this.#unreported = null
     return error
   }
@@ -243,7 +243,7 @@ export class Sender {
     })
   }
 
-  #later(): void {
+  #scheduleRecheck(): void {
     this.#timer ??= this.#cluster.clock.after(recheckMs, () => {
       this.#timer = null
       this.#pump()
@@ -265,14 +265,14 @@ export class Sender {
       if (batch === undefined) this.#busy.delete(outbox)
       if (batch === undefined || batch.turn > this.#openTurn) continue
       if (batch.deadlineMs < nowMs) {
-        this.#giveUp(outbox, this.#lateness(outbox))
+        this.#giveUp(outbox, this.#deliveryTimeoutError(outbox))
         this.#schedule()
         continue
       }
       const leader = this.#cluster.leaderOf(outbox.topic, outbox.partition)
       if (leader === null) lost.push(outbox)
       else if (!this.#isReady(outbox)) unprepared.push(outbox)
-      else if (outbox.notBeforeMs > nowMs) this.#later()
+      else if (outbox.notBeforeMs > nowMs) this.#scheduleRecheck()
       else if (outbox.isLingering(nowMs) && !this.buffer.isFull)
         lingerEndMs = Math.min(lingerEndMs, batch.lingerUntilMs)
       else if (!this.#busyLeaders.has(leader)) {
@@ -295,32 +295,32 @@ export class Sender {
         : this.#cluster.clock.after(Math.ceil(lingerEndMs - nowMs), () => this.#pump())
   }
 
-  #lateness({ name, problem }: Outbox): Error {
+  #deliveryTimeoutError({ name, problem }: Outbox): Error {
     const detail = problem === null ? '' : `; the last problem: ${problem.message}`
     const message = `${name} took no records within ${this.#options.deliveryTimeoutMs} ms${detail}`
     return new KafkaError(message, { cause: problem ?? undefined })
   }
 
-  get #isIssuerGone(): boolean {
-    return this.#issuer !== null && this.#issuer !== this.#cluster.clusterId
+  get #wasClusterRecreated(): boolean {
+    return this.#issuingClusterId !== null && this.#issuingClusterId !== this.#cluster.clusterId
   }
 
   #isReady(outbox: Outbox): boolean {
-    const lacksIdentity = this.#identity === null || this.#isIssuerGone || outbox.isExhausted
+    const lacksIdentity = this.#identity === null || this.#wasClusterRecreated || outbox.isExhausted
     return !(this.#options.isIdempotent && lacksIdentity) && this.#terms.isPrepared(outbox)
   }
 
   async #prepare(outboxes: readonly Outbox[]): Promise<void> {
-    this.#later()
+    this.#scheduleRecheck()
     if (this.#isPreparing) return
     this.#isPreparing = true
     try {
       const exhausted = outboxes.filter(({ isExhausted }) => isExhausted)
-      if (this.#isIssuerGone) this.identity = await this.#terms.identify()
+      if (this.#wasClusterRecreated) this.identity = await this.#terms.identify()
       else if (this.#options.isIdempotent && (this.#identity === null || exhausted.length > 0))
         this.#identity = await this.#terms.identify()
       if (this.#terms.transactionalId === null && this.#identity !== null)
-        this.#issuer = this.#cluster.clusterId
+        this.#issuingClusterId = this.#cluster.clusterId
       for (const outbox of exhausted) outbox.startOver(null)
       const unprepared = outboxes.filter(outbox => !this.#terms.isPrepared(outbox))
       if (unprepared.length > 0) await this.#terms.prepare(unprepared, this.#identity!)
@@ -340,7 +340,7 @@ export class Sender {
 
   /** Looks for the leaders of partitions. */
   async #locate(outboxes: readonly Outbox[]): Promise<void> {
-    this.#later()
+    this.#scheduleRecheck()
     if (this.#isLocating) return
     this.#isLocating = true
     await lookUpLeaders(this.#cluster, outboxes, (outbox, error) => {
@@ -375,7 +375,12 @@ export class Sender {
       if (this.#options.acks === 0) {
         connection.send(produce, request)
         for (const [outbox, batch] of sent)
-          this.#take(outbox, batch, { errorCode: 0, errorMessage: null, baseOffset: -1, logAppendTimeMs: -1 })
+          this.#handleResponse(outbox, batch, {
+            errorCode: 0,
+            errorMessage: null,
+            baseOffset: -1,
+            logAppendTimeMs: -1,
+          })
         return
       }
       const { versions } = this.#terms
@@ -386,13 +391,13 @@ export class Sender {
           const outbox = this.#outboxOf(name, response.index)
           const batch = sent.get(outbox)
           sent.delete(outbox)
-          if (batch !== undefined) this.#take(outbox, batch, response)
+          if (batch !== undefined) this.#handleResponse(outbox, batch, response)
         }
       if (sent.size > 0) throw new ConnectionError(`broker ${leader} left out partitions in its answer`)
     } catch (error) {
       logOf(this.#cluster).retrying(error as Error)
       for (const [outbox, batch] of sent)
-        this.#miss(outbox, batch, sentBytes > 0 ? leader : null, error as Error)
+        this.#handleFailedRequest(outbox, batch, sentBytes > 0 ? leader : null, error as Error)
       void this.#limits.suspect(leader, sentBytes)
       if (isRetriable(error)) void this.#locate(list)
     } finally {
@@ -438,7 +443,7 @@ export class Sender {
   }
 
   /** Handles the response to a batch. */
-  #take(outbox: Outbox, batch: Batch, response: PartitionResponse): void {
+  #handleResponse(outbox: Outbox, batch: Batch, response: PartitionResponse): void {
     const { errorCode: code, errorMessage: detail, baseOffset } = response
     // The batch was dropped in the meantime.
     if (outbox.queue[0] !== batch) return
@@ -466,7 +471,7 @@ export class Sender {
   }
 
   /** Handles a failed request, after which it is unknown whether the broker `sentTo` has the batch. */
-  #miss(outbox: Outbox, batch: Batch, sentTo: number | null, error: Error): void {
+  #handleFailedRequest(outbox: Outbox, batch: Batch, sentTo: number | null, error: Error): void {
     if (outbox.queue[0] !== batch) return
     if (sentTo !== null) {
       batch.isUncertain = true

@@ -179,7 +179,7 @@ export class TransactionalProducer extends Producer {
   }
 
   /** Returns an error if the caller's records would end up in the transaction of another caller. */
-  #trespass(): KafkaError | null {
+  #checkScope(): KafkaError | null {
     const own = scopes.getStore()
     if (own?.producer === this)
       return own.isOpen
@@ -216,14 +216,14 @@ export class TransactionalProducer extends Producer {
     timestampMs: number,
     headers?: readonly OutgoingHeader[],
   ): void {
-    const trespass = this.#trespass()
-    if (trespass !== null) throw trespass
+    const scopeError = this.#checkScope()
+    if (scopeError !== null) throw scopeError
     super.add(topic, partition, key, value, timestampMs, headers)
   }
 
   #include<T>(send: () => Promise<T>): Promise<T> {
-    const trespass = this.#trespass()
-    if (trespass !== null) return Promise.reject(trespass)
+    const scopeError = this.#checkScope()
+    if (scopeError !== null) return Promise.reject(scopeError)
     const before = this.accepted
     const sent = send()
     // Without this, Node would end the program before it learns of the error from `commit`, or when it aborts by choice.
@@ -241,8 +241,8 @@ export class TransactionalProducer extends Producer {
    * await transactional.sendOffsets([{ topic: 'orders', partition: 0, offset: 42 }], member)
    */
   sendOffsets(offsets: readonly PartitionOffset[], member: Membership | { groupId: string }): Promise<void> {
-    const trespass = this.#trespass()
-    if (trespass !== null) return Promise.reject(trespass)
+    const scopeError = this.#checkScope()
+    if (scopeError !== null) return Promise.reject(scopeError)
     return this.#track(
       this.#addOffsets(offsets, { generationId: -1, memberId: '', groupInstanceId: null, ...member }),
     )

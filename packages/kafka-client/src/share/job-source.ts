@@ -195,15 +195,16 @@ export class JobSource {
     )
     if (added.length > 0) await this.#starts.startAtFirstRecord(added)
     for (const partition of this.#partitions.values()) partition.isAssigned = false
-    for (const one of assigned) {
-      const key = `${one.topicId} ${one.partition}`
+    for (const assignment of assigned) {
+      const key = `${assignment.topicId} ${assignment.partition}`
       // A leader that waits does not know of the new partition, and another one may have to be asked.
       if (!this.#partitions.has(key)) {
         this.#interruptWaits()
         this.quarantine.probe(assigned.length)
       }
       const partition =
-        this.#partitions.get(key) ?? new SharedPartition(one, one.topicId, () => this.#pumpSoon())
+        this.#partitions.get(key) ??
+        new SharedPartition(assignment, assignment.topicId, () => this.#pumpSoon())
       partition.isAssigned = true
       this.#partitions.set(key, partition)
     }
@@ -443,6 +444,6 @@ export class JobSource {
   }
 }
 
-function isRenewal(one: Acknowledgement): boolean {
-  return one.verdict === verdict.renew
+function isRenewal(acknowledgement: Acknowledgement): boolean {
+  return acknowledgement.verdict === verdict.renew
 }

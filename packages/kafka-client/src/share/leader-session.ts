@@ -122,7 +122,9 @@ export class LeaderSession {
   /** Only sends a report. */
   async acknowledge(report: Report): Promise<KafkaError | null> {
     const sentMs = this.#cluster.clock.monotonicMs()
-    const renews = [...report.values()].some(list => list.some(one => one.verdict === verdict.renew))
+    const renews = [...report.values()].some(list =>
+      list.some(acknowledgement => acknowledgement.verdict === verdict.renew),
+    )
     const answer = await this.#send(shareAcknowledge, report, 0, {
       ...(renews && { isRenewAck: true }),
       topics: topicsOf([...report.keys()], report),

@@ -26,7 +26,7 @@ const maxRemembered = 10_000
  * How long a suspected poison job runs alone before other jobs may start. This limit applies only if the job
  * has at least two deliveries left.
  */
-const headStartMs = 30_000
+const maxIsolationMs = 30_000
 /**
  * How long to wait for the brokers to confirm earlier acknowledgements before a suspected job starts. The
  * wait is limited so that one offline partition cannot block all other partitions.
@@ -36,7 +36,7 @@ const confirmationMs = 2_000
 /** Decides how many jobs a worker may fetch, and when each suspected poison job may start. */
 export class Quarantine {
   deliveryLimit = defaultDeliveryLimit
-  readonly #explained = new Set<string>()
+  readonly #expectedRedeliveries = new Set<string>()
   /** Suspected poison jobs that have not started yet, in the order in which they will run. */
   readonly #waiting: HeldJob[] = []
   #running: HeldJob | null = null
@@ -56,8 +56,9 @@ export class Quarantine {
    * of a crashed worker.
    */
   failed(job: HeldJob): void {
-    this.#explained.add(keyOf(job, job.deliveries + 1))
-    if (this.#explained.size > maxRemembered) this.#explained.delete(this.#explained.values().next().value!)
+    this.#expectedRedeliveries.add(keyOf(job, job.deliveries + 1))
+    if (this.#expectedRedeliveries.size > maxRemembered)
+      this.#expectedRedeliveries.delete(this.#expectedRedeliveries.values().next().value!)
   }
 
   /**
@@ -79,16 +80,16 @@ export class Quarantine {
     jobs: readonly HeldJob[],
     { count, asked, all, isOutage }: { count: number; asked: number; all: number; isOutage: boolean },
   ): readonly HeldJob[] {
-    const orphans = jobs.filter(
-      job => job.deliveries > 1 && !this.#explained.delete(keyOf(job, job.deliveries)),
+    const unexplainedRedeliveries = jobs.filter(
+      job => job.deliveries > 1 && !this.#expectedRedeliveries.delete(keyOf(job, job.deliveries)),
     )
     const minDeliveries = this.deliveryLimit - (isOutage ? 0 : 2)
-    const suspects = new Set(orphans.filter(({ deliveries }) => deliveries >= minDeliveries))
-    if (suspects.size > 0 || (count === 1 && orphans.length > 0)) this.probe(all)
+    const suspects = new Set(unexplainedRedeliveries.filter(({ deliveries }) => deliveries >= minDeliveries))
+    if (suspects.size > 0 || (count === 1 && unexplainedRedeliveries.length > 0)) this.probe(all)
     else if (count > 0) this.#probesLeft -= jobs.length > 0 ? 1 : asked
     if (suspects.size === 0) return jobs
     this.#waiting.push(...suspects)
-    this.#waiting.sort(inTrialOrder)
+    this.#waiting.sort(inRunOrder)
     return jobs.filter(job => !suspects.has(job))
   }
 
@@ -112,7 +113,8 @@ export class Quarantine {
     if (!isConfirmed && nowMs < this.#untilMs) return null
     const job = this.#waiting.shift()!
     this.#running = job
-    this.#untilMs = job.deliveries < this.deliveryLimit - 1 ? nowMs + headStartMs : Number.POSITIVE_INFINITY
+    this.#untilMs =
+      job.deliveries < this.deliveryLimit - 1 ? nowMs + maxIsolationMs : Number.POSITIVE_INFINITY
     return job
   }
 
@@ -140,7 +142,7 @@ export class Quarantine {
  * Sorts suspected jobs by ascending delivery count. The poison job was involved in every crash, so jobs with
  * fewer deliveries are more likely to be harmless.
  */
-function inTrialOrder(a: HeldJob, b: HeldJob): number {
+function inRunOrder(a: HeldJob, b: HeldJob): number {
   const byTopic = Number(a.topic > b.topic) - Number(a.topic < b.topic)
   const ascending = byTopic || a.partition - b.partition || a.offset - b.offset
   return a.deliveries - b.deliveries || (a.deliveries % 2 === 1 ? ascending : -ascending)

@@ -56,7 +56,7 @@ export async function describeAcls(connection: Connection, filter: AclFilter): P
   )
   const byResource = Map.groupBy(
     found,
-    one => `${one.resourceType} ${one.resourcePatternType} ${one.resourceName}`,
+    acl => `${acl.resourceType} ${acl.resourcePatternType} ${acl.resourceName}`,
   )
   const resources = [...byResource.values()].map(entries => {
     const { resourceType, resourceName, resourcePatternType } = entries[0]!

@@ -81,10 +81,16 @@ export async function alterConfigs(
 function checkResources(resources: readonly ResourceConfigQuery[]): void {
   need(Array.isArray(resources), `Invalid resources array ${resources}`)
   need(resources.length > 0, 'Resources array cannot be empty')
-  for (const one of resources)
-    need(resourceTypes.has(one.type), `Invalid resource type ${one.type}: ${JSON.stringify(one)}`)
-  for (const one of resources)
-    need(typeof one.name === 'string', `Invalid resource name ${one.name}: ${JSON.stringify(one)}`)
+  for (const resource of resources)
+    need(
+      resourceTypes.has(resource.type),
+      `Invalid resource type ${resource.type}: ${JSON.stringify(resource)}`,
+    )
+  for (const resource of resources)
+    need(
+      typeof resource.name === 'string',
+      `Invalid resource name ${resource.name}: ${JSON.stringify(resource)}`,
+    )
 }
 
 function resourceOf({ type, name }: ResourceConfigQuery): ConfigResource {

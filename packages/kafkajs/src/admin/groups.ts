@@ -73,12 +73,15 @@ export async function fetchOffsets(
       { includeResets: true },
     )
     const offsets = new Map<string, PartitionOffset>(
-      [...wanted.map(one => ({ ...one, offset: latest })), ...committed].map(one => [partitionKey(one), one]),
+      [...wanted.map(partition => ({ ...partition, offset: latest })), ...committed].map(entry => [
+        partitionKey(entry),
+        entry,
+      ]),
     )
     if (resolveOffsets) {
       const resolved = await resolveEnds(cluster, [...offsets.values()])
       if (resolved.length > 0) await commitToEmptyGroup(cluster, groupId, resolved)
-      for (const one of resolved) offsets.set(partitionKey(one), one)
+      for (const entry of resolved) offsets.set(partitionKey(entry), entry)
     }
     return byTopic('topic', offsets.values(), ({ partition, offset, metadata }) => ({
       partition,

@@ -33,8 +33,12 @@ export async function alterPartitionReassignments(
     new Admin(cluster).alterPartitionReassignments(changes).catch(error => {
       if (!(error instanceof PartitionsError)) throw error
       const errors = error.refusals.map(
-        one =>
-          new KafkaJSAlterPartitionReassignmentsError(protocolErrorOf(one.error), one.topic, one.partition),
+        refusal =>
+          new KafkaJSAlterPartitionReassignmentsError(
+            protocolErrorOf(refusal.error),
+            refusal.topic,
+            refusal.partition,
+          ),
       )
       throw new KafkaJSAggregateError('Errors altering partition reassignments', errors)
     }),
@@ -62,7 +66,7 @@ export async function listPartitionReassignments(
   const ongoing = await connection.use(cluster => new Admin(cluster).listPartitionReassignments())
   const listed = byTopic(
     'topic',
-    ongoing.filter(one => !topics || wanted.has(partitionKey(one))),
+    ongoing.filter(reassignment => !topics || wanted.has(partitionKey(reassignment))),
     // kafkajs documents `partitionIndex`, and returns `partition`.
     ({ partition, replicas, adding, removing }) => ({
       partition,

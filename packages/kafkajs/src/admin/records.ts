@@ -57,7 +57,7 @@ export async function deleteTopicRecords(
   }))
   const entryOf = (partition: number) => ({
     partition,
-    offset: `${before.find(one => one.partition === partition)!.offset}`,
+    offset: `${before.find(entry => entry.partition === partition)!.offset}`,
   })
   await connection.use(async cluster => {
     const all = await currentPartitionsOf(cluster, topic)

@@ -18,11 +18,11 @@ import {
 export function causesOf(error: unknown): Error[] {
   const chain = new Set<Error>()
   for (
-    let one = error as Error | undefined;
-    typeof one === 'object' && one !== null && !chain.has(one);
-    one = one.cause as Error
+    let cause = error as Error | undefined;
+    typeof cause === 'object' && cause !== null && !chain.has(cause);
+    cause = cause.cause as Error
   )
-    chain.add(one)
+    chain.add(cause)
   return [...chain]
 }
 
@@ -37,15 +37,15 @@ export function translate(error: KafkaError, mechanism = ''): KafkaJSError {
       cause: error,
     })
   }
-  if (causes.some(one => one instanceof ConnectionError)) {
+  if (causes.some(cause => cause instanceof ConnectionError)) {
     const [broker] = /[\w.:-]+:\d+/.exec(error.message) ?? ['']
-    if (causes.some(one => one instanceof RequestTimeoutError))
+    if (causes.some(cause => cause instanceof RequestTimeoutError))
       return new KafkaJSRequestTimeoutError(error.message, { broker })
     const { code } = causes.at(-1) as NodeJS.ErrnoException
     return new KafkaJSConnectionError(`Connection error: ${error.message}`, { broker, code })
   }
   // A send that has run out of time has its last problem as the cause.
-  if (causes.some(one => one instanceof KafkaError && one.isRetriable))
+  if (causes.some(cause => cause instanceof KafkaError && cause.isRetriable))
     return new KafkaJSError(error, { cause: error })
   return new KafkaJSNonRetriableError(error, { cause: error })
 }

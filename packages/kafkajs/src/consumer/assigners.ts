@@ -97,7 +97,9 @@ export function assignorsOf(
 ): NonNullable<GroupConsumerOptions['assignors']> {
   const cluster = new ClusterView(client)
   const own = partitionAssigners.map(create => assignorOf(create({ cluster, groupId, logger })))
-  const others = (['range', 'roundrobin'] as const).filter(name => own.every(one => one.name !== name))
+  const others = (['range', 'roundrobin'] as const).filter(name =>
+    own.every(assigner => assigner.name !== name),
+  )
   return partitionAssigners.includes(roundRobin) ? [...own, ...others] : own
 }
 

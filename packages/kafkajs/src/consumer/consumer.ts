@@ -31,8 +31,10 @@ export function createConsumer(context: Context, config: ConsumerConfig): Consum
       const patterns = wanted.filter(types.isRegExp)
       const existing =
         patterns.length === 0 ? [] : await new Admin(cluster).listTopics({ listInternal: true })
-      const names = wanted.flatMap(one =>
-        typeof one === 'string' ? [one] : existing.filter(name => name.search(one) >= 0),
+      const names = wanted.flatMap(nameOrPattern =>
+        typeof nameOrPattern === 'string'
+          ? [nameOrPattern]
+          : existing.filter(name => name.search(nameOrPattern) >= 0),
       )
       await cluster.refresh(names)
       await Promise.all(names.map(name => cluster.topic(name, { allowAutoTopicCreation })))
@@ -63,10 +65,10 @@ export function createConsumer(context: Context, config: ConsumerConfig): Consum
         subscription as Partial<ConsumerSubscribeTopics> & { topic?: string }
       need(wanted, 'Missing required argument "topics"')
       need(Array.isArray(wanted), 'Argument "topics" must be an array')
-      for (const one of wanted)
+      for (const nameOrPattern of wanted)
         need(
-          typeof one === 'string' || types.isRegExp(one),
-          `Invalid topic ${one} (${typeof one}), the topic name has to be a String or a RegExp`,
+          typeof nameOrPattern === 'string' || types.isRegExp(nameOrPattern),
+          `Invalid topic ${nameOrPattern} (${typeof nameOrPattern}), the topic name has to be a String or a RegExp`,
         )
       const subscribing = subscribe({ ...subscription, topics: wanted })
       subscribed = Promise.allSettled([subscribed, subscribing])

@@ -136,14 +136,16 @@ export class Member implements Host {
       { includeResets: true },
     )
     const before = new Set(this.assignment.map(partitionKey))
-    for (const one of committed)
-      if (one.offset === earliest && !seeks.has(partitionKey(one)) && !before.has(partitionKey(one)))
-        seeks.set(partitionKey(one), one)
+    for (const entry of committed)
+      if (entry.offset === earliest && !seeks.has(partitionKey(entry)) && !before.has(partitionKey(entry)))
+        seeks.set(partitionKey(entry), entry)
     this.assignment = partitions
     this.commits.reset(partitions)
     const hasOffset = new Set(committed.filter(({ offset }) => offset >= 0).map(partitionKey))
-    const startsAtEnd = (one: TopicPartition) =>
-      topics.get(one.topic) === 'latest' && !hasOffset.has(partitionKey(one)) && !seeks.has(partitionKey(one))
+    const startsAtEnd = (partition: TopicPartition) =>
+      topics.get(partition.topic) === 'latest' &&
+      !hasOffset.has(partitionKey(partition)) &&
+      !seeks.has(partitionKey(partition))
     // Do not commit the start offsets if the group was reset to the earliest offset, because the commit would
     // overwrite that reset.
     const isReset = committed.some(({ offset }) => offset === earliest)

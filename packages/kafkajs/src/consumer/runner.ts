@@ -94,9 +94,9 @@ export class Runner {
     logger.error(`Crash: ${error.name}: ${error.message}`, { groupId, stack: causesOf(error).at(-1)?.stack })
     await this.#connection.close()
     emitter.emit('DISCONNECT')
-    const origin = causesOf(error).findLast(one => 'retriable' in one) as KafkaJSError | undefined
+    const origin = causesOf(error).findLast(cause => 'retriable' in cause) as KafkaJSError | undefined
     const isRetriable =
-      causesOf(error).some(one => one instanceof KafkaJSNumberOfRetriesExceeded) || origin?.retriable
+      causesOf(error).some(cause => cause instanceof KafkaJSNumberOfRetriesExceeded) || origin?.retriable
     if (!isRetriable || this.#stopping.signal.aborted) return false
     const { restartOnFailure = async () => true } = { ...context.config.retry, ...retry }
     this.#isDeciding = true

@@ -86,7 +86,7 @@ export function createProducer(context: Context, config: ProducerConfig): Produc
       clearTimeout(timer)
       // Each send reports its own failure.
       await Promise.allSettled(
-        [...producers.values(), transactions?.producer].map(one => one?.close({ timeoutMs })),
+        [...producers.values(), transactions?.producer].map(client => client?.close({ timeoutMs })),
       )
     }
     producers.clear()

@@ -30,7 +30,7 @@ export function recordOf(
 function headersOf(headers: IHeaders): [string, Buffer | string | null][] {
   const list: [string, Buffer | string | null][] = []
   for (const [name, value] of Object.entries(headers))
-    if (Array.isArray(value)) for (const one of value) list.push([name, one])
+    if (Array.isArray(value)) for (const item of value) list.push([name, item])
     else list.push([name, value ?? null])
   return list
 }

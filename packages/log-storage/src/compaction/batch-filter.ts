@@ -47,7 +47,7 @@ export function filterBatch(
   while (records.next()) {
     if (!isControl && !staysAlive(records, baseOffset, keepsTombstones, options.newest)) continue
     kept.count++
-    kept.hasTombstone ||= !records.hasValue
+    if (!records.hasValue) kept.hasTombstone = true
     kept.maxTimestampMs = Math.max(kept.maxTimestampMs, baseTimestampMs + records.timestampDelta)
     const last = kept.pieces.at(-1)
     if (last?.end === records.start) last.end = records.end

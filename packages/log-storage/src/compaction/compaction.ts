@@ -348,7 +348,7 @@ class Compaction {
     const file = await this.#disk.open(path, 'read')
     try {
       let isStopped = false
-      const { sizeBytes } = this.#job.segments.find(one => one.baseOffset === baseOffset)!
+      const { sizeBytes } = this.#job.segments.find(segment => segment.baseOffset === baseOffset)!
       const check = (batch: BatchCursor) => {
         batch.validate()
         isStopped = !visit(batch)

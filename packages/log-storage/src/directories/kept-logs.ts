@@ -169,10 +169,10 @@ export class KeptLogs {
     return this.#take(kept, async folder => {
       // Rename the directory to `-delete` first. Otherwise a crash during the removal would leave a partial
       // log that looks complete.
-      const doomed = folder.replace(/[^/\\]*(-\d+\.\w+)-stray$/, 'kept$1-delete')
-      await this.#world.disk.rename(folder, doomed)
-      await this.#world.disk.syncDirectory(join(doomed, '..'))
-      await this.#world.disk.removeTree(doomed)
+      const deletionPath = folder.replace(/[^/\\]*(-\d+\.\w+)-stray$/, 'kept$1-delete')
+      await this.#world.disk.rename(folder, deletionPath)
+      await this.#world.disk.syncDirectory(join(deletionPath, '..'))
+      await this.#world.disk.removeTree(deletionPath)
     })
   }
 

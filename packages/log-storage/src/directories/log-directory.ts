@@ -471,7 +471,7 @@ export class LogDirectory {
     if (this.#damaged.size > 0) return
     const { disk, log } = this.#world
     await new SummaryFile(disk, this.path)
-      .write(this.#partitions.values().filter(one => !one.isDamaged))
+      .write(this.#partitions.values().filter(log => !log.isDamaged))
       .catch(error => {
         if (!isDiskError(error)) throw error
         log.warn(

@@ -277,7 +277,7 @@ export class LogRepairer {
    * Saves the damaged bytes in a sparse `.damaged` file, at their original positions, so that an operator can
    * inspect them.
    */
-  async #keep(files: SegmentFiles, parts: readonly SegmentPart[]): Promise<void> {
+  async #saveDamagedBytes(files: SegmentFiles, parts: readonly SegmentPart[]): Promise<void> {
     if (parts.length === 0) return
     const { disk, clock } = this.#internals.context
     const kept = await disk.open(files.path(`${clock.wallMs()}.damaged`), 'append-or-create')
@@ -324,7 +324,7 @@ export class LogRepairer {
         if (piece.origin !== 'local' && piece.origin !== 'copy') await this.#noteMissing(piece, old, files)
         if (piece.origin === 'lost') isWhole = false
       }
-      await this.#keep(
+      await this.#saveDamagedBytes(
         old,
         parts.filter(({ kind }) => kind === 'damaged'),
       )

@@ -70,12 +70,16 @@ export class LogVerifier {
    * The producer state at the start of each segment that has no snapshot, as computed while verifying the
    * preceding segment.
    */
-  readonly #audited = new WeakMap<SegmentInfo, ProducerState>()
+  readonly #producersAtStart = new WeakMap<SegmentInfo, ProducerState>()
   /**
    * The cached result of the most recent on-demand verification. A replica under repair requests many ranges
    * of the same segment, and each request would otherwise verify the segment again.
    */
-  #surveyed: { info: SegmentInfo; parts: Promise<readonly SegmentPart[]>; isPending: boolean } | null = null
+  #lastVerification: {
+    info: SegmentInfo
+    parts: Promise<readonly SegmentPart[]>
+    isPending: boolean
+  } | null = null
 
   constructor(log: Log, internals: Internals) {
     this.#log = log
@@ -185,7 +189,7 @@ export class LogVerifier {
     const after = await readSnapshot(location, nextOffset)
     const next = this.#log.segments[this.#internals.catalogue.indexOf(nextOffset)]
     if (isIntact && producers !== null && after === 'missing' && next?.baseOffset === nextOffset)
-      this.#audited.set(next, producers)
+      this.#producersAtStart.set(next, producers)
     return { parts, blocksReads, isSound: isComplete && isIntact && areIndexesRight && after !== 'corrupt' }
   }
 
@@ -194,8 +198,8 @@ export class LogVerifier {
    * result.
    */
   async #producersAt(info: SegmentInfo): Promise<ProducerState | null> {
-    const audited = info.baseOffset === 0 ? new ProducerState() : this.#audited.get(info)
-    this.#audited.delete(info)
+    const audited = info.baseOffset === 0 ? new ProducerState() : this.#producersAtStart.get(info)
+    this.#producersAtStart.delete(info)
     const found = audited ?? (await readSnapshot(this.#internals.files.location, info.baseOffset))
     return typeof found === 'string' ? null : found
   }
@@ -230,9 +234,10 @@ export class LogVerifier {
 
   /** Verifies a segment at full speed. Concurrent callers share the work. */
   #verifyNow(info: SegmentInfo): Promise<readonly SegmentPart[]> {
-    if (this.#surveyed?.info === info && this.#surveyed.isPending) return this.#surveyed.parts
+    if (this.#lastVerification?.info === info && this.#lastVerification.isPending)
+      return this.#lastVerification.parts
     const surveyed = { info, parts: this.verify(info), isPending: true }
-    this.#surveyed = surveyed
+    this.#lastVerification = surveyed
     return surveyed.parts.finally(() => {
       surveyed.isPending = false
     })
@@ -345,7 +350,7 @@ export class LogVerifier {
     const holds = ({ nextOffset }: SegmentPart) => nextOffset > offset
     const known =
       this.#damage.get(info)?.parts ??
-      (this.#surveyed?.info === info ? await this.#surveyed.parts.catch(() => []) : [])
+      (this.#lastVerification?.info === info ? await this.#lastVerification.parts.catch(() => []) : [])
     const part = known.find(holds) ?? (await this.#verifyNow(info)).find(holds)
     if (part !== undefined && !isReadable(part)) return { records: null, nextOffset: part.nextOffset }
     const found = part && this.#internals.files.get(info) && (await this.readPart(files, part, wanted))

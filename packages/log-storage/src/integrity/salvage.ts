@@ -44,14 +44,14 @@ export class Salvage {
     const recoveryPoint = known.recoveryPoint ?? 0
     // A graceful shutdown writes a snapshot at the log end offset.
     const snapshot = isClean ? names.findLast(name => /^\d{20}\.snapshot$/.test(name)) : undefined
-    const witnesses = [
+    const recordedOffsets = [
       recoveryPoint,
       hasLostPower && recoveryPoint === 0 ? 0 : highWatermark,
       Number.parseInt(snapshot ?? '0', 10),
     ]
-    const isOneLost = known.recoveryPoint === null || highWatermark === 0
-    const [highest, second] = witnesses.sort((a, b) => b - a)
-    this.provenEnd = second || (isOneLost ? highest! : 0)
+    const isCheckpointMissing = known.recoveryPoint === null || highWatermark === 0
+    const [highest, second] = recordedOffsets.sort((a, b) => b - a)
+    this.provenEnd = second || (isCheckpointMissing ? highest! : 0)
     this.#safeOffset = hasLostPower && !isClean ? recoveryPoint : Number.POSITIVE_INFINITY
     this.#location = location
   }
@@ -101,7 +101,7 @@ export class Salvage {
     await scanValid(files, sizeBytes, (batch, position) => survey.add(batch, position))
     const parts = survey.finish()
     const torn = parts.findIndex(
-      one => isFlawed(one) && (one.nextOffset > this.#safeOffset || !Number.isFinite(one.nextOffset)),
+      part => isFlawed(part) && (part.nextOffset > this.#safeOffset || !Number.isFinite(part.nextOffset)),
     )
     const [tail] = torn === -1 ? [] : parts.splice(torn)
     if (tail !== undefined && tail.offset < this.provenEnd)

@@ -272,7 +272,7 @@ export class ProducerState {
     const marker = markerAt(cursor)
     if (marker === null) return null
     producer.coordinatorEpoch = marker.coordinatorEpoch
-    producer.mayHaveCommitted ||= marker.isCommit
+    if (marker.isCommit) producer.mayHaveCommitted = true
     // A late batch of this transaction must not begin another one.
     this.#admitted.delete(cursor.producerId)
     const awaited = this.#awaited.get(cursor.producerId)

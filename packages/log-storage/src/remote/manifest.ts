@@ -101,7 +101,7 @@ export function describedSegment(text: string, name: SegmentName, where: string)
     epoch: integer(Number(epoch), 'leader epoch', 0, maxInt32),
     startOffset: integer(offset, 'start of a leader epoch', 0),
   }))
-  if (!epochs.some(one => one.startOffset <= endOffset))
+  if (!epochs.some(entry => entry.startOffset <= endOffset))
     throw new MalformedBytesError(`${where} has no leader epochs`)
   return {
     ...name,

@@ -80,7 +80,7 @@ export class SegmentIndexes {
     if (
       version !== '0' ||
       Number(count) !== epochs.length ||
-      epochs.some(one => Number.isNaN(one.startOffset))
+      epochs.some(entry => Number.isNaN(entry.startOffset))
     )
       throw new MalformedBytesError('the leader epoch index of a remote segment is corrupt')
     return epochs

@@ -247,7 +247,7 @@ export class IndexFile {
     this.#exists = true
     try {
       const at = this.#storedCount * entryBytes
-      this.#isUnsynced ||= this.isTooLong || count > 0
+      if (this.isTooLong || count > 0) this.#isUnsynced = true
       if (this.isTooLong) await file.truncate(at)
       this.isTooLong = false
       if (count > 0) await file.write([this.#waiting.subarray(0, count * entryBytes)], at)

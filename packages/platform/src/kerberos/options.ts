@@ -102,7 +102,7 @@ export function readKafkaKerberos(textOf: (key: string) => string | undefined): 
 }
 
 function readKrb5Conf(flags: ReadonlyMap<string, Property>): string | undefined {
-  const key = realmKeys.find(one => flags.has(one))
+  const key = realmKeys.find(candidate => flags.has(candidate))
   if (key === undefined) return flags.get(krb5ConfKey)?.value
   throw new ConfigError({
     key,

@@ -128,7 +128,7 @@ export class FileThreads {
   #dispatch(): void {
     for (const call of this.#queue) {
       if (this.#mustWait(call)) continue
-      const thread = [...this.#threads].find(one => one.call === null) ?? this.#startThread()
+      const thread = [...this.#threads].find(candidate => candidate.call === null) ?? this.#startThread()
       if (thread === null) return
       this.#queue.delete(call)
       thread.call = call

@@ -83,7 +83,7 @@ async function responseIfRegistered(env: SchemaEnv, c: Context): Promise<object 
     const needsNewest =
       given.version !== undefined ||
       given.schema.trim() === '' ||
-      given.references?.some(one => one.version === -1)
+      given.references?.some(reference => reference.version === -1)
     const known = needsNewest ? null : alreadyRegistered(env, candidateOf(env, subjectIn(c), given), given)
     return known && registered(env, known, given, viewIn(c))
   } catch (error) {

@@ -142,7 +142,7 @@ async function mayWriteTo(cluster: Cluster, name: string): Promise<boolean> {
   const answer = await cluster.controller(
     createTopics,
     { topics, timeoutMs: 10_000, validateOnly: true },
-    a => a.topics.map(one => one.errorCode),
+    a => a.topics.map(topic => topic.errorCode),
   )
   const code = answer.topics[0]!.errorCode
   if (code === errorCode.INVALID_TOPIC_EXCEPTION) return mayAlterCluster(cluster)

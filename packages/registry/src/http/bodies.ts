@@ -47,7 +47,7 @@ const schemaBody = z.object({
 
 export function givenSchema(body: unknown): GivenSchema {
   const { schema, schemaType, references, metadata, ruleSet, id, version } = parsed(schemaBody, body)
-  const type = schemaTypes.find(one => one === (schemaType ?? 'AVRO'))
+  const type = schemaTypes.find(candidate => candidate === (schemaType ?? 'AVRO'))
   if (type === undefined)
     throw errors.invalidSchema(`the type ${schemaType} is unknown; use ${schemaTypes.join(', ')}`)
   checkRules(ruleSet)
@@ -94,7 +94,7 @@ export function configChange(body: unknown): ConfigChange {
   checkRules(others.overrideRuleSet)
   const name = compatibility ?? compatibilityLevel ?? compatibility
   if (name == null) return name === null ? { ...others, compatibilityLevel: null } : others
-  const level = levels.find(one => one === name.toUpperCase())
+  const level = levels.find(candidate => candidate === name.toUpperCase())
   if (level === undefined) throw errors.invalidLevel()
   return { ...others, compatibilityLevel: level }
 }
@@ -102,7 +102,7 @@ export function configChange(body: unknown): ConfigChange {
 /** Returns null if the client removes the mode. */
 export function modeChange(body: unknown): Mode | null {
   const { mode } = parsed(z.object({ mode: z.string().nullable() }), body)
-  const found = mode === null ? null : modes.find(one => one === mode.toUpperCase())
+  const found = mode === null ? null : modes.find(candidate => candidate === mode.toUpperCase())
   if (found === undefined) throw errors.invalidMode()
   return found
 }

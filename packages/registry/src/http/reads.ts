@@ -43,15 +43,15 @@ function subjectReads(env: SchemaEnv): Hono {
       checkExists(state, subjectIn(c), flag(c, 'deleted') || flag(c, 'deletedOnly'))
       const versions = state.versions(subjectIn(c))
       const numbers = flag(c, 'deletedAsNegative')
-        ? versions.map(one => (one.deleted ? -one.version : one.version))
-        : versions.filter(visibleTo(c)).map(one => one.version)
+        ? versions.map(stored => (stored.deleted ? -stored.version : stored.version))
+        : versions.filter(visibleTo(c)).map(stored => stored.version)
       return page(c, numbers)
     })
     .get('/:subject/metadata', c => {
       const [names, values] = [c.req.queries('key') ?? [], c.req.queries('value') ?? []]
-      const matches = (one: StoredSchema) =>
-        one.metadata != null &&
-        names.slice(0, values.length).every((name, at) => propertyOf(one, name) === values[at])
+      const matches = (stored: StoredSchema) =>
+        stored.metadata != null &&
+        names.slice(0, values.length).every((name, at) => propertyOf(stored, name) === values[at])
       checkExists(state, subjectIn(c), flag(c, 'deleted'))
       const found = state.versions(subjectIn(c)).filter(visibleTo(c)).findLast(matches)
       if (found === undefined) throw errors.schemaNotFound()
@@ -93,9 +93,12 @@ function schemaReads(env: SchemaEnv): Hono {
             .filter(visibleTo(c))
             .slice(flag(c, 'latestOnly') ? -1 : 0),
         )
-        .filter(one => ruleType === '' || rulesOf(one).some(({ type }) => type === ruleType))
+        .filter(stored => ruleType === '' || rulesOf(stored).some(({ type }) => type === ruleType))
       const view = viewIn(c)
-      return page(c, versions, one => ({ ...versionOf(env, one, view), aliases: aliases.get(one.subject) }))
+      return page(c, versions, stored => ({
+        ...versionOf(env, stored, view),
+        aliases: aliases.get(stored.subject),
+      }))
     })
     .get('/types', c => answer(c, schemaTypes))
     .get('/ids/:id', c => {
@@ -146,7 +149,8 @@ function checks(env: SchemaEnv): Hono {
     .post('/:subject/versions', c => check(c, state.activeVersions(subjectIn(c))))
     .post('/:subject/versions/:version', c => {
       const [active, version] = [state.activeVersions(subjectIn(c)), versionIn(c)]
-      const found = version === 'latest' ? active.slice(-1) : active.filter(one => one.version === version)
+      const found =
+        version === 'latest' ? active.slice(-1) : active.filter(stored => stored.version === version)
       if (version !== 'latest' && found.length === 0) throw errors.versionNotFound(version)
       return check(c, found)
     })

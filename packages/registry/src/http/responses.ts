@@ -45,7 +45,8 @@ export function viewIn(c: Context): View {
 /** A schema as returned by a lookup by id. */
 export function contentOf({ parsed }: SchemaEnv, stored: StoredSchema, view: View) {
   const { subject, version, schemaType = 'AVRO', references = [], metadata, ruleSet, ts, deleted } = stored
-  const qualified = () => references.map(one => ({ ...one, subject: referredFrom(subject, one.subject) }))
+  const qualified = () =>
+    references.map(reference => ({ ...reference, subject: referredFrom(subject, reference.subject) }))
   return {
     ...(view.hasAllFields && { subject, version, guid: guidOf(stored), schemaType, ts, deleted }),
     schema: view.format === '' ? stored.schema : parsed.parse(subject, stored).formatted(view.format),

@@ -87,21 +87,29 @@ export function findAmong(
 ): StoredSchema | null {
   const { subject, content, schema, isNormalized } = candidate
   const referencesOf = ({ references = [] }: SchemaContent) =>
-    JSON.stringify(sorted(references).map(one => [one.name, referredFrom(subject, one.subject), one.version]))
+    JSON.stringify(
+      sorted(references).map(reference => [
+        reference.name,
+        referredFrom(subject, reference.subject),
+        reference.version,
+      ]),
+    )
   const references = referencesOf(content)
   const related = versions.filter(
-    one => (one.schemaType ?? 'AVRO') === schema.type && isSameContract(content, one),
+    stored => (stored.schemaType ?? 'AVRO') === schema.type && isSameContract(content, stored),
   )
-  const exact = related.findLast(one => one.schema === content.schema && referencesOf(one) === references)
+  const exact = related.findLast(
+    stored => stored.schema === content.schema && referencesOf(stored) === references,
+  )
   if (exact !== undefined) return exact
   const { size } = schema
-  const isEquivalent = (one: StoredSchema) => {
-    const hasSameReferences = referencesOf(one) === references
+  const isEquivalent = (candidate: StoredSchema) => {
+    const hasSameReferences = referencesOf(candidate) === references
     // An Avro client may inline the types that the stored schema refers to.
     const mayBeResolved = schema.type === 'AVRO' && content.references === undefined && !hasSameReferences
     if (!mayBeResolved && !(hasSameReferences && (isNormalized || schema.type === 'PROTOBUF'))) return false
-    if (!mayBeResolved && sizeOfStored(env, one) !== size) return false
-    const stored = parseStored(env, one)
+    if (!mayBeResolved && sizeOfStored(env, candidate) !== size) return false
+    const stored = parseStored(env, candidate)
     if (stored instanceof RegistryError) return false
     if (mayBeResolved) return stored.formatted('resolved') === schema.text
     return isNormalized ? stored.meaning === content.schema : stored.isIdentical(schema)
@@ -114,7 +122,7 @@ export function checkValid(env: SchemaEnv, { subject, content, schema }: Candida
   const { state, defaultLevel } = env
   if (state.configFor(subject, defaultLevel).validateNewSchemas === false) return
   const deleted = content.references?.find(
-    one => state.version(referredFrom(subject, one.subject), one.version)?.deleted,
+    reference => state.version(referredFrom(subject, reference.subject), reference.version)?.deleted,
   )
   if (deleted !== undefined)
     throw errors.invalidSchema(
@@ -124,7 +132,7 @@ export function checkValid(env: SchemaEnv, { subject, content, schema }: Candida
   const latest = state.latest(subject)
   const previous = latest === null ? null : parseStored(env, latest)
   const tolerated = new Set(previous === null || previous instanceof RegistryError ? [] : previous.defects)
-  const defect = schema.defects.find(one => !tolerated.has(one))
+  const defect = schema.defects.find(candidate => !tolerated.has(candidate))
   if (defect !== undefined) throw errors.invalidSchema(defect)
 }
 

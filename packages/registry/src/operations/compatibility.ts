@@ -20,7 +20,7 @@ export function incompatibilitiesOf(
   const misused = config.validateFields ? reservedFieldReasons(candidate, earlier.at(-1)) : []
   if (misused.length > 0 || level === 'NONE') return misused
   const related = earlier.filter(
-    one => group === undefined || propertyOf(one, group) === propertyOf(content, group),
+    stored => group === undefined || propertyOf(stored, group) === propertyOf(content, group),
   )
   for (const stored of related.toReversed()) {
     const previous = parseStored(env, stored)

@@ -58,7 +58,7 @@ export function checkWritable(state: SchemaState, name: string | null): void {
 }
 
 function checkUnused(state: SchemaState, subject: string, version: number, withDeleted: boolean): void {
-  const users = state.referencedBy(subject, version).filter(one => one.subject !== subject)
+  const users = state.referencedBy(subject, version).filter(referrer => referrer.subject !== subject)
   if (users.some(({ deleted }) => withDeleted || !deleted)) throw errors.isReferenced(subject, version)
 }
 

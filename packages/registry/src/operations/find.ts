@@ -15,7 +15,7 @@ export function findVersion(
 ): StoredSchema {
   const found = sameNameInOtherContexts(state, subject)
     .map(name => (version === 'latest' ? state.latest(name) : state.version(name, version)))
-    .find(one => one !== null && (withDeleted || !one.deleted))
+    .find(stored => stored !== null && (withDeleted || !stored.deleted))
   if (found != null) return found
   checkExists(state, subject, withDeleted)
   throw errors.versionNotFound(version)
@@ -46,10 +46,14 @@ export function findId(state: SchemaState, id: number, subject = ''): StoredSche
   const best = (versions: readonly StoredSchema[]) =>
     versions.findLast(({ deleted }) => !deleted) ?? versions.at(-1)
   const inSubject = (name === '' ? [] : sameNameInOtherContexts(state, nameOf({ context, subject: name })))
-    .map(one =>
-      best(state.withId(qualifiedSubjectOf(one).context, id).filter(stored => stored.subject === one)),
+    .map(subjectName =>
+      best(
+        state
+          .withId(qualifiedSubjectOf(subjectName).context, id)
+          .filter(stored => stored.subject === subjectName),
+      ),
     )
-    .find(one => one !== undefined)
+    .find(stored => stored !== undefined)
   const found =
     inSubject ?? (name === '' || context === defaultContext ? best(state.withId(context, id)) : undefined)
   if (found === undefined) throw errors.schemaNotFound(id)

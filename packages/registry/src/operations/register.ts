@@ -50,9 +50,9 @@ export function alreadyRegistered(
   { id, version }: GivenSchema,
 ): StoredSchema | null {
   const { state, defaultLevel } = env
-  const active = state.activeVersions(sent.subject).filter(one => id === undefined || one.id === id)
+  const active = state.activeVersions(sent.subject).filter(stored => id === undefined || stored.id === id)
   if (typeof version === 'number') {
-    const named = active.filter(one => one.version === version)
+    const named = active.filter(stored => stored.version === version)
     return id === undefined ? null : findAmong(env, sent, named)
   }
   const versions = version === 'latest' ? active.slice(-1) : active
@@ -88,7 +88,9 @@ function candidateOrStored(
   try {
     return candidateOf(env, subject, given)
   } catch (error) {
-    const stored = versions.findLast(one => isSameContent(one, given) && (given.id ?? one.id) === one.id)
+    const stored = versions.findLast(
+      existing => isSameContent(existing, given) && (given.id ?? existing.id) === existing.id,
+    )
     if (stored === undefined) throw error
     return stored
   }

@@ -31,7 +31,7 @@ export function rulesOf({ ruleSet }: Contract): JsonObject[] {
 
 /** Merges contracts. Later ones replace tags, properties and rules of the same name. */
 export function merged(...contracts: readonly Contract[]): Contract {
-  const all = (part: keyof Contract) => contracts.map(one => one[part]).filter(isJsonObject)
+  const all = (part: keyof Contract) => contracts.map(contract => contract[part]).filter(isJsonObject)
   const [metadata, ruleSets] = [all('metadata'), all('ruleSet')]
   return {
     ...(metadata.length > 0 && { metadata: metadata.reduce(mergedMetadata) }),
@@ -101,7 +101,7 @@ export function isSameContract(given: Contract, stored: Contract & { readonly ve
   if (hasVersion(stored) && !hasVersion(given))
     pair[0] = withVersion(given, Number(propertyOf(stored, versionProperty)))
   else if (hasVersion(given) && !hasVersion(stored)) pair[1] = withVersion(stored, version)
-  const [a, b] = pair.map(one => JSON.stringify(canonicalContract(one)))
+  const [a, b] = pair.map(contract => JSON.stringify(canonicalContract(contract)))
   return a === b
 }
 

@@ -62,10 +62,10 @@ export class SchemaState {
     const { subject, version, id } = schema
     const context = this.#context(qualifiedSubjectOf(subject).context)
     const others = (context.byId.get(id) ?? []).filter(
-      one => one.subject !== subject || one.version !== version,
+      stored => stored.subject !== subject || stored.version !== version,
     )
     // An id never changes its meaning. Confluent's registry ignores such records, too.
-    if (others.some(one => one.schema !== schema.schema)) return
+    if (others.some(stored => stored.schema !== schema.schema)) return
     this.#remove(subject, version)
     context.byId.set(id, [...others, schema])
     const guid = guidOf(schema)
@@ -85,7 +85,7 @@ export class SchemaState {
     versions.delete(version)
     if (versions.size === 0) this.#subjects.delete(subject)
     const context = this.#context(qualifiedSubjectOf(subject).context)
-    const left = (context.byId.get(schema.id) ?? []).filter(one => one !== schema)
+    const left = (context.byId.get(schema.id) ?? []).filter(stored => stored !== schema)
     if (left.length > 0) context.byId.set(schema.id, left)
     else {
       context.byId.delete(schema.id)
@@ -111,7 +111,7 @@ export class SchemaState {
     const { context, subject } = qualifiedSubjectOf(name)
     if (subject !== '') return this.#subjects.has(name) ? [name] : []
     return this.subjects.filter(
-      one => context === globalContext || qualifiedSubjectOf(one).context === context,
+      subject => context === globalContext || qualifiedSubjectOf(subject).context === context,
     )
   }
 
@@ -146,7 +146,9 @@ export class SchemaState {
   }
 
   idOf(context: string, content: SchemaContent): number | null {
-    return this.#withGuid(context, guidOf(content)).findLast(one => isSameContent(one, content))?.id ?? null
+    return (
+      this.#withGuid(context, guidOf(content)).findLast(stored => isSameContent(stored, content))?.id ?? null
+    )
   }
 
   /** One version from each context that has a schema with this guid, the default context first. */
@@ -198,7 +200,7 @@ export class SchemaState {
 
   /** The effective configuration of a subject: its own, else that of its context, else the global one. */
   configFor(name: string | null, defaultLevel: Level): StoredConfig & { readonly compatibilityLevel: Level } {
-    const [own, ...outer] = settingNames(name).map(one => this.config(one))
+    const [own, ...outer] = settingNames(name).map(scope => this.config(scope))
     const { alias, ...inherited } = Object.assign({}, ...outer.reverse())
     return { compatibilityLevel: defaultLevel, ...inherited, ...own }
   }
@@ -206,7 +208,7 @@ export class SchemaState {
   modeFor(name: string | null): Mode {
     return (
       settingNames(name)
-        .map(one => this.mode(one))
+        .map(scope => this.mode(scope))
         .find(mode => mode !== null) ?? 'READWRITE'
     )
   }
@@ -225,7 +227,7 @@ function set<T>(map: Map<string, T>, key: string, value: T | null): void {
 
 /** Confluent's registry writes null for some fields that have no value. */
 function withoutNulls(value: object): object {
-  return Object.fromEntries(Object.entries(value).filter(([, one]) => one !== null))
+  return Object.fromEntries(Object.entries(value).filter(([, fieldValue]) => fieldValue !== null))
 }
 
 function configIn(value: object): StoredConfig {

@@ -87,19 +87,19 @@ export class SchemaLog {
 
   #reach(offset: number): void {
     this.nextOffset = Math.max(this.nextOffset, offset)
-    for (const one of this.#waiting) if (one.offset <= this.nextOffset) one.resolve()
+    for (const waiter of this.#waiting) if (waiter.offset <= this.nextOffset) waiter.resolve()
   }
 
   /** Resolves to true when all records before `offset` have been applied, and to false if that takes longer than `timeoutMs`. */
   async reached(offset: number, timeoutMs: number): Promise<boolean> {
     if (this.nextOffset >= offset) return true
     const { promise, resolve } = Promise.withResolvers<void>()
-    const one = { offset, resolve }
-    this.#waiting.add(one)
+    const waiter = { offset, resolve }
+    this.#waiting.add(waiter)
     const timer = this.#cluster.clock.after(timeoutMs, resolve)
     await promise
     timer.cancel()
-    this.#waiting.delete(one)
+    this.#waiting.delete(waiter)
     return this.nextOffset >= offset
   }
 

@@ -119,8 +119,8 @@ class Versions {
 export function optional(value: Format<unknown>): Format<unknown> {
   return {
     name: `optional ${value.name}`,
-    serialize: one =>
-      one === null ? Buffer.alloc(0) : Buffer.concat([Buffer.from([1]), value.serialize(one)]),
+    serialize: row =>
+      row === null ? Buffer.alloc(0) : Buffer.concat([Buffer.from([1]), value.serialize(row)]),
     deserialize: (bytes, start, end) => (start === end ? null : value.deserialize(bytes, start + 1, end)),
   }
 }

@@ -43,7 +43,7 @@ export async function inspectApplication(
   const { state, inputs } = group
   const access = accessTo(state.instances, queries)
   const committed = await new Admin(cluster).listConsumerGroupOffsets(id)
-  const offsetOf = new Map(committed.map(one => [`${one.topic} ${one.partition}`, one]))
+  const offsetOf = new Map(committed.map(entry => [`${entry.topic} ${entry.partition}`, entry]))
   const addresses = state.instances.flatMap(({ address }) => (address === null ? [] : [address]))
   const [lagOf, topology, ...answers] = await Promise.all([
     lags(cluster, committed),
@@ -63,7 +63,7 @@ export async function inspectApplication(
       dropped: droppedIn(reads.flatMap(name => offsetOf.get(name) ?? [])),
       restoring: sum(
         restoring
-          .filter(one => one.partition === partition && keeps.includes(one.store))
+          .filter(progress => progress.partition === partition && keeps.includes(progress.store))
           .map(({ position, end }) => end - position),
       ),
     }

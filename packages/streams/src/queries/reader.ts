@@ -33,7 +33,7 @@ export function readEntries(
   key: Id | undefined,
   range: ReadRange = {},
 ): StoredEntry[] {
-  const store = task.flush().find(one => one.spec.name === spec.name)
+  const store = task.flush().find(candidate => candidate.spec.name === spec.name)
   if (store === undefined) throw new TypeError(`this task has no store named '${spec.name}'`)
   const { fromMs = 0, toMs = Number.MAX_SAFE_INTEGER, limit = Number.POSITIVE_INFINITY } = range
   const entries: StoredEntry[] = []

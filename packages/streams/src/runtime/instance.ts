@@ -211,7 +211,9 @@ export class Instance {
     this.#reader.wake()
     await this.#member.close()
     const tasks = this.tasks.running.values()
-    if (tasks.some(one => one.task.processed > 0 && one.uncommittedOffsets().length > 0))
+    if (
+      tasks.some(runningTask => runningTask.task.processed > 0 && runningTask.uncommittedOffsets().length > 0)
+    )
       this.warn(
         'the instance is closing without a final commit, so its most recent records will be processed again',
       )
@@ -283,7 +285,9 @@ export class Instance {
       }
     await this.#output.settle()
     await new Promise<void>(resolve => this.#clock.soon(resolve))
-    const hasCaughtUp = this.tasks.running.values().some(one => one.isOverdue && !one.task.isWaiting)
+    const hasCaughtUp = this.tasks.running
+      .values()
+      .some(runningTask => runningTask.isOverdue && !runningTask.task.isWaiting)
     if (hasCaughtUp || this.#clock.monotonicMs() - this.#committedAtMs >= this.#commitEveryMs)
       await this.#commit()
   }

@@ -98,7 +98,9 @@ export class StateReader {
     const ends = await this.#prepare(stores, partition, engine, inputs)
     if (lease.isOver) return { restored: new Map(), records: 0 }
     const readings = stores.map(spec => newReading(spec, partition, engine, ends.get(spec.changelog) ?? 0))
-    const complete = readings.filter(({ position, end }) => position < end!).map(one => this.#begin(one))
+    const complete = readings
+      .filter(({ position, end }) => position < end!)
+      .map(reading => this.#begin(reading))
     await Promise.race([Promise.all(complete), lease.ended])
     this.#stop(stores, partition)
     const own = readings.filter(({ spec }) => !spec.isSourceTopic)

@@ -234,11 +234,11 @@ export class Presence implements AsyncDisposable {
     this.#zk.forgetWatches(this.path, this.#maintain)
     const wasNewest = this.#siblings.at(-1) === this
     this.#siblings.splice(this.#siblings.indexOf(this), 1)
-    const heir = this.#siblings.at(-1)
-    if (heir === undefined) presences.get(this.#zk)?.delete(this.path)
+    const successor = this.#siblings.at(-1)
+    if (successor === undefined) presences.get(this.#zk)?.delete(this.path)
     else if (wasNewest) {
-      heir.#isUnwritten = true
-      heir.#maintain()
+      successor.#isUnwritten = true
+      successor.#maintain()
     }
   }
 

@@ -51,7 +51,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
     this.#values = Object.fromEntries([...this.#codecs].map(([name, { byDefault }]) => [name, byDefault]))
     const paths = [...this.#codecs.keys()].map(name => childPath(path, name))
     this.#reader = new BackgroundReader(zk, path, new SnapshotReader(zk, paths), snapshot =>
-      this.#take(snapshot),
+      this.#applySnapshot(snapshot),
     )
   }
 
@@ -78,7 +78,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
    * valid value, so that one typo cannot stop every application. Settings written in the same transaction as
    * the invalid value also keep their previous values, because they may only make sense together.
    */
-  #take(snapshot: Snapshot): void {
+  #applySnapshot(snapshot: Snapshot): void {
     this.#snapshot = snapshot
     const stored = [...this.#codecs].map(([name, codec]) => ({
       name,

@@ -92,12 +92,12 @@ export class TreeMirror implements Source<TreeChange[]> {
         await inBatches(
           data,
           path => this.#fetchData(path),
-          (path, znode) => this.#takeData(path, znode, children),
+          (path, znode) => this.#applyData(path, znode, children),
         )
         await inBatches(
           children,
           path => this.#fetchChildren(path),
-          (path, names) => this.#takeChildren(path, names, data),
+          (path, names) => this.#applyChildren(path, names, data),
         )
       }
     } finally {
@@ -136,7 +136,7 @@ export class TreeMirror implements Source<TreeChange[]> {
    * Stores the content of a znode in the local copy. A new znode above the depth limit is added to `toList`,
    * so that its children are fetched next.
    */
-  #takeData(path: string, znode: Znode | null, toList: Set<string>): void {
+  #applyData(path: string, znode: Znode | null, toList: Set<string>): void {
     const known = this.#entries.get(path)
     if (known !== undefined && known.znode.stat.czxid === znode?.stat.czxid) {
       if (known.znode.stat.mzxid !== znode.stat.mzxid) this.#changes.push({ type: 'changed', path, ...znode })
@@ -160,7 +160,7 @@ export class TreeMirror implements Source<TreeChange[]> {
    * Applies a znode's current child list: removes deleted children from the local copy, and adds new children
    * to `toRead`.
    */
-  #takeChildren(path: string, names: readonly string[], toRead: Set<string>): void {
+  #applyChildren(path: string, names: readonly string[], toRead: Set<string>): void {
     const entry = this.#entries.get(path)
     if (entry === undefined) return
     const listed = new Set(names.filter(name => !isReceipt(name)).map(name => childPath(path, name)))

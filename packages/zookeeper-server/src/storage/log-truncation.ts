@@ -46,7 +46,7 @@ async function endOfZxid(disk: Disk, path: string, zxid: bigint): Promise<{ end:
     for (const record of batch) {
       if (record.zxid > zxid) return { end, isFound }
       end = record.end
-      isFound ||= record.zxid === zxid
+      if (record.zxid === zxid) isFound = true
     }
   }
   return { end, isFound }

@@ -60,7 +60,7 @@ function writeAcls(out: ByteWriter, tree: DataTree): void {
   for (const entry of entries) {
     out.safeInt64(entry.key)
     out.int32(entry.acl.length)
-    for (const one of entry.acl) acl.write(out, one)
+    for (const aclEntry of entry.acl) acl.write(out, aclEntry)
   }
 }
 

@@ -23,7 +23,7 @@ export function joinClassicGroup(context: ConsumerContext, rebalancer: Rebalance
   const { cluster, options, positions, events, changes } = context
   const offered = new Map<string, Assignor | CustomAssignor>(
     (options.assignors ?? [options.assignor ?? 'range', ...fallbacks])
-      .map(one => (typeof one === 'string' ? assignors[one] : one))
+      .map(choice => (typeof choice === 'string' ? assignors[choice] : choice))
       .map(assignor => [assignor.name, assignor]),
   )
   let subscribed: string[] = []

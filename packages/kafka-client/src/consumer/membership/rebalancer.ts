@@ -39,7 +39,9 @@ export class Rebalancer {
   async assign(partitions: readonly TopicPartition[], commitsAll = true): Promise<void> {
     const { cluster, options, positions, events, changes } = this.#context
     this.keepOnly(partitions)
-    const fresh = partitions.filter(one => positions.get(one.topic, one.partition)?.state !== 'owned')
+    const fresh = partitions.filter(
+      partition => positions.get(partition.topic, partition.partition)?.state !== 'owned',
+    )
     const leaving = new Set(positions.held.filter(({ state }) => state === 'leaving'))
     const committed = await committedEpochOffsets(cluster, options.groupId, fresh)
     // Positions that are kept must not hand out records before `onAssigned`, either.
@@ -72,7 +74,7 @@ export class Rebalancer {
    */
   async release(partitions?: readonly TopicPartition[]): Promise<void> {
     const { options, positions, events, changes } = this.#context
-    const leaving = partitions?.map(one => positions.assigned(one)) ?? positions.held
+    const leaving = partitions?.map(partition => positions.assigned(partition)) ?? positions.held
     for (const position of leaving) {
       position.state = 'leaving'
       this.#fetcher.updatePause(position)
@@ -92,7 +94,8 @@ export class Rebalancer {
 
   get #isDrained(): boolean {
     const { isClosing, positions, watchdog } = this.#context
-    return isClosing || this.#isTransactionStuck || positions.unfinished.every(one => watchdog.isStuckIn(one))
+    if (isClosing || this.#isTransactionStuck) return true
+    return positions.unfinished.every(position => watchdog.isStuckIn(position))
   }
 
   /** Whether the open transaction cannot end, because it contains the work with which the program hangs. */

@@ -132,7 +132,7 @@ export class Positions {
   finishAll(): boolean {
     let hasProgressed = false
     for (const position of this.#positions.values()) {
-      hasProgressed ||= position.done !== position.next
+      if (position.done !== position.next) hasProgressed = true
       position.done = position.next
     }
     return hasProgressed

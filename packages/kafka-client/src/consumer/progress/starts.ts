@@ -18,7 +18,9 @@ export async function startsOf(
   partitions: readonly TopicPartition[],
   commitsAll: boolean,
 ): Promise<PartitionOffset[]> {
-  const { earliest = [], latest = [] } = Object.groupBy(partitions, one => context.options.startOf(one.topic))
+  const { earliest = [], latest = [] } = Object.groupBy(partitions, partition =>
+    context.options.startOf(partition.topic),
+  )
   const firsts = await offsetsOf(context.cluster, earliest, 'earliest')
   return latest.length === 0 ? firsts : [...firsts, ...(await latestStarts(context, latest, commitsAll))]
 }

@@ -48,7 +48,9 @@ async function canonicalName(host: string): Promise<string | null> {
   try {
     const { address } = await lookup(host, { order: 'ipv4first' })
     const { hostname } = await lookupService(address, 0)
-    return (await lookup(hostname, { all: true })).some(one => one.address === address) ? hostname : null
+    return (await lookup(hostname, { all: true })).some(resolved => resolved.address === address)
+      ? hostname
+      : null
   } catch {
     // The address has no name.
     return null

@@ -101,7 +101,7 @@ export class GzipContent {
 
   #cursorFor(position: number): Cursor {
     const [nearest] = this.#cursors
-      .filter(one => one.position <= position)
+      .filter(candidate => candidate.position <= position)
       .sort((a, b) => b.position - a.position)
     const cursor = nearest ?? this.#newCursor()
     this.#cursors = [...this.#cursors.filter(other => other !== cursor), cursor]

@@ -31,7 +31,7 @@ export interface Generation {
  * The tolerance for comparing file times. An appender closes a file before it creates the next, but some file
  * systems record times only coarsely.
  */
-const closingMs = 2_000
+const timeToleranceMs = 2_000
 
 /** Returns the readable rotated files of a log, oldest first. `current` is the active log file. */
 export function generationsOf(candidates: readonly Candidate[], current: Candidate | null): Generation[] {
@@ -111,6 +111,6 @@ function isOtherLog(file: Candidate, all: readonly Candidate[], current: Candida
   if (all.some(other => other.wasCurrent && outlives(other))) return true
   // logrotate's copytruncate creates files that are newer than the active file, but still belong to this log.
   // Such a copy can be recognised because it was last modified just after it was created.
-  const isCopied = file.modifiedMs - file.bornMs < closingMs
-  return current !== null && !isCopied && file.modifiedMs > current.bornMs + closingMs
+  const isCopied = file.modifiedMs - file.bornMs < timeToleranceMs
+  return current !== null && !isCopied && file.modifiedMs > current.bornMs + timeToleranceMs
 }

@@ -52,7 +52,7 @@ const pollMs = 250
  * If the log's path was not checked for longer than this, a file may have been created and rotated away
  * unnoticed.
  */
-const attentiveMs = 2_000
+const maxCheckGapMs = 2_000
 const maxListed = 1_000
 /**
  * Maximum number of attempts to search the directory. A search is retried if a rotation happens while it
@@ -149,14 +149,14 @@ export class RotationTracker implements TrackedLog {
     const stats = statSync(this.#path, { throwIfNoEntry: false, bigint: true })
     const file = stats === undefined ? null : (this.#open.get(String(stats.ino)) ?? this.#hold(this.#path))
     const nowMs = performance.now()
-    const isAttentive = nowMs - this.#checkedMs < attentiveMs
+    const isCheckOnTime = nowMs - this.#checkedMs < maxCheckGapMs
     // If this check is late and finds no file, a whole file may have come and gone unnoticed. Leave
     // `#checkedMs` unchanged in that case, so that the next file is not treated as the direct successor of
     // the previous file.
-    if (file !== null || isAttentive) this.#checkedMs = nowMs
+    if (file !== null || isCheckOnTime) this.#checkedMs = nowMs
     if (file === null || file === this.#latest) return file
     if (this.#latest !== null) {
-      this.#latest.successor = isAttentive ? file.inode : null
+      this.#latest.successor = isCheckOnTime ? file.inode : null
       this.#latest.usedMs = nowMs
     }
     file.wasCurrent = true

@@ -8,7 +8,7 @@ import { avroText } from './text.ts'
 /** Parses an Avro schema. `references` are the texts of the schemas that it references, in dependency order. */
 export function parseAvro(text: string, references: readonly string[]): Schema {
   const reader = new AvroReader()
-  for (const one of references) reader.read(jsonOf(one))
+  for (const reference of references) reader.read(jsonOf(reference))
   const others = reader.types
   const inherited = reader.defects.length
   const root = reader.read(jsonOf(text))

@@ -96,7 +96,7 @@ export class AvroReader {
   }
 
   #named(name: string, namespace: string): AvroType {
-    const primitive = primitives.find(one => one === name)
+    const primitive = primitives.find(candidate => candidate === name)
     if (primitive !== undefined) return { kind: primitive, attributes: [] }
     const found =
       (name.includes('.') ? undefined : this.#types.get(fullName({ name, namespace }))) ??
@@ -147,18 +147,18 @@ export class AvroReader {
     if (!Array.isArray(node.fields))
       throw new InvalidSchemaError(`the record ${fullName(record)} has no fields`)
     const names = new Set<string>()
-    for (const one of node.fields as Json[]) {
-      const name = nameIn(one, `a field of ${fullName(record)}`)
+    for (const fieldNode of node.fields as Json[]) {
+      const name = nameIn(fieldNode, `a field of ${fullName(record)}`)
       const label = `${fullName(record)}.${name}`
       if (!word.test(name)) this.defects.push(`${label} is not a valid name`)
       if (names.size === names.add(name).size) throw new InvalidSchemaError(`${label} is defined twice`)
-      if (one.type === undefined) throw new InvalidSchemaError(`${label} has no type`)
+      if (fieldNode.type === undefined) throw new InvalidSchemaError(`${label} has no type`)
       fields.push({
         name,
-        type: this.read(one.type, record.namespace),
-        aliases: textsIn(one, 'aliases', label),
-        attributes: rest(one, ['name', 'type', 'doc', 'default', 'order', 'aliases']),
-        ...picked(one, ['doc', 'default', 'order']),
+        type: this.read(fieldNode.type, record.namespace),
+        aliases: textsIn(fieldNode, 'aliases', label),
+        attributes: rest(fieldNode, ['name', 'type', 'doc', 'default', 'order', 'aliases']),
+        ...picked(fieldNode, ['doc', 'default', 'order']),
       })
     }
     return record
@@ -213,7 +213,7 @@ export class AvroReader {
   #define<T extends NamedType>(type: T): T {
     const name = fullName(type)
     if (this.#types.has(name)) throw new InvalidSchemaError(`the type ${name} is defined twice`)
-    if (primitives.some(one => one === type.name))
+    if (primitives.some(primitive => primitive === type.name))
       throw new InvalidSchemaError(`${type.name} is a built-in Avro type, so its name is reserved`)
     this.#types.set(name, type)
     return type
@@ -228,7 +228,7 @@ function nameIn(node: Json, what: string): string {
 
 function textsIn(node: Json, key: string, label: string): string[] {
   const list = node[key] ?? []
-  if (!Array.isArray(list) || list.some(one => typeof one !== 'string'))
+  if (!Array.isArray(list) || list.some(item => typeof item !== 'string'))
     throw new InvalidSchemaError(`the ${key} of ${label} are not a list of names`)
   return list
 }

@@ -46,7 +46,9 @@ function defined(type: NamedType, namespace: string, state: State): unknown {
     name: type.name,
     namespace: type.namespace === namespace ? undefined : type.namespace,
     doc: type.doc,
-    ...(type.kind === 'record' && { fields: type.fields.map(one => fieldText(one, type.namespace, state)) }),
+    ...(type.kind === 'record' && {
+      fields: type.fields.map(field => fieldText(field, type.namespace, state)),
+    }),
     ...(type.kind === 'enum' && { symbols: type.symbols, default: type.default }),
     ...(type.kind === 'fixed' && { size: type.size }),
     ...ordered(type.attributes, state),
@@ -75,7 +77,7 @@ function aliasesOf({ aliases, namespace }: NamedType, { sorted }: State): string
 }
 
 function nameWithin(type: NamedType, namespace: string): string {
-  const isClear = type.namespace === namespace && !primitives.some(one => one === type.name)
+  const isClear = type.namespace === namespace && !primitives.some(primitive => primitive === type.name)
   return isClear ? type.name : fullName(type)
 }
 

@@ -66,7 +66,7 @@ class Comparison implements Comparator {
     ]
     if (found.length === 0) return fine
     // The assumption was wrong, and so may be the results that depend on it.
-    for (const [one, other] of this.#assumed.splice(mark)) this.#results.get(one)!.delete(other)
+    for (const [first, other] of this.#assumed.splice(mark)) this.#results.get(first)!.delete(other)
     results.set(reader, found)
     return found
   }
@@ -76,11 +76,11 @@ class Comparison implements Comparator {
     const { constraints } = conjunctionOf(reader)
     // Constraints mostly keep their order, so an unchanged one is near the last.
     let next = 0
-    const found = constraints.flatMap(one => {
+    const found = constraints.flatMap(constraint => {
       const nearby = writer.constraints.slice(next, next + 8)
-      const at = nearby.findIndex(({ schema }) => this.isEqual(schema, one.schema))
+      const at = nearby.findIndex(({ schema }) => this.isEqual(schema, constraint.schema))
       next += at + 1
-      return at >= 0 ? fine : this.#implies(writer, one, path)
+      return at >= 0 ? fine : this.#implies(writer, constraint, path)
     })
     return found.slice(0, maxReasons)
   }
@@ -108,27 +108,29 @@ class Comparison implements Comparator {
         return enumReasons(writer, reader.values, path)
       case 'not':
         // A reader that excludes less accepts more.
-        return old.some(one => accepts(now.one('not'), one.one('not'))) ||
+        return old.some(oldSchema => accepts(now.one('not'), oldSchema.one('not'))) ||
           areDisjoint(writer, conjunctionOf(now.one('not')!), this.budget)
           ? fine
           : reason('NOT_TYPE_EXTENDED', `${path}/not`, 'more values are excluded')
       case 'if':
         return old.some(
-          one =>
-            this.isEqual(one.one('if')!, now.one('if')!) &&
-            ['then', 'else'].every(part => accepts(one.one(part), now.one(part))),
+          oldSchema =>
+            this.isEqual(oldSchema.one('if')!, now.one('if')!) &&
+            ['then', 'else'].every(part => accepts(oldSchema.one(part), now.one(part))),
         )
           ? fine
           : reason('CONDITION_CHANGED', `${path}/if`, 'if, then or else is new or stricter')
       case 'unknown': {
         const valueIn = ({ unknown }: Subschema) =>
           unknown!.has(reader.keyword) ? canonical(unknown!.get(reader.keyword)) : ''
-        return old.some(one => valueIn(one) === valueIn(now)) ? fine : unknownKeyword(reader.keyword, path)
+        return old.some(oldSchema => valueIn(oldSchema) === valueIn(now))
+          ? fine
+          : unknownKeyword(reader.keyword, path)
       }
       default: {
         const keyword = 'keyword' in reader ? reader.keyword : reader.kind
         const problem = `the effect of ${keyword} cannot be compared, because the schema around it changed`
-        return old.some(one => this.isEqual(one, now))
+        return old.some(oldSchema => this.isEqual(oldSchema, now))
           ? fine
           : reason('UNSUPPORTED_KEYWORD_CHANGED', `${path}/${keyword}`, problem)
       }
@@ -269,7 +271,7 @@ function enumReasons(
     ['true', 'boolean'],
     ['false', 'boolean'],
   ])
-  const lists = constraints.flatMap(one => (one.kind === 'enum' ? [one.values] : []))
+  const lists = constraints.flatMap(constraint => (constraint.kind === 'enum' ? [constraint.values] : []))
   if (types.isSubsetOf(new Set(finite.values()))) lists.push(finite)
   if (lists.some(values => values.entries().every(([value, type]) => allowed.has(value) || !types.has(type))))
     return fine
@@ -291,7 +293,7 @@ function enumReasons(
 function removedKeywords(writer: Conjunction, reader: readonly Constraint[], path: string): Reasons {
   if (reader.length === 0 || reader.some(isAlternatives)) return fine
   const keywordsOf = (list: readonly Constraint[]) =>
-    new Set(list.flatMap(one => (one.kind === 'unknown' ? [one.keyword] : [])))
+    new Set(list.flatMap(constraint => (constraint.kind === 'unknown' ? [constraint.keyword] : [])))
   return [...keywordsOf(writer.constraints).difference(keywordsOf(reader))].flatMap(keyword =>
     unknownKeyword(keyword, path),
   )

@@ -75,11 +75,11 @@ class Compiler {
       const entries = Object.entries(value as JsonObject)
       set(
         'dependentSchemas',
-        entries.filter(([, one]) => !Array.isArray(one)),
+        entries.filter(([, dependency]) => !Array.isArray(dependency)),
       )
       schema.values.set(
         'dependentRequired',
-        Object.fromEntries(entries.filter(([, one]) => Array.isArray(one))),
+        Object.fromEntries(entries.filter(([, dependency]) => Array.isArray(dependency))),
       )
     } else if (name.startsWith('exclusive') && typeof value === 'boolean') {
       // In draft 4, `exclusiveMaximum: true` says that `maximum` itself is not allowed.
@@ -109,7 +109,9 @@ class Compiler {
       const involved = [this.#root, target, ...anchors, ...schema.list('$dynamicRef')]
       schema.set(
         '$dynamicRef',
-        Object.entries(involved.map(one => (one instanceof Subschema ? one : this.#schemaOf(one)))),
+        Object.entries(
+          involved.map(target => (target instanceof Subschema ? target : this.#schemaOf(target))),
+        ),
       )
     }
   }

@@ -47,9 +47,10 @@ export function conjunctionOf({ target: schema }: Subschema): Conjunction {
   if (found === undefined) {
     const constraints = included(schema).flatMap(constraintsOf)
     let types = allTypes
-    for (const one of constraints)
-      if (one.kind === 'typed') types = types === allTypes ? one.types : types.intersection(one.types)
-      else if (one.kind === 'enum') types = types.intersection(new Set(one.values.values()))
+    for (const constraint of constraints)
+      if (constraint.kind === 'typed')
+        types = types === allTypes ? constraint.types : types.intersection(constraint.types)
+      else if (constraint.kind === 'enum') types = types.intersection(new Set(constraint.values.values()))
     found = { constraints, types }
     cache.set(schema, found)
   }
@@ -60,7 +61,7 @@ export function conjunctionOf({ target: schema }: Subschema): Conjunction {
 export function inBranch(whole: Conjunction, alternatives: Alternatives, branch: Subschema): Conjunction {
   const { constraints, types } = conjunctionOf(branch)
   return {
-    constraints: [...constraints, ...whole.constraints.filter(one => one !== alternatives)],
+    constraints: [...constraints, ...whole.constraints.filter(constraint => constraint !== alternatives)],
     types: types.intersection(whole.types),
   }
 }
@@ -74,7 +75,8 @@ export function typedSchemas({ constraints }: Conjunction): Subschema[] {
 function included(schema: Subschema): Subschema[] {
   if (!schema.has('$ref') && !schema.has('allOf')) return [schema]
   const all = new Set([schema])
-  for (const one of all) for (const part of [...one.list('$ref'), ...one.list('allOf')]) all.add(part)
+  for (const subschema of all)
+    for (const part of [...subschema.list('$ref'), ...subschema.list('allOf')]) all.add(part)
   return [...all]
 }
 

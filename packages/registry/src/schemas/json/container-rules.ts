@@ -32,8 +32,8 @@ export function objectReasons(
       .schemasFor(reader, name, 'all')
       .flatMap(now =>
         comparator.budget.anyOf(candidates, writer =>
-          comparator.budget.anyOf(old(writer), one =>
-            memberReasons(comparator, one, now, pointer, change, ['PROPERTY', added]),
+          comparator.budget.anyOf(old(writer), oldSchema =>
+            memberReasons(comparator, oldSchema, now, pointer, change, ['PROPERTY', added]),
           ),
         ),
       )
@@ -103,10 +103,9 @@ function undeclaredReasons(
   path: string,
 ): Reasons {
   const [before, after] = [writer.map('patternProperties'), reader.map('patternProperties')]
-  const [oldRest, newRest] = [writer, reader].map(one => one.one('additionalProperties') ?? anything) as [
-    Subschema,
-    Subschema,
-  ]
+  const [oldRest, newRest] = [writer, reader].map(
+    subschema => subschema.one('additionalProperties') ?? anything,
+  ) as [Subschema, Subschema]
   const pointer = (pattern: string) => `${path}/patternProperties/${pattern}`
   return [
     // A new pattern can match any property.
@@ -156,7 +155,7 @@ function dependencyReasons(
   const canOccur = ([name]: [string, unknown]) =>
     !writers.some(writer => comparator.budget.schemasFor(writer, name, 'certain').includes(nothing))
   const lists = [...listsOf(reader)].filter(canOccur).flatMap(([name, now]) => {
-    const old = new Set(oldLists.flatMap(one => one.get(name) ?? []))
+    const old = new Set(oldLists.flatMap(lists => lists.get(name) ?? []))
     if (now.every(other => old.has(other) || required.has(other))) return fine
     const change = old.size === 0 ? 'ADDED' : old.isSubsetOf(new Set(now)) ? 'EXTENDED' : 'CHANGED'
     return reason(`DEPENDENCY_ARRAY_${change}`, `${path}/${name}`, 'it needs other properties')
@@ -164,7 +163,7 @@ function dependencyReasons(
   const schemas = [...reader.map('dependentSchemas')].filter(canOccur).flatMap(([name, now]) => {
     const old = writers.flatMap(writer => writer.map('dependentSchemas').get(name) ?? [])
     if (old.length > 0)
-      return comparator.budget.anyOf(old, one => comparator.compare(one, now, `${path}/${name}`))
+      return comparator.budget.anyOf(old, oldSchema => comparator.compare(oldSchema, now, `${path}/${name}`))
     return isOpen(now) ? fine : reason('DEPENDENCY_SCHEMA_ADDED', `${path}/${name}`, 'it is new')
   })
   return [...lists, ...schemas]

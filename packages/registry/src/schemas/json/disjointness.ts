@@ -13,8 +13,8 @@ export function areDisjoint(a: Conjunction, b: Conjunction, budget: WorkBudget, 
   if (depth >= maxDepth) return false
   const splits = (whole: Conjunction, other: Conjunction) => {
     const alternatives = whole.constraints.find(isAlternatives)
-    return alternatives?.branches.every(one =>
-      areDisjoint(inBranch(whole, alternatives, one), other, budget, depth + 1),
+    return alternatives?.branches.every(branch =>
+      areDisjoint(inBranch(whole, alternatives, branch), other, budget, depth + 1),
     )
   }
   if (types.size === 1 && types.has('object') && haveDiscriminator(a, b, budget, depth)) return true
@@ -23,7 +23,7 @@ export function areDisjoint(a: Conjunction, b: Conjunction, budget: WorkBudget, 
 
 function haveDisjointEnums(a: Conjunction, b: Conjunction): boolean {
   const [first, second] = [a, b].map(
-    ({ constraints }) => constraints.find(one => one.kind === 'enum')?.values,
+    ({ constraints }) => constraints.find(constraint => constraint.kind === 'enum')?.values,
   )
   if (first === undefined || second === undefined) return false
   const [small, large] = first.size < second.size ? [first, second] : [second, first]
@@ -37,6 +37,6 @@ function haveDiscriminator(a: Conjunction, b: Conjunction, budget: WorkBudget, d
     const [left, right] = [first, second].map(schemas =>
       schemas.flatMap(schema => budget.schemasFor(schema, name, 'certain')).map(conjunctionOf),
     )
-    return left!.some(one => right!.some(other => areDisjoint(one, other, budget, depth + 1)))
+    return left!.some(leftSchema => right!.some(other => areDisjoint(leftSchema, other, budget, depth + 1)))
   })
 }

@@ -227,6 +227,6 @@ function isRequired({ label, options }: Field): boolean {
 }
 
 function oneofsOf({ field, oneofDecl }: Message): Map<string | undefined, Field[]> {
-  const members = field.filter(one => oneofIndexOf(one) !== undefined)
+  const members = field.filter(member => oneofIndexOf(member) !== undefined)
   return Map.groupBy(members, ({ oneofIndex }) => oneofDecl[oneofIndex]?.name)
 }

@@ -48,7 +48,7 @@ export function link(schema: string, references: ReadonlyMap<string, string>): L
   const symbols = new Symbols(all.map(({ file }) => file))
   const unresolved = all.map(({ file }) => resolveTypes(file, symbols)).at(-1)!
   const options = new Options(symbols)
-  for (const one of all) setOptions(one, options)
+  for (const target of all) setOptions(target, options)
   const hint = missing.size === 0 ? '' : `; no reference is named ${[...missing].slice(0, 5).join(' or ')}`
   return {
     file: main.file,

@@ -93,7 +93,7 @@ export class OptionValues {
           return values.map(value => ({ name, value }))
         // The parts of a singular message merge, as in `(a).b = 1, (a).c = 2`.
         const messages = field.label === Label.REPEATED ? values : [Buffer.concat(values as Buffer[])]
-        return messages.map(one => ({ name, value: this.decode(field.typeName, one as Buffer) }))
+        return messages.map(encoded => ({ name, value: this.decode(field.typeName, encoded as Buffer) }))
       })
   }
 
@@ -124,7 +124,9 @@ export class OptionValues {
   #find<T extends { name: string; number: number }>(members: readonly T[] | undefined, key: string | number) {
     if (members === undefined) return undefined
     if (!this.#indexes.has(members)) {
-      const keys = members.toReversed().flatMap(one => [one.name, one.number].map(key => [key, one]))
+      const keys = members
+        .toReversed()
+        .flatMap(member => [member.name, member.number].map(key => [key, member]))
       this.#indexes.set(members, new Map(keys as never[]))
     }
     return this.#indexes.get(members)!.get(key) as T | undefined

@@ -131,12 +131,12 @@ class Printer {
     const { field, extension, nestedType, oneofDecl, extensionRange } = message
     const scope = this.#scope(fullName, nestedType, [...field, ...extension])
     const { order } = this.#style
-    const rank = (one: Field) => (order === 'sorted' ? one.number : (oneofIndexOf(one) ?? -1))
+    const rank = (field: Field) => (order === 'sorted' ? field.number : (oneofIndexOf(field) ?? -1))
     const fields = order === undefined ? field : field.toSorted((a, b) => rank(a) - rank(b))
     this.#block(head, () => {
       this.#reserved(message, 1, maxFieldNumber)
       this.#optionLines(message, fullName)
-      for (const [key, members] of Map.groupBy(fields, one => oneofIndexOf(one) ?? one)) {
+      for (const [key, members] of Map.groupBy(fields, field => oneofIndexOf(field) ?? field)) {
         if (typeof key !== 'number') this.#field(key, scope)
         else
           this.#block(`oneof ${oneofDecl[key]?.name ?? ''}`, () => {
@@ -165,7 +165,9 @@ class Printer {
       this.#message(`${this.#label(field)}group ${inlined.name} ${tail}`, inlined, field.typeName)
     else if (field.type === Type.GROUP) throw new MisplacedGroupError()
     else if (inlined !== undefined && isMapEntry(inlined))
-      this.#line(`map<${inlined.field.map(one => this.#type(one, scope)).join(', ')}> ${name} ${tail};`)
+      this.#line(
+        `map<${inlined.field.map(entryField => this.#type(entryField, scope)).join(', ')}> ${name} ${tail};`,
+      )
     else this.#line(`${this.#label(field)}${this.#type(field, scope)} ${name} ${tail};`)
   }
 

@@ -62,7 +62,7 @@ export class ProtobufSchema implements Schema {
   }
 
   hasField(name: string): boolean {
-    return this.#linked.file.messageType.some(({ field }) => field.some(one => one.name === name))
+    return this.#linked.file.messageType.some(({ field }) => field.some(member => member.name === name))
   }
 
   whyUnreadable(writer: ParsedSchema) {
@@ -78,7 +78,7 @@ export class ProtobufSchema implements Schema {
 /** Returns a FileDescriptorSet with the imports of a schema, and the schema's own file last. */
 export function descriptorSetOf(source: string, references: ReadonlyMap<string, string>): Uint8Array {
   const { file, imports } = link(source, references)
-  const files = [...imports, ['default', file] as const].map(([name, one]) => named(one, name))
+  const files = [...imports, ['default', file] as const].map(([name, descriptor]) => named(descriptor, name))
   return toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: files }))
 }
 

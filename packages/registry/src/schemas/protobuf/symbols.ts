@@ -61,7 +61,9 @@ export class Symbols {
   /** Finds an extension of a message. All files must be linked by then. */
   extensionOf(extendee: string, number: number): Extension | undefined {
     this.#extensionsByNumber ??= new Map(
-      this.extensions.values().map(one => [`${one.field.extendee} ${one.field.number}`, one]),
+      this.extensions
+        .values()
+        .map(extension => [`${extension.field.extendee} ${extension.field.number}`, extension]),
     )
     return this.#extensionsByNumber.get(`${extendee} ${number}`)
   }

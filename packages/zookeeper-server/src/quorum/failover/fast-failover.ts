@@ -43,7 +43,7 @@ const disagreementIntervals = 3
  */
 const renewAfterTimeouts = 3
 /** Limits how many non-member servers are remembered as lacking fast failover. */
-const maxOutsiders = 100
+const maxServersWithoutFailover = 100
 /**
  * How long a learner tries to connect to the leader before it asks the leader to open the connection instead.
  * The delay is longer if the leader's election port is reachable, because the leader is then probably just
@@ -81,11 +81,11 @@ export class FastFailover implements Greeter {
    * The servers that do not take part in fast failover: Apache's servers, earlier releases, and servers on
    * which it is disabled.
    */
-  readonly #outsiders = new Set<Sid>()
+  readonly #serversWithoutFailover = new Set<Sid>()
   /** The list of suspected servers that this server most recently sent to the other members. */
   #suspects: readonly Sid[] = []
   /** The learners to which this leader is opening a connection, because they cannot connect to the leader. */
-  readonly #called = new Set<Sid>()
+  readonly #pendingCallBacks = new Set<Sid>()
   /**
    * The number of consecutive intervals in which other servers' heartbeats have disagreed with this server
    * about who is leader.
@@ -139,16 +139,17 @@ export class FastFailover implements Greeter {
     if (this.#isStopped) return
     const isMember = this.#member.elections.isMember(sid)
     if (takesPart) {
-      this.#outsiders.delete(sid)
+      this.#serversWithoutFailover.delete(sid)
       if (isMember) this.#linkTo(sid).maintain()
       this.#detector.voted(sid)
     } else {
       this.#unlink(sid)
       // Also remember non-members that lack fast failover. A server that joins by reconfiguration sends its
       // votes before it is a member, and sends no further votes afterwards.
-      if (isMember || this.#outsiders.size < maxOutsiders) this.#outsiders.add(sid)
+      if (isMember || this.#serversWithoutFailover.size < maxServersWithoutFailover)
+        this.#serversWithoutFailover.add(sid)
     }
-    this.#checkOutsiders()
+    this.#updateDetectorEnabled()
     this.#publishSuspects()
   }
 
@@ -168,12 +169,12 @@ export class FastFailover implements Greeter {
   /** Closes the heartbeat links to servers that are no longer members. Call it after a reconfiguration. */
   membersChanged(): void {
     for (const sid of [...this.#links.keys()]) if (!this.#member.elections.isMember(sid)) this.#unlink(sid)
-    this.#checkOutsiders()
+    this.#updateDetectorEnabled()
   }
 
   /** Disables failure detection while any member is known to lack fast failover, and enables it otherwise. */
-  #checkOutsiders(): void {
-    const outsider = [...this.#outsiders].find(sid => this.#member.elections.isMember(sid))
+  #updateDetectorEnabled(): void {
+    const outsider = [...this.#serversWithoutFailover].find(sid => this.#member.elections.isMember(sid))
     if (this.#detector.isEnabled === (outsider === undefined)) return
     this.#detector.isEnabled = outsider === undefined
     this.#log.info(
@@ -188,7 +189,7 @@ export class FastFailover implements Greeter {
     if (link !== undefined) return link
     link = new PeerLink(sid, this.#linkHost)
     this.#links.set(sid, link)
-    if (this.#outsiders.delete(sid)) this.#checkOutsiders()
+    if (this.#serversWithoutFailover.delete(sid)) this.#updateDetectorEnabled()
     if (this.#timer === null) this.#planInterval()
     return link
   }
@@ -223,7 +224,7 @@ export class FastFailover implements Greeter {
     }
     if (!this.#publishSuspects()) this.sendHeartbeats()
     this.#checkAgreement()
-    this.#act()
+    this.#leaveFailedMaster()
     if (!this.#wasReached && this.#member.isServing()) this.#wasReached = this.#cutOff().length === 0
   }
 
@@ -270,14 +271,14 @@ export class FastFailover implements Greeter {
         `Server ${sid} was replaced as leader, but was only paused or cut off. Check the network and that machine's load. For ${backoff.durationMs} ms, it is suspected only after ${backoff.timeoutMs} ms of silence`,
       )
     if (this.#suspects.length > 0) this.#publishSuspects()
-    if (heartbeat.suspects.length > 0) this.#act()
+    if (heartbeat.suspects.length > 0) this.#leaveFailedMaster()
     if (this.#isCallBackWanted(heartbeat, this.#myId)) this.#callBack(sid)
   }
 
   // ---- actions --------------------------------------------------------------------------------------------
 
   /** Disconnects from the leader or observer master if the failure detector considers it failed. */
-  #act(): void {
+  #leaveFailedMaster(): void {
     const { state, leader } = this.#member.standing()
     if (state === peerState.FOLLOWING || state === peerState.OBSERVING) {
       const master = this.#member.master()
@@ -345,17 +346,17 @@ export class FastFailover implements Greeter {
   }
 
   #callBack(sid: Sid): void {
-    if (this.#member.standing().state !== peerState.LEADING || this.#called.has(sid)) return
-    this.#called.add(sid)
+    if (this.#member.standing().state !== peerState.LEADING || this.#pendingCallBacks.has(sid)) return
+    this.#pendingCallBacks.add(sid)
     this.#member.elections.dial(sid, 'call-back', {
       done: (connection, received) => {
-        this.#called.delete(sid)
+        this.#pendingCallBacks.delete(sid)
         if (this.#member.standing().state !== peerState.LEADING) return connection.destroy()
         this.#log.info(`Connected to server ${sid}, which has asked this leader to call back`)
         this.#member.calledBack(connection, received)
       },
       failed: error => {
-        this.#called.delete(sid)
+        this.#pendingCallBacks.delete(sid)
         this.#log.warn(`Server ${sid} and this leader cannot connect to each other: ${error.message}`)
       },
     })
