@@ -1,5 +1,5 @@
 import { errorCode, retriableErrors } from '@vivarium/kafka-protocol'
-import { backoff, type Random } from '@vivarium/platform'
+import { assert, backoff, type Random } from '@vivarium/platform'
 import type { Compression } from '../common/codecs.ts'
 import type { Batch } from './batch.ts'
 import type { Identity } from './identity.ts'
@@ -168,6 +168,7 @@ export class Outbox {
 
   /** Replaces the first batch by two smaller ones. */
   #divide(): [Batch, Batch] {
+    assert(this.queue[0]!.writer.recordCount > 1, 'only a batch with several records can be split')
     const halves = this.queue.shift()!.split()
     this.queue.unshift(...halves)
     return halves

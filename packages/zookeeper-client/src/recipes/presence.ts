@@ -18,6 +18,7 @@
  *   before it reads the znode's owner.
  * - If one client has several presences for a path, the newest one that is open writes the znode.
  */
+import { assert } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import { errorCode, parentOf, type Stat } from '@vivarium/zookeeper-protocol'
 import { whileConnected } from '../abortable.ts'
@@ -229,6 +230,7 @@ export class Presence implements AsyncDisposable {
    * takes over the znode.
    */
   #withdraw(): void {
+    assert(!this.#isClosed, 'a Presence must not be withdrawn twice')
     this.#isClosed = true
     this.#stopListening()
     this.#zk.forgetWatches(this.path, this.#maintain)

@@ -14,7 +14,7 @@
  *   report. Local offsets cannot be trusted, because a commit may succeed although its response is lost.
  */
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Timer } from '@vivarium/platform'
+import { assert, type Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { logOf } from '../../cluster/internals.ts'
 import { isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
@@ -174,6 +174,7 @@ export class ExactlyOnce {
       await new Promise<void>(resolve => {
         this.#idle = resolve
       })
+    assert(this.#running === 0 || this.#isAbandoned, 'no handler may run while its transaction is ending')
     this.#idle = null
     this.#timer?.cancel()
     this.#timer = null
