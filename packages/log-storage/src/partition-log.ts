@@ -160,7 +160,7 @@ export class PartitionLog extends AppendableLog {
    */
   async truncateDiverging(offset: number): Promise<void> {
     await this.spotCheck(offset, 1)
-    if (this.isBeingRepaired) throw new Error('it will be truncated after its repair')
+    if (this.isBeingRepaired) throw new Error('the log is being repaired, and will be truncated afterwards')
     const [lost] = this.damage.get(this.segments[this.catalogue.indexOf(offset)]!)?.lost ?? []
     return this.truncateTo(Math.min(offset, lost?.offset ?? offset))
   }
@@ -431,7 +431,7 @@ export class PartitionLog extends AppendableLog {
     const { clock } = this.context
     const startMs = clock.monotonicMs()
     if (this.state !== 'being truncated') this.assertUsable()
-    if (this.isDamaged) throw new Error(`${this.name} is damaged, and can be moved after its repair`)
+    if (this.isDamaged) throw new Error(`${this.name} is damaged, and cannot be moved until it is repaired`)
     if (this.isUsable && this.catalogue.active.sizeBytes > lastCopyBytes) this.roll(this.logEndOffset)
     await this.upkeep.idle()
     // The files of a segment that has only just been rolled are not complete yet.

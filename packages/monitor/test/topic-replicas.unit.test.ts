@@ -72,7 +72,7 @@ test(
     const foreign = [topics.logs, topics.alerts, topics.groups, topics.brokers]
     assert.deepEqual(Object.fromEntries(factors), Object.fromEntries(foreign.map(name => [name, 1])))
     for (const name of foreign) assert.ok(problem!.includes(name), name)
-    assert.match(problem!, /Somebody else may have chosen that/)
+    assert.match(problem!, /An operator may have chosen this replication factor/)
   }),
 )
 

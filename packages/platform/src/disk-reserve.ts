@@ -210,7 +210,7 @@ export class DiskReserve {
   #becomeFull(): void {
     if (!this.isFull)
       this.#world.log.error(
-        `The disk of ${this.path} has no space left but its reserve. Delete data, or enlarge the disk`,
+        `The disk of ${this.path} has no space left except for the emergency reserve. Delete data, or enlarge the disk`,
       )
     const leftBytes = this.freeBytes + (this.#hasBallast ? this.#ballastBytes : 0)
     this.#allowanceBytes = Math.min(this.#allowanceBytes ?? leftBytes, leftBytes / 2)

@@ -35,7 +35,7 @@ for (const factor of [2, 3])
       await scene.admin.alterPartitionReassignments([{ topic: '_schemas', partition: 0, replicas }])
       await scene.cluster.pause(20_000)
       assert.equal(await inSync(scene), 1)
-      assert.match(warnings.at(-1)!, /Somebody else may have chosen that/)
+      assert.match(warnings.at(-1)!, /An operator may have chosen this replication factor/)
     }),
   )
 

@@ -138,7 +138,7 @@ export class ServerWatch {
     const onSilent = (silent: readonly Address[]) => {
       if (!silent.includes(host)) return
       this.#attemptTimeoutMs *= 2
-      this.#effects.abandon('it does not respond, although another server does')
+      this.#effects.abandon('this server does not respond, although another server does')
     }
     // Repeat the roll call if no server replies: the other servers, or this process, may have been paused.
     const callRoll = () => this.#callRoll(onSilent, callRoll)
@@ -281,7 +281,7 @@ export class ServerWatch {
       this.#replaced = [current]
       this.#effects.avoid(this.#replaced)
       this.#effects.abandon(
-        `it is silent, and ${host.host}:${host.port} reports that the ensemble has replaced it`,
+        `this server is not responding, and ${host.host}:${host.port} reports that the ensemble has replaced it`,
       )
     })
     const next = this.#options.clock.after(timeoutMs, () => this.#ask(terms))

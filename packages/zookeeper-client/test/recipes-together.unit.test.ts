@@ -78,7 +78,7 @@ test('compareAndSet on a setting without a znode explains that the client needs 
       {
         codeName: 'NOAUTH',
         path: '/app/config/isOpen',
-        message: /Create the znode/,
+        message: /first write the setting from a client/,
       },
     )
   }))

@@ -242,7 +242,7 @@ test('a topic is deleted, undeleted and purged', async () => {
   assert.deepEqual(await stateOf('copy'), [[], [], '1048588'])
   await using producer = new Producer(source.cluster)
   await producer.send([{ topic: 'copy', value: 'An undelete would replace an empty topic.' }])
-  assert.match((await undelete('copy')).stderr, /another topic has its name/)
+  assert.match((await undelete('copy')).stderr, /a topic with the same name exists/)
   await admin.deleteTopics(['copy'])
   assert.match((await undelete('copy')).stderr, /2 deleted topics are named copy/)
   const [first] = JSON.parse(ok(await undelete('list --json')))

@@ -34,7 +34,7 @@ const statesWithMembers = ['Stable', 'PreparingRebalance', 'CompletingRebalance'
 const concurrentCommits = 32
 
 const nameIsTaken =
-  'another topic has its name, and has had records. Fix: stop its producers, delete it, and undelete with --topic-id'
+  'a topic with the same name exists, and records have been written to it. Fix: stop its producers, delete that topic, and undelete with --topic-id'
 
 export interface UndeletedTopic extends KeptTopic {
   /** Messages for the operator about side effects of the undelete, and about steps that remain to be done. */
@@ -55,19 +55,19 @@ async function obstacleWith(
   const { partitions, isDeleting, absentBrokers, topicId } = kept
   const lost = partitions.findIndex(({ isr }) => isr.length === 0)
   if (lost >= 0)
-    return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down or have needed the space`
+    return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down or have purged it to free disk space`
   if (namesake === undefined || namesake.topicId === topicId)
     return isDeleting ? unfinishedDeletion(absentBrokers) : null
   const down = namesake.partitions.flatMap(({ replicas }) => replicas).find(id => !cluster.brokers.has(id))
   if (down !== undefined)
-    return `another topic has its name, with a replica on broker ${down}, which is down. Fix: start or drain that broker`
+    return `a topic with the same name exists, and has a replica on broker ${down}, which is down. Fix: start or drain that broker`
   const ends = await offsetsOf(cluster, partitionsOf([namesake]), 'latest')
   return ends.some(({ offset }) => offset > 0) ? nameIsTaken : null
 }
 
 function unfinishedDeletion(absentBrokers: readonly number[]): string {
   const down = absentBrokers.length > 0 ? ` (down: ${absentBrokers.join(', ')})` : ''
-  return `a deletion still waits for a broker${down}. Fix: start all brokers that have replicas of a topic of this name, or drain those that are lost or have a failed disk`
+  return `a deletion still waits for a broker${down}. Fix: start all brokers that have replicas of a topic with this name, or drain the brokers that are lost or have a failed disk`
 }
 
 /**
@@ -150,7 +150,7 @@ class Undelete {
     if (namesake !== undefined) {
       await this.#deleteNamesake(namesake)
       if ((await this.#checkObstacles()) !== undefined)
-        throw this.#refusal('clients keep creating another topic of its name')
+        throw this.#refusal('clients keep creating a new topic with the same name')
     }
     await this.#restoreGroups()
     this.#wasRequested = true
@@ -160,7 +160,7 @@ class Undelete {
       partitions: this.#kept.partitions,
     })
     if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS)
-      throw this.#refusal('its znodes were changed at the same time. Fix: try again')
+      throw this.#refusal('the topic’s znodes were modified concurrently. Fix: try again')
     checked(answer, `Undeleting ${name}`)
   }
 
@@ -305,7 +305,7 @@ class Undelete {
     const kept = (await listKept(this.#cluster, null)).find(({ topicId }) => topicId === this.#namesakeId)
     if (kept !== undefined && (kept.sizeBytes > 0 || kept.partitions.some(({ isr }) => isr.length === 0))) {
       this.#notices.push(
-        `${replaced}. It may have got records at the last moment, and is kept as a deleted topic.`,
+        `${replaced}. The replaced topic may have received records just before its deletion, so it can still be undeleted.`,
       )
       return
     }

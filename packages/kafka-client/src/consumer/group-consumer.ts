@@ -137,7 +137,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   async #run(process: Processor, isSingle: boolean, options: ProcessingOptions): Promise<void> {
-    if (this.#loop !== null) throw new KafkaError('this consumer already gives its records to a function')
+    if (this.#loop !== null) throw new KafkaError('this consumer is already running eachRecord or eachBatch')
     this.#checkNotIterating()
     checkProcessingOptions(this.#context.cluster, options)
     this.#endPoll()
@@ -184,7 +184,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   async poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]> {
     this.#checkNotIterating()
     if (this.#loop !== null)
-      throw new KafkaError('this consumer gives its records to a function, not to poll')
+      throw new KafkaError('poll cannot be called while this consumer is running eachRecord or eachBatch')
     return this.#poll(timeoutMs)
   }
 
@@ -205,7 +205,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * @example for await (const { value } of consumer) await save(value)
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<ReceivedRecord<K, V>, void, void> {
-    if (this.#loop !== null) throw new KafkaError('this consumer already gives its records to a function')
+    if (this.#loop !== null) throw new KafkaError('this consumer is already running eachRecord or eachBatch')
     this.#checkNotIterating()
     this.#isIterating = true
     try {
@@ -262,7 +262,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   #checkNotIterating(): void {
-    if (this.#isIterating) throw new KafkaError('this consumer already gives its records to a for await loop')
+    if (this.#isIterating) throw new KafkaError('this consumer is already being read by a for await loop')
   }
 
   /**

@@ -46,7 +46,7 @@ export class DeadLetterQueue {
   acquired(job: HeldJob): void {
     if (!this.isLastAttempt(job) || job.wasRetriedHere || job.earlyLetter !== null) return
     const reason = new Error(
-      'this is its last delivery, and the one before ended without a result: the worker may have crashed',
+      'this is the job’s last delivery, and the previous delivery ended without a result: the worker may have crashed',
     )
     const writing = this.#write(job, reason).finally(() => this.#earlyLetters.delete(writing))
     this.#earlyLetters.add(writing)

@@ -178,7 +178,7 @@ export class LogRepairer {
     if (lost.length > 0) damage.lost = lost
     if (lost.length > 0 && copiedBytes === 0 && !damage.blocksReads) return false
     if ((this.#log.reserve?.freeBytes ?? Number.POSITIVE_INFINITY) < files.info.sizeBytes + copiedBytes)
-      throw new Error('its disk has no space for a copy of the segment')
+      throw new Error('the disk has no space for a repaired copy of the segment')
     const damaged = flawed.filter(({ kind }) => kind === 'damaged')
     const info = await this.#rewrite(files, damage.parts, sources)
     if (info === null) return false
@@ -258,7 +258,7 @@ export class LogRepairer {
       throw new Error('the segment is gone')
     if (isReadable(part)) {
       const found = await this.#verifier.readPart(files, part, { offset, nextOffset: part.nextOffset })
-      if (found === null) throw new Error('more of it has been damaged')
+      if (found === null) throw new Error('further damage has appeared in the segment during its repair')
       return { origin: 'local', offset, nextOffset: part.nextOffset, records: found.records }
     }
     const { skipped, haveAllResponded } = sources

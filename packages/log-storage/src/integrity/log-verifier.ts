@@ -105,7 +105,7 @@ export class LogVerifier {
   noteDamage(info: SegmentInfo, damage: Damage): void {
     if (!this.isDamaged)
       this.#internals.context.log.warn(
-        `${this.#internals.files.get(info)!.path('log')} or a file that describes it seems damaged`,
+        `${this.#internals.files.get(info)!.path('log')} or one of its index, snapshot or checkpoint files seems damaged`,
       )
     this.#damage.set(info, { ...this.#damage.get(info), ...damage })
     this.#internals.context.scrubbing?.damaged.add(this.#log)

@@ -139,11 +139,12 @@ export class LogFeed {
   async #answer(request: FeedRequest, closed: AbortSignal): Promise<Reply> {
     const log = this.#logs.get(request?.log)
     if (log === undefined)
-      throw new Error(`it serves only the log of ${[...this.#logs.keys()].join(' and ')}`)
+      throw new Error(`this port serves only the log of ${[...this.#logs.keys()].join(' and ')}`)
     const tracked = this.#tracked.get(request.log)
     if (request.ask === 'list') return { value: await list(log.path, tracked ?? log.files) }
     if (request.ask === 'read') return read(log, tracked, request)
-    if (request.ask !== 'follow') throw new Error('it does not know this request; upgrade it')
+    if (request.ask !== 'follow')
+      throw new Error('the server or agent does not know this request; upgrade it to the monitor’s release')
     this.#followers.set(closed, request)
     if (request.waits) await this.#untilChanged(log, request.after, closed)
     return this.#news(log, tracked ?? log.files, request.after)

@@ -167,7 +167,7 @@ export class Presence implements AsyncDisposable {
     } else {
       if (!this.#isReplaced)
         zk.runtime.log.warn(
-          `another process has taken over ${path}; this one is listed again when that process has gone`,
+          `another process has taken over ${path}; this process will recreate the znode when the other process releases it`,
         )
       this.#isReplaced = true
       return

@@ -60,7 +60,7 @@ export class ServiceDirectory<Payload = unknown> {
     checkName(id, 'the id of an instance')
     if (typeof address !== 'string' || !Number.isInteger(Number(port)))
       log.warnOnce(
-        `${name} is registered with the address ${describe(address)} and the port ${describe(port)}`,
+        `${name} is registered with an invalid address or port (address: ${describe(address)}, port: ${describe(port)})`,
       )
     const extras = { enabled, payloadClass: this.#payloadClass, nowMs: clock.wallMs() }
     const entry = encodeInstance({ name, id, address, port, payload }, extras)
@@ -101,7 +101,9 @@ export class ServiceDirectory<Payload = unknown> {
         // Skip an invalid entry with a warning, so that clients can still find the other instances of the
         // service.
         if (entry === null)
-          this.#zk.runtime.log.warn(`${childPath(path, id)} is left out: it is not the JSON of an instance`)
+          this.#zk.runtime.log.warn(
+            `${childPath(path, id)} is left out: its data is not valid JSON for a service instance`,
+          )
         else if (entry.enabled) instances.push(entry.instance)
       }
       yield instances

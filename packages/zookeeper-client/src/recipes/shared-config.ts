@@ -114,7 +114,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
     // The message leaves out the value, which may be a secret.
     if (decoded.problem !== undefined)
       this.#zk.runtime.log.warn(
-        `${path} ${decoded.problem}; it and the settings written with it keep their last values, or their defaults if they have had none`,
+        `${path} ${decoded.problem}; all settings from the same write keep their previous values, or their defaults`,
       )
     return decoded
   }
@@ -215,7 +215,9 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
       const path = childPath(this.#path, name)
       const codec = this.#codecs.get(name) ?? new SettingCodec(name, value)
       if (!this.#codecs.has(name))
-        this.#zk.runtime.log.warnOnce(`${path} is written, but not read: it is missing from the defaults`)
+        this.#zk.runtime.log.warnOnce(
+          `${path} is missing from the defaults, so this client writes the setting but will never read it`,
+        )
       const text = codec.encode(value)
       const { problem } = codec.decode(text)
       // For backward compatibility, any text may be written to a string, number or boolean setting that has
@@ -285,7 +287,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
       if (error.code === errorCode.NOAUTH && failed !== undefined && provesAbsence(failed))
         throw new ZooKeeperError(errorCode.NOAUTH, failed.path, {
           detail:
-            'a setting without a znode can be compared only by a client that may create and delete that znode. Create the znode with a client that may',
+            'a setting without a znode can be compared only by a client that may create and delete that znode. Fix: first write the setting from a client that has the CREATE permission',
           cause: error,
         })
       if (!isCode(error, errorCode.NONODE, errorCode.NODEEXISTS, errorCode.BADVERSION)) throw error

@@ -121,7 +121,7 @@ export class TreeMirror implements Source<TreeChange[]> {
     } catch (error) {
       if (!isCode(error, errorCode.NONODE, errorCode.NOAUTH)) throw error
       if (isCode(error, errorCode.NOAUTH))
-        this.#zk.runtime.log.warn(`${path} is left out: the client may not read it`)
+        this.#zk.runtime.log.warn(`${path} is not cached, because the client lacks the READ permission`)
       return null
     }
   }

@@ -213,7 +213,8 @@ export class Following implements Upstream, LogListener {
    * open its quorum port.
    */
   betterCandidateAppeared(): void {
-    if (this.#connecting !== null) this.leave(`the elected server ${this.#leader} has voted for another`)
+    if (this.#connecting !== null)
+      this.leave(`the elected server ${this.#leader} has voted for another candidate`)
   }
 
   /** Stops following the leader and makes `run` reject, even if this server is still connecting. */
@@ -391,7 +392,7 @@ export class Following implements Upstream, LogListener {
           this.#isDatabaseTorn = true
           this.#guard.doubted = this.#leader
           throw new LearnerError(
-            'the leader’s transactions do not fit this server’s tree: asking for a snapshot',
+            'the leader’s transactions cannot be applied to this server’s tree: asking for a snapshot',
           )
         }
         this.#isDatabaseTorn = false

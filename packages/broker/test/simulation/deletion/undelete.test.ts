@@ -89,7 +89,7 @@ test('an undelete does not replace a topic that has had a record, even if that r
   await site.create([1])
   await site.write({ a: '1' })
   await site.run(site.admin.deleteRecords([{ ...firstPartition, offset: 1 }]))
-  await assert.rejects(site.undelete(), /another topic has its name, and has had records/)
+  await assert.rejects(site.undelete(), /a topic with the same name exists, and records have been written/)
 })
 
 test('a name reservation blocks writes to an empty topic until it expires, and is rejected if the topic has a record', async () => {

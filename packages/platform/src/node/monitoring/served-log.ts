@@ -86,7 +86,7 @@ export class ServedLog {
         onDrop(error)
         return () => {}
       }
-      const fix = 'name a directory to which this server, and no other, writes'
+      const fix = 'choose a writable directory that no other server uses'
       throw new ConfigError({
         key: spoolVariable,
         value: folder,
@@ -98,7 +98,9 @@ export class ServedLog {
     if (secrets.length > 0) return serve()
     this.#serveWithoutSecret = isSecured => {
       if (!isSecured) return serve()
-      log.error(`This server has credentials, so it serves its log only with a secret. Fix: ${secretFix}`)
+      log.error(
+        `This server has security enabled, so it serves its log only with a secret that the monitors share. Fix: ${secretFix}`,
+      )
     }
   }
 
@@ -172,6 +174,6 @@ export function refusalLogger(warn: (message: string) => void): (host: string) =
   return host => {
     if (nodeClock.monotonicMs() < nextMs) return
     nextMs = nodeClock.monotonicMs() + refusalsEveryMs
-    warn(`Refused the monitoring connection from ${host}: it has another ${secretVariable}`)
+    warn(`Refused the monitoring connection from ${host}: the client uses a different ${secretVariable}`)
   }
 }

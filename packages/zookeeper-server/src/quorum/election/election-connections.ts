@@ -349,7 +349,9 @@ export class ElectionConnections {
       failed: error => {
         settle()
         if (greeting.purpose === 'call-back')
-          this.#log.warn(`Cannot follow server ${greeting.sid}, which has called back: ${error.message}`)
+          this.#log.warn(
+            `Cannot follow server ${greeting.sid} over the connection that it opened: ${error.message}`,
+          )
       },
     }
     if (greeting.purpose === 'heartbeats') this.#logins.admit(connection, received, outcome)

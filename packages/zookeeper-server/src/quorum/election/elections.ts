@@ -233,7 +233,7 @@ export class Elections {
     const isUnreachable = this.#failover?.isUnreachable ?? false
     if (isUnreachable)
       this.#log.warn(
-        'The other servers cannot connect to this one. It will lead only if no other server has its newest transactions',
+        'The other servers cannot connect to this server, so it will become leader only if no other server is equally up to date',
       )
     this.#election.start(this.#voter.history, this.#clock.monotonicMs(), isUnreachable)
     this.#schedule()

@@ -289,7 +289,7 @@ export class FastFailover implements Greeter {
       // disconnection cannot cause an election, and it may not receive heartbeats from enough voters to see a
       // quorum.
       else if (state === peerState.OBSERVING && master === leader && this.#detector.isSuspected(leader))
-        this.#member.leave(`this observer misses the heartbeats of the leader, server ${leader}`)
+        this.#member.leave(`this observer receives no heartbeats from the leader, server ${leader}`)
       else if (master !== null && this.#isReplacedUnder(leader, master))
         this.#member.leave(`the observer master, server ${master}, misses the leader's heartbeats`)
     }
@@ -299,7 +299,7 @@ export class FastFailover implements Greeter {
   #depose(leader: Sid): void {
     const accusers = this.#detector.accusersOf(leader).sort((a, b) => Number(a - b))
     this.#detector.deposed(leader, this.#clock.monotonicMs())
-    this.#leave(`servers ${accusers.join(', ')} miss the heartbeats of the leader, server ${leader}`)
+    this.#leave(`servers ${accusers.join(', ')} receive no heartbeats from the leader, server ${leader}`)
   }
 
   #leave(reason: string): void {
@@ -352,7 +352,7 @@ export class FastFailover implements Greeter {
       done: (connection, received) => {
         this.#pendingCallBacks.delete(sid)
         if (this.#member.standing().state !== peerState.LEADING) return connection.destroy()
-        this.#log.info(`Connected to server ${sid}, which has asked this leader to call back`)
+        this.#log.info(`Connected to server ${sid}, which could not open a connection to this leader itself`)
         this.#member.calledBack(connection, received)
       },
       failed: error => {

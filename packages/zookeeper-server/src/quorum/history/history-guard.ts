@@ -120,7 +120,7 @@ export class HistoryGuard {
     await restore()
     this.#refuseFor(own.missingIn(tree))
     if (!own.areAllGoneIn(tree)) return
-    if (wasStandalone) this.#refuseFor('all znodes from the time as a standalone server')
+    if (wasStandalone) this.#refuseFor('all znodes that this server created in standalone mode')
     // The leader has none of the sampled znodes. Clients may have deleted them all while this server was
     // down, but the history may also be unrelated, so keep the old files as a backup.
     this.#world.log.warn('The leader has none of this server’s znodes: keeping the old files as replaced.*')
@@ -133,7 +133,7 @@ export class HistoryGuard {
     const refusal =
       `Refusing to follow a leader that lacks committed data: ${missing}. The other servers have another history, probably because ` +
       'they started with empty disks. Fix: to keep this server’s data, leave it running, stop the others, move their version-2 ' +
-      'directories away, and start them one by one, each after the previous one is ready. To discard it, stop this server and move ' +
+      'directories away, and start them one by one, each after the previous one is ready. To discard this server’s data, stop this server and move ' +
       `${[...new Set([snapshots, logs])].join(' and ')} away`
     if (refusal !== this.refusal) this.#world.log.named('Learner').error(refusal)
     this.refusal = refusal
