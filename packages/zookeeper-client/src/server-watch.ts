@@ -1,18 +1,18 @@
 /**
- * Notices that a session's server is silent, long before the session's own timeouts do.
+ * Detects an unresponsive server long before the session's own timeouts expire.
  *
- * A machine that loses power, freezes or is cut off closes no connection. Apache's client waits two thirds of
- * the session timeout for such a server, and a third again whenever it dials one. Shorter timeouts would make
- * clients leave a server that is merely slow, and fail their requests. So this client asks the other servers
- * first:
+ * A machine that loses power, freezes or is cut off does not close its connections. Apache's client waits for
+ * two thirds of the session timeout before it leaves such a server, and for a long time again whenever it
+ * tries to connect to that server. Shorter timeouts would make clients leave a server that is merely slow, and
+ * fail their requests. This client therefore consults the other servers:
  *
- * - When a reply is overdue, it asks whether the ensemble has replaced its server, and leaves as soon as
- *   another server confirms that. Only ensembles with fast failover are asked (`failover.ts` in
- *   `zookeeper-protocol`).
- * - When an attempt to connect hangs, it holds a roll call: it sends `isro` to all servers, because every
- *   running server replies to that command. It gives the attempt up if another server replies and the dialled
- *   server does not. Nothing is lost by that, because no request has been sent. The timeout doubles each
- *   time, so that a distant server is reached in the end.
+ * - When a reply is overdue, the client asks other servers whether the ensemble has declared its server
+ *   failed, and disconnects as soon as any server confirms that. This works only with ensembles that support
+ *   fast failover (`failover.ts` in `zookeeper-protocol`).
+ * - When a connection attempt hangs, the client probes all servers with the `isro` command (a roll call). If
+ *   another server replies and the dialled server does not, the client aborts the attempt. That is safe,
+ *   because no request has been sent yet. The timeout doubles each time, so that a distant server is
+ *   eventually reached.
  *
  * Neither mechanism ends a session or sends its password anywhere: the client only tries the next server
  * sooner.

@@ -68,7 +68,12 @@ export class Admin {
     return features.describeFeatures(this.#cluster)
   }
 
-  /** Sets the levels of features; 0 turns one off. Lowering a level needs `isDowngrade`. Brokers with ZooKeeper refuse this. */
+  /**
+   * Sets the levels of features. Level 0 disables a feature, and lowering a level requires `isDowngrade`.
+   * ZooKeeper-based brokers reject this request.
+   *
+   * @example await admin.updateFeatures({ 'share.version': 1 })
+   */
   async updateFeatures(
     levels: Readonly<Record<string, number>>,
     options: { isDowngrade?: boolean } = {},
@@ -105,7 +110,11 @@ export class Admin {
     return topics.createTopics(this.#cluster, newTopics, options)
   }
 
-  /** Deletes topics, and waits until no broker lists them. Ignores those that do not exist. */
+  /**
+   * Deletes topics, and waits until no broker lists them. Topics that do not exist are ignored.
+   *
+   * @example await admin.deleteTopics(['orders'])
+   */
   deleteTopics(names: readonly string[]): Promise<void> {
     return topics.deleteTopics(this.#cluster, names)
   }
@@ -163,7 +172,11 @@ export class Admin {
     return configs.describeConfigs(this.#cluster, resource, names)
   }
 
-  /** Like `describeConfigs` for many topics, with few requests. Omits topics that do not exist. */
+  /**
+   * Returns the configurations of many topics with few requests. Topics that do not exist are omitted.
+   *
+   * @example const byTopic = await admin.describeTopicConfigs(['orders', 'returns'], ['cleanup.policy'])
+   */
   describeTopicConfigs(
     topicNames: readonly string[],
     names: readonly string[] | null = null,
@@ -186,14 +199,21 @@ export class Admin {
     return configs.alterConfigs(this.#cluster, resource, changes, options)
   }
 
-  /** Returns the names of the resources of one type; of groups, those that have a configuration. Needs Kafka 4.1. */
+  /**
+   * Returns the names of all resources of one type. Groups are listed only if they have their own
+   * configuration. Needs Kafka 4.1 or newer.
+   */
   listConfigResources(type: configs.ConfigResource['type']): Promise<string[]> {
     return configs.listConfigResources(this.#cluster, type)
   }
 
   // Groups
 
-  /** Lists the groups of all types, sorted by id. */
+  /**
+   * Lists the groups of all types, sorted by id.
+   *
+   * @example const unused = await admin.listGroups({ states: ['Empty'] })
+   */
   async listGroups(filter?: groups.GroupFilter): Promise<groups.ListedGroup[]> {
     if (filter?.types?.length === 1 && filter.types[0] === 'share') await needShareGroups(this.#cluster)
     return groups.findGroups(this.#cluster, filter)
@@ -220,7 +240,15 @@ export class Admin {
     for (const id of groupIds) await groups.deleteGroup(this.#cluster, id)
   }
 
-  /** Removes members, for example after a crash, so that the others get their partitions at once. Needs Kafka 2.4. */
+  /**
+   * Removes members from a group, for example after a crash, so that their partitions are reassigned
+   * immediately. Needs Kafka 2.4 or newer.
+   *
+   * @example
+   * const [{ members }] = await admin.describeConsumerGroups(['billing'])
+   * const crashed = members.filter(({ instanceId }) => instanceId === 'billing-2')
+   * await admin.removeMembersFromConsumerGroup('billing', crashed)
+   */
   removeMembersFromConsumerGroup(
     groupId: string,
     members: readonly Pick<groups.GroupMemberInfo, 'memberId' | 'instanceId'>[],
@@ -229,8 +257,11 @@ export class Admin {
   }
 
   /**
-   * Returns the committed offsets in some partitions, or in all. `requireStable` waits for open transactions that contain them.
-   * `includeResets` also returns the offset −2, which kafkajs commits for "earliest".
+   * Returns a group's committed offsets for the given partitions, or for all partitions by default.
+   * - `requireStable` waits for open transactions that contain offsets of the group.
+   * - `includeResets` also returns the special offset −2, which kafkajs commits to mean "earliest".
+   *
+   * @example const offsets = await admin.listConsumerGroupOffsets('billing')
    */
   listConsumerGroupOffsets(
     groupId: string,
@@ -274,12 +305,21 @@ export class Admin {
     return shareGroups.shareGroupProgress(this.#cluster, groupId)
   }
 
-  /** Resets the start offsets of a share group that has no members. */
+  /**
+   * Resets the start offsets of a share group.
+   *
+   * @throws {ServerError} NON_EMPTY_GROUP if the group has members.
+   * @example await admin.alterShareGroupOffsets('mailers', [{ topic: 'mails', partition: 0, offset: 0 }])
+   */
   alterShareGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void> {
     return shareGroups.resetShareGroup(this.#cluster, groupId, offsets)
   }
 
-  /** Deletes the offsets that a share group without members has in some topics. */
+  /**
+   * Deletes a share group's offsets for the given topics.
+   *
+   * @throws {ServerError} NON_EMPTY_GROUP if the group has members.
+   */
   deleteShareGroupOffsets(groupId: string, topicNames: readonly string[]): Promise<void> {
     return shareGroups.deleteShareGroupOffsets(this.#cluster, groupId, topicNames)
   }
@@ -314,7 +354,11 @@ export class Admin {
     return reassignments.electLeaders(this.#cluster, partitions, options)
   }
 
-  /** Lists a broker's log directories, with its replicas of some partitions, or of all. */
+  /**
+   * Lists a broker's log directories and the replicas in them, optionally only for the given partitions.
+   *
+   * @example for (const { path, freeBytes } of await admin.describeLogDirs(1)) console.log(path, freeBytes)
+   */
   describeLogDirs(
     brokerId: number,
     partitions: readonly TopicPartition[] | null = null,
@@ -323,7 +367,12 @@ export class Admin {
     return logDirs.logDirectories(this.#cluster, brokerId, partitions, options)
   }
 
-  /** Moves a broker's replicas to another of its log directories. The copies are listed as `isFuture` until they are complete. */
+  /**
+   * Starts moving replicas to another log directory of the same broker. Until a move is complete,
+   * `describeLogDirs` lists the new copy with `isFuture` set.
+   *
+   * @example await admin.alterReplicaLogDirs(1, '/data/disk2', [{ topic: 'orders', partition: 0 }])
+   */
   alterReplicaLogDirs(brokerId: number, path: string, partitions: readonly TopicPartition[]): Promise<void> {
     return logDirs.moveToDirectory(this.#cluster, brokerId, path, partitions)
   }
@@ -344,6 +393,11 @@ export class Admin {
     return acls.createAcls(this.#cluster, bindings)
   }
 
+  /**
+   * Lists the ACLs that match the filter. An omitted field matches any value.
+   *
+   * @example const acls = await admin.describeAcls({ resourceType: 'TOPIC', resourceName: 'orders' })
+   */
   describeAcls(filter?: acls.AclFilter): Promise<acls.Acl[]> {
     return acls.listAcls(this.#cluster, filter)
   }
@@ -357,7 +411,11 @@ export class Admin {
     return acls.deleteAcls(this.#cluster, filter)
   }
 
-  /** Lists the quotas whose entity matches all the given names. */
+  /**
+   * Lists the quotas whose entity matches all the given names.
+   *
+   * @example const quotas = await admin.describeClientQuotas({ user: 'anna' })
+   */
   describeClientQuotas(entity?: quotas.QuotaEntity): Promise<quotas.Quota[]> {
     return quotas.listQuotas(this.#cluster, entity)
   }
@@ -379,7 +437,12 @@ export class Admin {
     return users.listUsers(this.#cluster, names)
   }
 
-  /** Sets a user's password, or deletes it (null). Only its salted hash is sent. The default mechanism is SCRAM-SHA-512. */
+  /**
+   * Sets a user's SCRAM password, or deletes the credentials if `password` is null. Only a salted hash is
+   * sent to the brokers. The default mechanism is SCRAM-SHA-512.
+   *
+   * @example await admin.alterUserScramCredentials('anna', 'correct horse', { mechanism: 'SCRAM-SHA-256' })
+   */
   alterUserScramCredentials(
     user: string,
     password: string | null,
@@ -390,7 +453,15 @@ export class Admin {
       : users.setPassword(this.#cluster, user, password, options)
   }
 
-  /** Creates a token for this client's user, or for another `owner`. By default, it lives as long as the brokers allow. */
+  /**
+   * Creates a delegation token for this client's user, or for another `owner`. By default, the token has the
+   * longest lifetime that the brokers allow.
+   *
+   * @example
+   * const { hmac } = await admin.createDelegationToken({ maxLifetimeMs: 86_400_000 })
+   * await admin.renewDelegationToken(hmac, 3_600_000)
+   * await admin.expireDelegationToken(hmac)
+   */
   createDelegationToken(options?: {
     owner?: string | null
     renewers?: readonly string[]
@@ -416,7 +487,11 @@ export class Admin {
 
   // Transactions
 
-  /** Lists transactional ids with their last transactions. `olderThanMs` needs Kafka 3.8. */
+  /**
+   * Lists transactional ids with their last transactions. `olderThanMs` needs Kafka 3.8.
+   *
+   * @example const slow = await admin.listTransactions({ states: ['Ongoing'], olderThanMs: 60_000 })
+   */
   listTransactions(filter?: {
     states?: readonly string[]
     producerIds?: readonly number[]
@@ -425,7 +500,12 @@ export class Admin {
     return transactions.listTransactions(this.#cluster, filter)
   }
 
-  /** Rejects with TRANSACTIONAL_ID_NOT_FOUND if no producer has used one of the ids. */
+  /**
+   * Describes the current or most recent transaction of each transactional id.
+   *
+   * @throws {ServerError} TRANSACTIONAL_ID_NOT_FOUND if the brokers do not know an id.
+   * @example const [{ state, partitions }] = await admin.describeTransactions(['billing-1'])
+   */
   describeTransactions<const Ids extends readonly string[]>(
     transactionalIds: Ids,
   ): Promise<OneEach<Ids, transactions.TransactionInfo>> {

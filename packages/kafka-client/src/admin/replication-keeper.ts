@@ -1,20 +1,20 @@
 /**
  * Raises the topics of Vivarium's own services to their intended replication factor.
  *
- * A service that starts together with the brokers may find only one of them. Waiting for the others would keep it from
- * working on a small cluster, so it creates its topics with the replicas that are possible, and adds more as soon as
- * there are brokers for them.
+ * A service that starts together with the brokers may find only one broker running. It cannot wait for more,
+ * because the cluster may really be that small. It therefore creates its topics with as many replicas as
+ * possible, and adds replicas when more brokers appear.
  *
- * The service must not undo an operator's choice, but it has no state of its own that outlives its container.
- * So the service stores a record in the topic's configuration of how many replicas it gave the topic. Brokers
- * refuse unknown keys in a topic's configuration, so the record is a harmless value of a known key:
- * `file.delete.delay.ms` is set to its default of 60000 plus the number of replicas.
+ * The service must not override a replication factor that an operator has chosen. It has no durable state of
+ * its own, so it records the replica count that it chose in the topic's configuration. Brokers reject unknown
+ * keys, so the count is encoded in a harmless value: `file.delete.delay.ms` is set to its default of 60000
+ * plus the replica count. For a topic with too few replicas, the recorded count decides:
  *
- *     the topic has                               too few replicas are
- *     a record that matches its replicas          added
- *     a record that differs                       reported: somebody has changed the topic
- *     no record, but an earlier release made it   added
- *     no record                                   reported: somebody else may have created the topic
+ *     recorded count                               action
+ *     equals the actual count                      add replicas
+ *     differs from the actual count                only report: an operator has changed the topic
+ *     none, but an earlier release made the topic  add replicas
+ *     none                                         only report: an operator may have created the topic
  *
  * Replicas are never removed or moved, and the preferred leader stays.
  */

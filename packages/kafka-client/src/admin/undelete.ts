@@ -1,16 +1,17 @@
 /**
- * Brings back a kept topic, in these steps:
+ * Restores a deleted topic whose data the brokers still keep:
  *
- * 1. Reserve the name on all brokers, because running clients would recreate the topic.
- * 2. If they have already done so, and that namesake never had a record, delete it. The reservation keeps it empty.
- * 3. Commit the kept offsets. They come before the topic, so that no running consumer resets its position. Groups
- *    that have been reading a namesake rebalance, so that their members drop their positions in that topic.
+ * 1. Reserve the topic name on all brokers, so that running clients cannot auto-create the topic.
+ * 2. If clients have already created a new topic with that name (the namesake), and it has never had a
+ *    record, delete the namesake. The reservation blocks writes to it in the meantime.
+ * 3. Commit the saved group offsets before the topic exists, so that no running consumer resets its position.
+ *    Groups that have been reading a namesake rebalance, so that their members drop their positions in it.
  * 4. Have a broker recreate the topic's znodes, and wait until all brokers know the topic.
- * 5. If the topic has returned to a drained broker, resume the drain.
+ * 5. If the topic has replicas on a drained broker, resume the drain.
  *
- * An interrupted undelete can be run again. A broker that restarts forgets the reservation, and could accept a
- * record for the namesake. Even that record is not lost: the namesake is kept like any deleted topic, and is purged
- * only if its kept logs are empty.
+ * An interrupted undelete can be run again. A broker that restarts forgets the reservation, and could accept
+ * a record for the namesake. Even that record is not lost: the namesake is kept like any deleted topic, and
+ * is purged only if its logs are empty.
  */
 import { deleteTopics, errorCode, metadata, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { alterKeptTopic, rebalance, reserveTopicName } from '@vivarium/kafka-protocol/internal'

@@ -147,7 +147,13 @@ export class Cluster implements AsyncDisposable {
     return this.#pool.features.levels.get(feature) ?? 0
   }
 
-  /** Tries each known broker once, and rejects if none answers. For health checks: all other calls connect by themselves, with retries. */
+  /**
+   * Checks that the cluster is reachable, by trying each known broker once. This method is meant for health
+   * checks; all other calls connect automatically.
+   *
+   * @throws {KafkaError} If no broker responds.
+   * @example const isHealthy = await cluster.ping().then(() => true, () => false)
+   */
   async ping(): Promise<void> {
     await this.#askMetadata([], { retryForMs: 0 })
   }
@@ -442,7 +448,12 @@ export class Cluster implements AsyncDisposable {
     })
   }
 
-  /** Retries `attempt` with exponential backoff while it fails with a temporary error, for at most `forMs`. */
+  /**
+   * Retries `attempt` with exponential backoff while it fails with a temporary error, for at most `forMs`.
+   *
+   * @throws The error from `attempt`, if it is not a retriable KafkaError or the time is up.
+   * @example const metadata = await cluster.retry(() => cluster.topic('orders'), 30_000)
+   */
   async retry<T>(attempt: () => Promise<T>, forMs: number = this.retryForMs): Promise<T> {
     const deadlineMs = this.clock.monotonicMs() + forMs
     for (let retries = 0; ; retries++) {

@@ -1,7 +1,7 @@
 import { inspect, types } from 'node:util'
 import { errorName, retriableErrors } from '@vivarium/kafka-protocol'
 
-/** The base class of all errors, except those for wrong calls. */
+/** The base class of the client's errors. Some invalid arguments cause a TypeError or RangeError instead. */
 export class KafkaError extends Error {
   override name = 'KafkaError'
   /** Whether a later attempt can succeed. */

@@ -384,11 +384,13 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Waits until the function of `eachRecord` has finished its current records, commits, and leaves the group. With `poll`,
-   * commits the offsets of all returned records.
+   * Waits for the running handlers, commits, and leaves the group. If the application uses `poll`, all
+   * returned records count as processed.
    *
-   * After `timeoutMs`, aborts the signals of running handlers and leaves their records to the next owner. It then allows two more
-   * seconds for the commit.
+   * After `timeoutMs`, the signals of running handlers are aborted, and their records will be delivered
+   * again. The final commit then gets two more seconds.
+   *
+   * @example process.once('SIGTERM', () => consumer.close({ timeoutMs: 20_000 }))
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)

@@ -199,10 +199,13 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Gives out no more jobs, and waits until the function of `eachJob` has finished its current ones. Loops with `for await` end after
-   * their current job; when they have ended, the brokers know its outcome.
+   * Stops delivering jobs, and waits for the running `eachJob` handlers. A `for await` loop ends after its
+   * current job, once the job's outcome has been sent to the brokers.
    *
-   * After `timeoutMs`, aborts the signals of running jobs and releases them. It then allows two more seconds for telling the brokers.
+   * After `timeoutMs`, the signals of running jobs are aborted, and the jobs are released. Notifying the
+   * brokers then gets two more seconds.
+   *
+   * @example process.once('SIGTERM', () => queue.close({ timeoutMs: 20_000 }))
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)

@@ -10,9 +10,10 @@ import { awaitTurn, createQueueNode, isOfCurrentSession, type QueueNode } from '
 import { removeOwn } from './znodes.ts'
 
 /**
- * Something that a client holds until it releases it or its session ends: a lock, a lease, the leadership.
+ * A lock, lease or leadership that a client holds until it calls `release` or its session ends.
  *
- * A holder that is cut off from the servers gets two notices. With a session timeout of T, they come at the latest:
+ * A holder that is cut off from the servers is warned by two abort signals. With a session timeout of T, they
+ * abort no later than shown here:
  *
  *     last reply            earlySignal          signal; the session may expire, and a successor start
  *     ├─────────────────────────┼───────────────────┤
@@ -109,7 +110,7 @@ export class Held implements AsyncDisposable {
   }
 }
 
-/** Options for waiting until others have released it. */
+/** Options for acquiring a lock or a lease. */
 export interface WaitOptions {
   /** Rejects with a TimeoutError after this time, even if no server is reachable. Default: waits forever. */
   timeoutMs?: number
