@@ -80,10 +80,13 @@ function brokerDefaults(brokers: number): Settings {
 }
 
 /**
- * Starts real ZooKeeper servers and Kafka brokers inside this process, on free ports, with their data in a temporary folder.
+ * Starts real ZooKeeper servers and Kafka brokers inside this process, on free ports, with their data in a
+ * temporary folder.
  *
- *     await using cluster = await startCluster({ brokers: 3, servers: 3 })
- *     const kafka = new Kafka({ brokers: cluster.bootstrapServers })
+ * @throws {Error} If a server or broker does not start, for example because a setting is invalid.
+ * @example
+ * await using cluster = await startCluster({ brokers: 3, servers: 3 })
+ * const kafka = new Kafka({ brokers: cluster.bootstrapServers })
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   // The line that called this function.
@@ -239,7 +242,12 @@ export class TestCluster implements AsyncDisposable {
     return this.#zookeeper
   }
 
-  /** The broker with this id. Ids start at 1. */
+  /**
+   * The broker with this id. Ids start at 1.
+   *
+   * @throws {RangeError} If the cluster has no such broker.
+   * @example await cluster.broker(2).kill()
+   */
   broker(id: number): EmbeddedBroker {
     const broker = this.brokers[id - 1]
     if (broker === undefined)
@@ -247,7 +255,12 @@ export class TestCluster implements AsyncDisposable {
     return broker
   }
 
-  /** The ZooKeeper server with this id. Ids start at 1. */
+  /**
+   * The ZooKeeper server with this id. Ids start at 1.
+   *
+   * @throws {RangeError} If the cluster has no such server.
+   * @example await cluster.server(1).restart()
+   */
   server(id: number): EmbeddedServer {
     const server = this.servers[id - 1]
     if (server === undefined)
@@ -277,25 +290,33 @@ export class TestCluster implements AsyncDisposable {
     return this.#zooKeeperState
   }
 
-  /** Creates a topic, and returns when every partition has a leader. Does nothing if the topic exists. */
+  /**
+   * Creates a topic, and returns when every partition has a leader. Does nothing if the topic exists.
+   *
+   * @example await cluster.createTopic('orders', { partitions: 3, configs: { 'retention.ms': '60000' } })
+   */
   createTopic(name: string, options: NewTopic = {}): Promise<void> {
     return this.#kafka.createTopic(name, options)
   }
 
   /**
-   * Writes records, and creates the topic if it does not exist. A string or a buffer is a record's value.
+   * Writes records, and creates the topic if it does not exist. A plain string or buffer is used as the value
+   * of a record without a key.
    *
-   *     await cluster.produce('orders', ['a', { key: 'anna', value: 'b', headers: { source: 'shop' } }])
+   * @example await cluster.produce('orders', ['a', { key: 'anna', value: 'b', headers: { source: 'shop' } }])
    */
   produce(topic: string, records: readonly (NewRecord | string | Uint8Array)[]): Promise<void> {
     return this.#kafka.produce(topic, records)
   }
 
   /**
-   * Returns all committed records of a topic, ordered by partition and offset. It joins no group. Keys and values of a typed topic are
-   * decoded with its formats.
+   * Returns all committed records of a topic, ordered by partition and offset, without joining a consumer
+   * group. The keys and values of a typed topic are decoded with the topic's formats.
    *
-   *     const [invoice] = await cluster.consume('invoices', { count: 1 })
+   * @throws {Error} If fewer than `count` records arrive within `timeoutMs`, or if the topic does not exist
+   *   and no `count` is given.
+   * @throws {Error} If a record of an untyped topic is not valid UTF-8, and `raw` is not set.
+   * @example const [invoice] = await cluster.consume('invoices', { count: 1 })
    */
   consume(topic: string, options?: ConsumeOptions & { raw?: false }): Promise<StoredRecord[]>
   consume<K, V>(
@@ -316,18 +337,30 @@ export class TestCluster implements AsyncDisposable {
     return this.#registry === null ? topics : topics.filter(({ name }) => name !== schemasTopic)
   }
 
+  /**
+   * Returns all groups, with their state, members and lag.
+   *
+   * @example const billing = (await cluster.groups()).find(({ id }) => id === 'billing')
+   */
   groups(): Promise<GroupState[]> {
     return this.#kafka.groups(this.#registry === null ? null : registryGroup)
   }
 
-  /** Returns the text of a znode and of all its descendants, by path. */
+  /**
+   * Returns the text of a znode and of all its descendants, by path.
+   *
+   * @example const colour = (await cluster.znodes('/app'))['/app/colour']
+   */
   znodes(path = '/'): Promise<Record<string, string>> {
     return this.#znodes.read(path)
   }
 
   /**
-   * Waits until a consumer group has committed all records of its topics, or a share group has acknowledged all records. Rejects after
-   * `timeoutMs`.
+   * Waits until a consumer group has committed all records of its topics, or a share group has acknowledged
+   * all records.
+   *
+   * @throws {Error} After `timeoutMs`. The message says which partitions are behind.
+   * @example await cluster.untilCaughtUp('billing')
    */
   untilCaughtUp(
     group: string,
@@ -341,16 +374,24 @@ export class TestCluster implements AsyncDisposable {
     return this.#kafka.untilCaughtUp(group, options.timeoutMs ?? options.withinMs ?? 10_000)
   }
 
-  /** Makes another in-sync replica the leader of a partition. Returns the id of its broker. */
+  /**
+   * Makes another in-sync replica the leader of a partition. Returns the broker id of the new leader.
+   *
+   * @throws {Error} If the partition does not exist, or has only one replica.
+   * @example const newLeader = await cluster.moveLeader('orders', 0)
+   */
   moveLeader(topic: string, partition = 0): Promise<number> {
     return this.#kafka.moveLeader({ topic, partition })
   }
 
   /**
-   * Moves the coordinator of a consumer group, or of a transactional id, to another broker. Returns the id of that broker.
+   * Moves the coordinator of a consumer group, or of a transactional id, to another broker. Returns the id of
+   * that broker.
    *
-   *     await cluster.moveCoordinator('billing')
-   *     await cluster.moveCoordinator('payments', 'transaction')
+   * @throws {Error} If no broker is running, or the coordinator's partition has only one replica.
+   * @example
+   * await cluster.moveCoordinator('billing')
+   * await cluster.moveCoordinator('payments', 'transaction')
    */
   async moveCoordinator(id: string, kind: CoordinatedKind = 'group'): Promise<number> {
     const running = this.brokers.find(({ isRunning }) => isRunning)
@@ -363,8 +404,11 @@ export class TestCluster implements AsyncDisposable {
   // ---- time and order ----------------------------------------------------------------------------------------------------
 
   /**
-   * Advances the time of all brokers and servers without waiting. Sessions expire, groups rebalance and old records are deleted
-   * as if the time had passed. The clients' time does not change, so a long step expires their sessions and group memberships.
+   * Advances the time of all brokers and servers without waiting. Sessions expire, groups rebalance and old
+   * records are deleted as if the time had passed. The clients' time does not change, so a long step expires
+   * their sessions and group memberships.
+   *
+   * @example await cluster.elapse(8 * 24 * 3_600_000) // beyond the default retention of seven days
    */
   async elapse(ms: number): Promise<void> {
     const { clock, activity, wiring } = this.#surroundings
@@ -377,8 +421,10 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Resets the cluster for the next test: members that were killed, paused or disconnected work again, injected faults are
-   * removed, and topics, groups, schemas and your znodes are deleted.
+   * Resets the cluster for the next test: members that were killed, paused or disconnected work again,
+   * injected faults are removed, and topics, groups, schemas and your znodes are deleted.
+   *
+   * @throws {Error} If a group still has members. Close all consumers first.
    */
   async reset(): Promise<void> {
     await this.#registry?.stop()

@@ -74,7 +74,11 @@ export abstract class Member<Request extends string = string> implements Endpoin
     return this.#lines.join('')
   }
 
-  /** Starts this member. Resolves when it accepts clients. */
+  /**
+   * Starts this member. Resolves when it accepts clients.
+   *
+   * @throws {Error} If this member is already running, or fails to start.
+   */
   async start(): Promise<void> {
     if (this.#life !== null) throw new Error(`${this.name} is already running`)
     const { clock, activity, wiring } = this.surroundings
@@ -136,29 +140,48 @@ export abstract class Member<Request extends string = string> implements Endpoin
     await rm(this.folder, { recursive: true, force: true })
   }
 
-  /** Freezes this member, like `kill -STOP`: connections stay open, but it responds to no requests until `resume`. */
+  /**
+   * Freezes this member, like `kill -STOP`: connections stay open, but it responds to no requests until
+   * `resume`.
+   *
+   * @example
+   * cluster.broker(1).pause()
+   * await cluster.elapse(10_000) // the broker's ZooKeeper session expires
+   * cluster.broker(1).resume()
+   */
   pause(): void {
     this.#life?.pause()
   }
 
+  /** Lets this member continue after `pause`. */
   resume(): void {
     this.#life?.resume()
   }
 
-  /** Disconnects this member from the other members of the cluster. Clients can still reach it. */
+  /**
+   * Disconnects this member from the other members of the cluster. Clients can still reach it.
+   *
+   * @example
+   * const { leader } = cluster
+   * leader.disconnect()
+   * await cluster.elapse(30_000)
+   * leader.reconnect()
+   */
   disconnect(): void {
     this.surroundings.wiring.setCutOff(this.name, true)
   }
 
+  /** Ends the network partition that `disconnect` has started. */
   reconnect(): void {
     this.surroundings.wiring.setCutOff(this.name, false)
   }
 
   /**
-   * Makes clients' requests fail or wait, or breaks the connection before or after processing them. Returns a function that
-   * removes the fault.
+   * Makes clients' requests fail or wait, or breaks the connection before or after processing them. Returns a
+   * function that removes the fault.
    *
-   *     cluster.broker(1).inject('Produce', { error: 'NOT_ENOUGH_REPLICAS', times: 2 })
+   * @throws {Error} If the name of the request or of the error is unknown. The message lists the valid names.
+   * @example cluster.broker(1).inject('Produce', { error: 'NOT_ENOUGH_REPLICAS', times: 2 })
    */
   inject(request: Request, fault: Fault): () => void {
     const { requests, errors } = this.known

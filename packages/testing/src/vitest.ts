@@ -3,12 +3,14 @@ import type { ClusterOptions, TestCluster } from './cluster.ts'
 import { shareCluster } from './shared-cluster.ts'
 
 /**
- * Shares one cluster between all tests of a file or of a `describe`. It is reset before each test.
+ * Shares one cluster between all tests of a file or a `describe` block. The cluster is reset before each
+ * test.
  *
- *     const cluster = useCluster({ brokers: 3 })
- *     test('orders are billed', async () => {
- *       await cluster().createTopic('orders')
- *     })
+ * @example
+ * const cluster = useCluster({ brokers: 3 })
+ * test('orders are billed', async () => {
+ *   await cluster().createTopic('orders')
+ * })
  */
 export function useCluster(options: ClusterOptions = {}): () => TestCluster {
   return shareCluster({ beforeEach, afterAll }, options)

@@ -10,17 +10,19 @@ import { type Simulation, simulationOf } from './simulation.ts'
 type Test = (sim: Simulation) => unknown
 
 /**
- * Runs a test many times with real brokers and your programs in simulated time, each time with other faults. Rejects with the
- * timeline of the simplest run that fails, and the seed that replays it.
+ * Runs a test many times against real brokers in simulated time, and injects different faults in each run.
  *
- *     await simulate({ runs: 200 }, async sim => {
- *       const payments = new FakePayments()
- *       const remote = sim.wrap('payments', payments)
- *       sim.process('billing', { instances: 2 }, ({ bootstrapServers }) => runBilling(bootstrapServers, remote))
- *       await sim.produce('orders', orders)
- *       await sim.untilCaughtUp('billing')
- *       assert.deepEqual(payments.charged, orders)
- *     })
+ * @throws {Error} If a run fails. The message contains the timeline of the simplest failing run, and the seed
+ *   that replays that run.
+ * @example
+ * await simulate({ runs: 200 }, async sim => {
+ *   const payments = new FakePayments()
+ *   const remote = sim.wrap('payments', payments)
+ *   sim.process('billing', { instances: 2 }, ({ bootstrapServers }) => runBilling(bootstrapServers, remote))
+ *   await sim.produce('orders', orders)
+ *   await sim.untilCaughtUp('billing')
+ *   assert.deepEqual(payments.charged, orders)
+ * })
  */
 export function simulate(test: Test): Promise<void>
 export function simulate(options: SimulationOptions, test: Test): Promise<void>

@@ -29,10 +29,13 @@ type ReadOptions = Omit<ConsumeOptions, 'timeoutMs'> & WaitOptions
 /** One run of a simulated test. All methods that wait return when the faults so far have ended. */
 export interface Simulation {
   /**
-   * Runs a module in simulated processes, which faults strike. Each start loads the module and its dependencies
-   * afresh, so that their state is lost in a crash.
+   * Runs a module in simulated processes, into which faults are injected. Each start loads the module and its
+   * dependencies afresh, so that their state is lost in a crash.
    *
-   * @example sim.process('billing', { instances: 2, mocks: { './db.ts': database } }, new URL('./main.ts', import.meta.url))
+   * @throws {Error} If a process with this name already exists. Use `instances` to run several copies.
+   * @example
+   * const main = new URL('./main.ts', import.meta.url)
+   * sim.process('billing', { instances: 2, mocks: { './db.ts': database } }, main)
    */
   process(name: string, module: URL | string): void
   // biome-ignore lint/suspicious/noExplicitAny: the exports have no type unless the caller passes `typeof import(…)`
@@ -41,28 +44,61 @@ export interface Simulation {
   process(name: string, program: Program): void
   process(name: string, options: { instances?: number }, program: Program): void
   /**
-   * Turns an object or function of the test into a remote service. Calls from processes take time, appear in the timeline, and can be
-   * slow, fail, or lose their response; `faults` selects among these faults. All calls return promises.
+   * Turns an object or function of the test into a remote service. Calls from processes take time, appear in
+   * the timeline, and can be slow, fail, or lose their response; `faults` selects among these faults. All
+   * calls return promises.
+   *
+   * @example
+   * const saved: string[] = []
+   * const database = sim.wrap('database', { save: (id: string) => saved.push(id) })
    */
   wrap<T extends object>(name: string, target: T, options?: { faults?: readonly CallFault[] }): Wrapped<T>
   /**
-   * Answers the HTTP requests to an origin, whether programs send them with `fetch` or with node:http. The requests
-   * have the latency and the faults of wrapped calls.
+   * Answers the HTTP requests to an origin, whether programs send them with `fetch` or with node:http. The
+   * requests have the latency and the faults of wrapped calls.
    *
-   * @example sim.http('https://payments.example', async request => Response.json(charge(await request.json())))
+   * @throws {TypeError} If `origin` is not a URL, or has a path.
+   * @example
+   * sim.http('https://payments.example', async request => Response.json(charge(await request.json())))
    */
   http(origin: string, handler: HttpHandler, options?: { faults?: readonly CallFault[] }): void
-  /** Creates a topic. Does nothing if it exists. */
+  /**
+   * Creates a topic. Does nothing if it exists.
+   *
+   * @example await sim.createTopic('orders', { partitions: 3 })
+   */
   createTopic(name: string, options?: NewTopic): Promise<void>
-  /** Writes records, at once or over some seconds, and creates the topic if it does not exist. A string or a buffer is a value. */
+  /**
+   * Writes records, and creates the topic if it does not exist. Some runs write all records at once, and
+   * other runs spread them over several seconds. A plain string or buffer is used as a record's value.
+   *
+   * @example await sim.produce('orders', ['tea', { key: 'anna', value: 'coffee' }])
+   */
   produce(topic: string, records: readonly (NewRecord | string | Uint8Array)[]): Promise<void>
-  /** Returns all committed records of a topic, ordered by partition and offset. */
+  /**
+   * Returns all committed records of a topic, ordered by partition and offset.
+   *
+   * @throws {Error} If fewer than `count` records arrive within `timeoutMs`, or if the topic does not exist
+   *   and no `count` is given.
+   * @example const invoices = await sim.consume('invoices', { count: 2 })
+   */
   consume(topic: string, options?: ReadOptions & { raw?: false }): Promise<StoredRecord[]>
   consume<K, V>(topic: Topic<K, V>, options?: ReadOptions & { raw?: false }): Promise<DecodedRecord<K, V>[]>
   consume(topic: string, options: ReadOptions & { raw: true }): Promise<StoredRecord<Buffer>[]>
-  /** Waits until a consumer group has committed all records of its topics, or a share group has acknowledged them. */
+  /**
+   * Waits until a consumer group has committed all records of its topics, or a share group has acknowledged
+   * them.
+   *
+   * @throws {Error} If that does not happen within `timeoutMs` of simulated time after the last fault.
+   * @example await sim.untilCaughtUp('billing')
+   */
   untilCaughtUp(group: string, options?: WaitOptions): Promise<void>
-  /** Waits until a condition holds. */
+  /**
+   * Waits until a condition holds.
+   *
+   * @throws {Error} If that does not happen within `timeoutMs` of simulated time after the last fault.
+   * @example await sim.until(() => saved.length >= 2)
+   */
   until(condition: () => unknown, options?: WaitOptions): Promise<void>
   /** Lets at least this much simulated time pass. */
   elapse(ms: number): Promise<void>
