@@ -35,7 +35,7 @@ export interface SegmentPart extends OffsetRange {
 }
 
 /**
- * What is known about a segment from sources other than its batches. `nextOffset` is Infinity if the
+ * The facts about a segment from sources other than its batches. `nextOffset` is Infinity if the
  * segment's end is unknown.
  */
 interface Expected extends OffsetRange {
