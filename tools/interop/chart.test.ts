@@ -83,7 +83,7 @@ describe('the Helm chart', { skip }, () => {
     assert.ok(four.has('Service/kafka-broker-3-external'))
   })
 
-  test('one value installs only the monitor and the dashboard', async () => {
+  test('a single Helm value makes the chart install only the monitor and the dashboard', async () => {
     const resources = await resourcesOf({ existingCluster: { bootstrapServers: 'kafka.example.com:9092' } })
     const workloads = [...resources].filter(([, { spec }]) => spec?.template).map(([name]) => name)
     assert.deepEqual(workloads.sort(), ['Deployment/kafka-dashboard', 'StatefulSet/kafka-monitor'])
@@ -174,7 +174,7 @@ describe('the Helm chart', { skip }, () => {
     }
   })
 
-  test('the network policy admits only the release to ZooKeeper by default', async () => {
+  test('by default, the network policy lets only pods of the same Helm release connect to ZooKeeper', async () => {
     const { spec } = (await resourcesOf({ networkPolicy: { enabled: true } })).get(
       'NetworkPolicy/kafka-zookeeper',
     )

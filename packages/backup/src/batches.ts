@@ -18,12 +18,13 @@ export interface ScannedBatch extends OffsetRange {
 }
 
 /**
- * Checks the checksums and the order of the batches that continue a log at `offset`. The order needs a check
- * of its own, because the checksum of a batch does not cover its offset. Only at the start of a log may the
- * first batch begin before `offset`, since DeleteRecords can move the log start offset into a batch.
+ * Validates the checksums and the order of batches that should continue a log at `offset`, and returns the
+ * batches before the first defect.
  *
- * Returns the batches before the first defect. An incomplete batch at the end is not a defect, because
- * brokers cut their responses at a size limit.
+ * The order is checked separately because a batch's checksum does not cover its offset. At the start of a
+ * log, the first batch may begin before `offset`, because DeleteRecords can move the log start offset into
+ * the middle of a batch. An incomplete last batch is not a defect, because brokers truncate fetch responses
+ * at a size limit.
  */
 export function scanBatches(
   bytes: Buffer,

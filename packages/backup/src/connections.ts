@@ -10,10 +10,13 @@ import type { Repository } from './repository/repository.ts'
 import { ifMissing } from './znodes/paths.ts'
 import type { SnapshotClient } from './znodes/znode-snapshot.ts'
 
-/** Everything that a backup or a restore talks to, real or simulated. */
+/** The clients and services that a backup or a restore uses. Tests can pass simulated implementations. */
 export interface Connections {
   readonly cluster: Cluster
-  /** A client without the brokers' chroot, because applications keep their znodes outside of it. */
+  /**
+   * A ZooKeeper client that does not use the brokers' chroot, so that it can also reach the znodes of
+   * applications.
+   */
   readonly zk: SnapshotClient
   readonly chroot: string
   readonly repository: Repository
@@ -21,21 +24,24 @@ export interface Connections {
   readonly reporter: Reporter
 }
 
-/** Longer than the session of a run that was killed. */
+/**
+ * How long to wait for the backup lock. This exceeds the ZooKeeper session timeout, so that the lock of a
+ * killed process is released in time.
+ */
 const lockTimeoutMs = 30_000
 
 export function repositoryAccess({ repository, reporter, cluster }: Connections): RepositoryAccess {
   return { repository, reporter, clock: cluster.clock, random: cluster.random }
 }
 
-/** Returns the cluster id. Rejects unless the brokers use this ensemble. */
+/** Returns the cluster id. Rejects if the brokers and the ZooKeeper ensemble belong to different clusters. */
 export async function clusterIdOf({ cluster, zk, chroot }: Connections): Promise<string> {
   await cluster.refresh([])
   const znode = await zk.retry(() => zk.getData(chroot + paths.clusterId)).catch(ifMissing)
   const id = znode && readClusterId(znode.data)
   if (id !== null && id === cluster.clusterId) return id
   throw new BackupError(
-    `The brokers belong to cluster ${cluster.clusterId}, but --zookeeper has ${id ?? 'none'}. Fix: pass their zookeeper.connect, with its chroot`,
+    `The brokers belong to cluster ${cluster.clusterId}, but --zookeeper has ${id ?? 'none'}. Fix: pass the brokers’ zookeeper.connect, including its chroot`,
   )
 }
 
@@ -45,13 +51,13 @@ export function createAdminZnode({ zk, chroot }: Connections, path: string, data
 }
 
 export interface ClusterLock extends AsyncDisposable {
-  /** Rejects if the lock has been lost with the ZooKeeper session. */
+  /** Rejects if the lock has been lost because the ZooKeeper session expired. */
   check(): Promise<void>
   /** Reads the clock of ZooKeeper's leader, which stamps every write. */
   ensembleTimeMs(): Promise<number>
 }
 
-/** Allows one backup or restore of a cluster at a time. */
+/** Acquires the ZooKeeper lock that ensures that only one backup or restore runs on a cluster at a time. */
 export async function lockCluster(connections: Connections): Promise<ClusterLock> {
   const { zk, chroot } = connections
   const path = `${chroot}/admin/backup_lock`
@@ -66,7 +72,7 @@ export async function lockCluster(connections: Connections): Promise<ClusterLock
       await zk.retry(() => zk.sync())
       if (zk.sessionId !== sessionId)
         throw new BackupError(
-          'The ZooKeeper session has expired, and with it the lock. Fix: run the command again',
+          'The ZooKeeper session has expired, so the backup lock was lost. Fix: run the command again',
         )
     },
     async ensembleTimeMs() {

@@ -6,7 +6,10 @@ const connectionsPerBroker = 8
 
 export class DeletedTopicError extends BackupError {}
 
-/** Names the connection that a worker uses for records. Workers share a few connections to each broker. */
+/**
+ * Returns the name of the connection over which a worker transfers records. The workers share a small number
+ * of connections to each broker.
+ */
 export const laneOf = (worker: number) => `fetch ${worker % connectionsPerBroker}` as const
 
 /** Calls `ask` with the leader of a partition. After a retriable error, it looks up the leader and calls again. */

@@ -1,4 +1,7 @@
-/** Concurrency of transfers of up to a megabyte, whose duration depends on latency and not on bandwidth. */
+/**
+ * The number of concurrent transfers of up to one megabyte. It is high because small transfers are limited by
+ * latency rather than bandwidth.
+ */
 export const smallTransfers = 32
 /** Concurrency of transfers that hold whole segments in memory. */
 export const largeTransfers = 4

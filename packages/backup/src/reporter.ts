@@ -2,6 +2,8 @@
 export interface Reporter {
   /** Tells the user about something that is skipped, changed or retried. */
   warn(message: string): void
-  /** Starts a phase, and returns the function that counts its bytes. */
+  /**
+   * Starts reporting the progress of a phase. Returns a callback to call with each number of bytes processed.
+   */
   progress(verb: string, totalBytes: number): (bytes: number) => void
 }

@@ -12,7 +12,10 @@ import { type Connections, createAdminZnode } from './connections.ts'
 import { chunksOf, inParallel, smallTransfers } from './parallel.ts'
 import { ifMissing } from './znodes/paths.ts'
 
-/** While this topic configuration is 0, brokers refuse the records of producers, and accept the records of a restore. */
+/**
+ * The topic configuration that closes a topic during a restore. While it is 0, brokers reject records from
+ * producers but accept restored records.
+ */
 export const gateConfig = 'max.message.bytes'
 
 /** The source of the records that a restore writes into a topic. */
@@ -79,7 +82,8 @@ export async function writeRestoreMarker(
   const path = `${folderOf(chroot)}/${name}`
   const data = `${origin.backupId} ${origin.topicId}`
   await createAdminZnode(connections, path, data)
-  // An abandoned restore of another backup may have left an intent with the same name.
+  // Overwrite the data, because an abandoned restore of another backup may have left a marker znode with the
+  // same name.
   await zk.retry(() => zk.setData(path, data))
 }
 

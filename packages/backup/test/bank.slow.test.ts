@@ -8,7 +8,7 @@ const total = Number(process.env.BACKUPS ?? 3)
 const perSeed = Math.min(total, 5)
 
 for (let seed = 1; seed <= total / perSeed; seed++)
-  test(`${perSeed} backups of a bank whose brokers are killed restore to balanced accounts (seed ${seed})`, async () => {
+  test(`${perSeed} backups of a bank workload, taken while brokers are killed, each restore to consistent balances (seed ${seed})`, async () => {
     const source = await stage({ seed })
     const { world, options, brokers, run } = source
     await run(createBank(source.cluster))

@@ -64,7 +64,7 @@ test('a backup fails if the only replica is damaged, although compaction could e
   await assert.rejects(source.backUp(), /t-0 is corrupt .* on all in-sync replicas.*--exclude-topic t/)
 })
 
-test('verify refuses a segment with a wrong offset although its digest matches, and the advice repairs it', async () => {
+test('verify rejects a segment that has a valid digest but a wrong offset, and the suggested fix repairs the backup', async () => {
   const source = await filled(1)
   const { store, repository, run } = source
   const { backup } = await source.backUp()
@@ -81,7 +81,7 @@ test('verify refuses a segment with a wrong offset although its digest matches, 
   assert.deepEqual(await (await restored(source, { brokers: 1 })).read('t'), await source.read('t'))
 })
 
-test('a comparison tells the changes since a backup from records that differ', async () => {
+test('a comparison with the cluster distinguishes changes since the backup from mismatched records', async () => {
   const source = await filled(1)
   const { backup } = await source.backUp()
   const compare = async ({ run, connections }: Stage) => {
@@ -101,7 +101,7 @@ test('a comparison tells the changes since a backup from records that differ', a
   assert.deepEqual(await compare(other), [0, 0, 0, 't-0: the records at offset 0 differ'])
 })
 
-test('empty responses do not pass for compaction while the broker still has the records', async () => {
+test('empty fetch responses are not mistaken for compaction while the broker still has the records', async () => {
   const source = await filled(1, compacted)
   const { log } = source.brokers[0]!.broker!.replicas.partition('t', 0)!
   const slice = log.slice.bind(log)

@@ -51,7 +51,7 @@ test('a backup is not pruned while it is being verified, and is pruned afterward
   await assertOnlyNeededObjects(site)
 })
 
-test('a reader that begins while its manifest is being removed keeps its backup', async () => {
+test('a backup survives pruning if a reader starts just as its manifest is being removed', async () => {
   const { site, id } = await withObsoleteBackup()
   site.store.faultOf = (operation, name) => {
     if (operation !== 'remove' || name !== manifestName(id)) return null

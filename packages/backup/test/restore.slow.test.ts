@@ -29,7 +29,7 @@ function limitWrites(on: Stage): { remaining: number } {
   return limit
 }
 
-test('a restore that is interrupted at any write ends exactly, although a backup runs and prunes meanwhile', async () => {
+test('a restore can be resumed correctly after an interruption at any write, even if a backup runs and prunes in between', async () => {
   const site = await stage({ brokers: 1 })
   const { run, admin, zk } = site
   await create(site)
@@ -63,7 +63,7 @@ test('a restore that is interrupted at any write ends exactly, although a backup
   assert.ok(interruptions >= 10, `${interruptions}`)
 })
 
-test('a repeated restore completes a protected subtree, and removes its temporary identity', async () => {
+test('a resumed restore completes an ACL-protected subtree, and removes its temporary identity from the ACLs', async () => {
   const source = await stage({ brokers: 1 })
   await source.run(source.zk.createRecursive('/app/child'))
   await source.run(source.zk.setAcl('/app', [readOnly]))
@@ -104,7 +104,7 @@ async function securedSource(): Promise<Stage> {
   return source
 }
 
-test('restored users and ACLs belong to the brokers, and not to the operator who restores them', async () => {
+test('the znodes of restored users and ACLs are owned by the brokers, not by the operator who runs the restore', async () => {
   const target = await stage({ seed: 2, brokers: 1, from: await securedSource(), settings: authorizer })
   const { run, zk } = target
   const owners = [{ perms: 31, id: { scheme: 'ip', id: '10.0.0.0/16' } }]
@@ -117,7 +117,7 @@ test('restored users and ACLs belong to the brokers, and not to the operator who
   await restartAll(target)
 })
 
-test('the ACLs of a topic are in force before its first record, and do not keep the topic closed', async () => {
+test('a topic’s ACLs take effect before its first record is restored, and do not prevent the restore from reopening the topic', async () => {
   const source = await securedSource()
   const target = await stage({ seed: 2, brokers: 2, from: source, settings: authorizer })
   const aclCounts = new Set<number>()

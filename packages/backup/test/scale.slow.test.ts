@@ -50,7 +50,7 @@ test('active partitions and a stream application are backed up over slow links a
   assert.ok((await target.run(audit(target.options))) > 0)
 })
 
-test('a late hourly backup makes no more requests to the store than the tenth', async t => {
+test('after many hourly backups, a backup makes no more object store requests than the tenth backup did', async t => {
   const partitions = 25
   const total = isFull ? 720 : 40
   const source = await stage({ brokers: 1, settings: { 'log.segment.bytes': 1_000_000 } })

@@ -12,7 +12,7 @@ import { compacted, restored } from './support.ts'
 const boundsOf = (on: Stage) =>
   on.run(Promise.all((['earliest', 'latest'] as const).map(end => on.admin.listOffsets([at(0)], end))))
 
-test('a cut never falls between the markers of a transaction, even if one is late', async () => {
+test('a backup contains all or none of a transaction’s commit markers, even if one marker is delayed', async () => {
   const source = await stage()
   await create(source, {}, 3)
   const producer = new TransactionalProducer(source.cluster, { transactionalId: 'a' })
@@ -28,7 +28,7 @@ test('a cut never falls between the markers of a transaction, even if one is lat
   assert.equal((await (await restored(source)).read('t')).length, 3)
 })
 
-test('a backup that dies in its cut delays commits by at most half a second', async () => {
+test('a backup that crashes while commits are paused delays them by at most half a second', async () => {
   const { cluster, run, world, ...rest } = await stage({ brokers: 1 })
   await run(rest.admin.createTopics([{ name: 't', partitions: 1 }]))
   const producer = new TransactionalProducer(cluster, { transactionalId: 'a' })
@@ -41,7 +41,7 @@ test('a backup that dies in its cut delays commits by at most half a second', as
   assert.notEqual((await run(cluster.broker(1, pauseCommits, { pauseId: 1, isPaused: false }))).errorCode, 0)
 })
 
-test('a key survives if compaction removes its value between the cut and the copy', async () => {
+test('a key is backed up even if compaction removes its old value while the backup is running', async () => {
   const source = await stage({ brokers: 1 })
   await create(source, compacted)
   await write(source, 30, n => ({ key: `k${n}`, value: 'old' }))
@@ -62,7 +62,7 @@ test('a key survives if compaction removes its value between the cut and the cop
   assert.deepEqual(records, await source.read('t'))
 })
 
-test('a key whose tombstone has expired between two backups stays deleted, and the log keeps its end', async () => {
+test('a key whose tombstone expired between two backups stays deleted, and the log end offset is preserved', async () => {
   const source = await stage({
     brokers: 1,
     settings: { 'producer.id.expiration.ms': 1_000, 'producer.id.expiration.check.interval.ms': 500 },
@@ -159,7 +159,7 @@ test('an interrupted backup and an interrupted restore both resume, and producer
   assert.equal((await target.read('t')).length, 21)
 })
 
-test('the znodes of a backup are those of one zxid, while clients write', async () => {
+test('a backup captures all znodes as of a single zxid, even while clients write', async () => {
   const { zk, run, backUp, repository, openZooKeeper, world } = await stage({ brokers: 1 })
   const balances = Array<number>(300).fill(0)
   await run(Promise.all([...balances.keys()].map(n => zk.createRecursive(`/bank/${n}`, '0'))))

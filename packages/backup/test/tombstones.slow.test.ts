@@ -76,7 +76,7 @@ test('a key stays deleted if its tombstone expires during the first copy', async
   await assertRestoresExactly(source)
 })
 
-test('a key stays deleted if the backup that met the gap was interrupted', async () => {
+test('a key stays deleted even if the backup that first saw the compaction gap was interrupted', async () => {
   const source = await withSecret({ 'delete.retention.ms': '100' })
   await source.backUp()
   await erase(source)
@@ -97,7 +97,7 @@ test('ordinary compaction between two backups does not make the second backup co
   assert.deepEqual([segments[0], segments[1]!.hasGaps], [first, true])
 })
 
-test('other topics wait until a compacted topic has reached a consistent cut', async () => {
+test('a backup copies other topics only after it has a consistent copy of a compacted topic', async () => {
   const source = await withSecret()
   await write(source, 3, () => ({ key: 'k1', value: 'newer' }))
   await source.run(source.admin.createTopics([{ name: 'plain', partitions: 1 }]))

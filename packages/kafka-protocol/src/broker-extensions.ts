@@ -89,7 +89,7 @@ export const rebalance = api(
     bytesLeft: int64(),
     /** The throttle that was requested for the current or last rebalance. Brokers of release 0.1 omit it. */
     throttle: int64({ tag: 0, taggedSince: 0 }),
-    /** The plan of `start`. */
+    /** The reassignments that the `start` action has planned. */
     moves: array({
       topic: string(),
       partition: int32(),

@@ -7,7 +7,10 @@ import type { Repository } from './repository.ts'
 const smallPartitionBytes = 1024 * 1024
 const maxSegmentsPerGroup = 16
 
-/** Runs a task for each partition: for many small partitions at a time, and then for a few large partitions at a time. */
+/**
+ * Runs a task for each partition. Small partitions are processed first with high concurrency, and then large
+ * partitions with low concurrency.
+ */
 export async function forEachPartition<T extends SegmentList>(
   partitions: readonly T[],
   task: (partition: T, worker: number) => Promise<void>,

@@ -5,7 +5,10 @@ import { z } from 'zod'
 const count = z.int().min(0)
 /** A topic id, or the digest of an object. */
 const id = z.string().regex(/^[\w-]{22}$/)
-/** The folder of an object (see object-names.ts). Objects of version 1 have no generation. */
+/**
+ * The name of the directory that contains an object (see object-names.ts). Objects in format version 1 have
+ * no generation.
+ */
 const generation = z.string().regex(/^\w{1,32}$/)
 const configs = z.record(z.string(), z.string())
 
@@ -14,7 +17,7 @@ export const markerSchema = z.object({ format: z.literal('vivarium-backup'), clu
 const segment = z.object({
   id,
   startOffset: count,
-  /** Exclusive. */
+  /** The offset after the segment's last record. */
   endOffset: count,
   sizeBytes: count.max(2 ** 31),
   /** Leader epoch of the last batch. */
@@ -34,7 +37,10 @@ const page = z.object({
   segmentCount: count,
   /** Total size of the page's segments. */
   sizeBytes: count,
-  /** End offset of the page's first segment. The page is rewritten when the log start offset reaches it. */
+  /**
+   * The end offset of the page's first segment. Once the log start offset reaches this offset, the page is
+   * rewritten without that segment.
+   */
   firstEndOffset: count,
 })
 
@@ -46,7 +52,9 @@ const partition = z.object({
   segments: z.array(segment),
 })
 
-/** The time for which brokers kept a topic's tombstones at a cut (see take/tombstones.ts). */
+/**
+ * A topic's tombstone retention (`delete.retention.ms`) at the time of the backup (see take/tombstones.ts).
+ */
 const tombstones = z.object({ retentionMs: z.number(), configVersion: z.string() })
 
 const topic = z.object({
@@ -54,7 +62,10 @@ const topic = z.object({
   topicId: id,
   replicationFactor: count,
   configs,
-  /** The values of `retentionKeys`, whether they were the topic's own or the brokers' defaults. */
+  /**
+   * The effective values of the settings in `retentionKeys`, including values inherited from the brokers'
+   * defaults.
+   */
   retention: configs,
   tombstones: tombstones.optional(),
   partitions: z.array(partition),
@@ -75,7 +86,7 @@ export const backupSchema = z.object({
     excluded: z.array(z.string()),
   }),
   topics: z.array(topic),
-  /** The topics that existed at the cut, but that the backup leaves out. */
+  /** The topics that existed at the time of the backup but were not backed up, each with the reason. */
   skipped: z.array(z.object({ name: z.string(), reason: z.string() })).default([]),
   /** Time at which a backup last checked that all the objects it reuses still exist. */
   objectsCheckedMs: count.default(0),
@@ -83,10 +94,10 @@ export const backupSchema = z.object({
 
 const znode = z.object({
   path: z.string(),
-  /** In base64. */
+  /** The znode's data, in base64. */
   data: z.string().nullable(),
   acl: z.array(z.object({ perms: z.int(), id: z.object({ scheme: z.string(), id: z.string() }) })),
-  /** The number of its next sequential child. */
+  /** The sequence number that the znode's next sequential child will get. */
   sequence: z.int(),
   modifiedMs: z.number(),
 })
@@ -103,13 +114,19 @@ export type TombstoneRetention = z.infer<typeof tombstones>
 export type SavedZnode = z.infer<typeof znode>
 
 export const formatVersion = 2
-/** A segment is held in memory until it is stored, so its size also bounds the work that an interruption loses. */
+/**
+ * The target size of a backup segment. A segment is buffered in memory until it is stored, so this size
+ * bounds both memory use and the work lost in an interruption.
+ */
 export const segmentBytes = 8 * 1024 * 1024
 
 export const retentionKeys = ['cleanup.policy', 'retention.ms', 'retention.bytes', 'delete.retention.ms']
 export const offsetsTopic = '__consumer_offsets'
 export const shareStateTopic = '__share_group_state'
-/** The coordinators' topics are saved like any other topic. A restore replays them, and hands the result to the coordinators. */
+/**
+ * Whether a topic stores committed offsets or share-group state. These topics are backed up like any other
+ * topic, but a restore replays them and sends the resulting state to the coordinators.
+ */
 export const holdsPositions = (topic: string): boolean => topic === offsetsTopic || topic === shareStateTopic
 
 export function partitionsOf(topics: readonly SavedTopic[]) {
@@ -127,7 +144,7 @@ export function sizeOf(partitions: readonly SegmentList[]): number {
   return sizeBytes
 }
 
-/** The id of a backup is the time of its cut in UTC, such as `20260131T080000000Z`. */
+/** Returns the id of a backup, which is the backup's point in time in UTC, such as `20260131T080000000Z`. */
 export const backupIdAt = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\W/g, '')
 
 export const timeOfBackup = (id: string): number =>

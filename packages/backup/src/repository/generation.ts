@@ -28,7 +28,7 @@ export class Generation {
   readonly #previous: Backup | null
   readonly #name: string
   readonly #stored = new Set<string>()
-  /** The segments of interrupted runs, by partition key. */
+  /** The segments that interrupted backup runs have already stored, by partition key. */
   readonly #leftovers = new Map<string, SavedSegment[]>()
   /** The segments of the pages that this run has written, by page id. */
   readonly #pages = new Map<string, SavedSegment[]>()
@@ -49,7 +49,10 @@ export class Generation {
     return generation
   }
 
-  /** Returns the segments that interrupted runs have stored for a partition, in order. A second call returns none. */
+  /**
+   * Removes and returns the list of segments that interrupted backup runs have stored for a partition, in
+   * offset order.
+   */
   takeLeftovers(partition: RemotePartition): SavedSegment[] {
     const key = partitionKey(partition)
     const segments = this.#leftovers.get(key) ?? []
@@ -68,7 +71,8 @@ export class Generation {
   }
 
   async storePage(partition: RemotePartition, segments: SavedSegment[]): Promise<SavedPage> {
-    // The key makes the pages of two partitions differ even if the partitions hold the same batches.
+    // Include the partition key, so that two partitions with identical batches still get pages with different
+    // ids.
     const bytes = packJson({ partition: partitionKey(partition), segments })
     const page = {
       id: digestOf([bytes]),

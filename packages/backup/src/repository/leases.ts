@@ -26,15 +26,24 @@ export interface RepositoryAccess {
 }
 
 interface LeaseOptions {
-  /** Names a task that can be repeated. Its lease outlasts a failure, and ends when a repetition succeeds. */
+  /**
+   * A stable name for a task that can be resumed. If the task fails, its lease stays in place until a retry
+   * succeeds or the lease expires.
+   */
   resumableAs?: string
 }
 
-/** A lease lasts long enough for an operator to notice an interrupted restore, and for clocks to differ. */
+/**
+ * The duration of a lease. It gives an operator time to notice an interrupted restore, and tolerates clock
+ * skew.
+ */
 const leaseMs = 24 * 3_600_000
 const renewalMs = 3_600_000
 
-/** Calls `read` with a backup, or with the newest backup, and keeps that backup from being pruned meanwhile. */
+/**
+ * Calls `read` with the backup `wanted`, or with the newest backup if `wanted` is null. A lease protects the
+ * backup from pruning until `read` has finished.
+ */
 export async function withLeasedBackup<T>(
   { repository, reporter, clock, random }: RepositoryAccess,
   wanted: string | null,
@@ -44,7 +53,8 @@ export async function withLeasedBackup<T>(
   const { store, address } = repository
   const id = await repository.resolveId(wanted)
   const prefix = `lease.${id}.${resumableAs ?? random.bytes(8).toString('hex')}.`
-  // A reader may lack the permission to write, and that must never prevent a restore.
+  // A failure to write the lease is only a warning, because a restore must also work with read-only access to
+  // the repository.
   const writeLease = () =>
     store
       .put(`${prefix}${Math.floor(clock.wallMs()) + leaseMs}`, contentOf(Buffer.from(id)))

@@ -1,11 +1,10 @@
 /**
- * The names of the objects in a repository.
+ * Defines the names of the objects in a backup repository.
  *
- * A backup writes its new objects into one folder, its generation, which is named after the previous backup.
- * An interrupted run and its repetition therefore share a folder, and one short listing finds everything that
- * the repetition can reuse. The name of a segment holds its whole description for the same purpose.
- *
- * Every name includes a digest of the object's content, so a name is also a checksum.
+ * A backup writes its new objects into one directory, called its generation, which is named after the
+ * previous backup. A retry of an interrupted backup therefore uses the same directory, and finds all reusable
+ * objects with one listing. A segment's name encodes all of its metadata, so the retry does not have to
+ * download the segment. Every name includes a digest of the object's content, which serves as a checksum.
  */
 import { createHash } from 'node:crypto'
 import type { RemotePartition } from '@vivarium/log-storage'
@@ -18,7 +17,10 @@ export const objectFolders = ['generations/', 'segments/', 'znodes/']
 /** The generation of the first backup. It sorts before the id of every backup. */
 export const firstGeneration = '0'
 
-/** File systems allow 255 bytes for a name. The topic id identifies the topic, and the name only helps people. */
+/**
+ * Longer topic names are shortened in object names, because file systems limit a name to 255 bytes. This is
+ * safe because the topic id identifies the topic.
+ */
 const maxTopicCharacters = 60
 
 export function digestOf(pieces: readonly Buffer[]): string {
@@ -31,7 +33,10 @@ export const manifestName = (id: string): string => `backups/${id}.json.gz`
 
 export const generationFolder = (generation: string): string => `generations/${generation}/`
 
-/** Returns null for an object of version 1. */
+/**
+ * Extracts the generation from an object's name. Returns null for objects in format version 1, which have no
+ * generation.
+ */
 export const generationOf = (name: string): string | null => /^generations\/(\w+)\//.exec(name)?.[1] ?? null
 
 export const pageName = ({ id, generation }: SavedPage): string =>
@@ -94,6 +99,9 @@ export function parseSegmentName(name: string): { key: string; segment: SavedSeg
   return { key: key!, segment }
 }
 
-/** Whether a backup has written this object. Pruning leaves other people's files alone, even in our folders. */
+/**
+ * Whether an object's name has the form that backups use. Pruning never deletes other files, even if they are
+ * in the repository's directories.
+ */
 export const isOwnObject = (name: string): boolean =>
   /[./-][\w-]{22}\.(log|indexes|rsm-manifest|json\.gz)(\.incomplete)?$/.test(name)

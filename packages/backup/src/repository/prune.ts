@@ -77,7 +77,10 @@ export async function prune(
   return pruned.reverse()
 }
 
-/** Removes expired leases, and the listed objects that are not newer than the oldest backup and that no backup needs. */
+/**
+ * Removes expired leases and orphaned objects. An object is orphaned if no backup refers to it and it is not
+ * newer than the oldest backup.
+ */
 export async function sweep(pruning: Pruning, objects: ReadonlySet<string>): Promise<void> {
   const { repository, clock } = pruning
   const findUnused = async () => {
@@ -85,7 +88,8 @@ export async function sweep(pruning: Pruning, objects: ReadonlySet<string>): Pro
     for (const id of await repository.ids()) {
       const backup = await repository.read(id)
       unused = unused.difference(await objectsOf(repository, backup, new Set()))
-      // A later backup can have inherited an older object only through the first backup of version 2.
+      // Stop at the first backup in format version 2. A later backup can refer to an older object only if
+      // this backup refers to it too.
       if (backup.version > 1)
         return [...unused].filter(name => isOwnObject(name) && (generationOf(name) ?? '') < id)
     }
@@ -116,7 +120,10 @@ async function isLeased({ repository, reporter, clock }: Pruning, id: string): P
   return true
 }
 
-/** Damage to an old backup must not make every new backup fail. Returns null after a warning about such damage. */
+/**
+ * Runs `read`. If it finds a damaged backup, warns and returns null, because damage to an old backup must not
+ * make every new backup fail.
+ */
 function unlessDamaged<T>({ reporter }: Pruning, read: () => Promise<T>): Promise<T | null> {
   return read().catch(error => {
     if (!(error instanceof BackupError)) throw error
@@ -145,7 +152,10 @@ function pagesOf(backups: readonly Backup[]): Set<string> {
   )
 }
 
-/** Returns the names of a backup's objects, except for some pages and the segments in those pages. */
+/**
+ * Returns the names of all objects that a backup refers to, except for `ignoredPages` and the segments that
+ * these pages list.
+ */
 async function objectsOf(
   repository: Repository,
   backup: Backup,

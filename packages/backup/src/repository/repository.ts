@@ -25,7 +25,10 @@ import {
   znodesName,
 } from './object-names.ts'
 
-/** The marker has not changed since version 1. Earlier releases stop at the first manifest of a later version. */
+/**
+ * The version of the repository's marker file, whose format has not changed. Earlier releases detect a newer
+ * repository format from the manifests instead.
+ */
 const markerVersion = 1
 const maxJsonBytes = 500_000_000
 
@@ -55,7 +58,7 @@ export class Repository {
     return (await this.store.list(name)).includes(name)
   }
 
-  /** Returns the id of the cluster for which the place is reserved; null if the place has no backups. */
+  /** Returns the id of the cluster that owns the repository, or null if the repository has no backups. */
   async clusterId(): Promise<string | null> {
     if (!(await this.has(markerName))) {
       await this.#adviseOnMarker(`${this.address} has files in backups/, but no ${markerName}`)
@@ -69,7 +72,7 @@ export class Repository {
     }
   }
 
-  /** No backup opens without the marker. If the place has a backup, this rejects with the content of the lost marker. */
+  /** If the repository has backups but no valid marker file, rejects with instructions for recreating that file. */
   async #adviseOnMarker(problem: string): Promise<void> {
     const newestId = (await this.#manifestIds()).findLast(id => /^\d{8}T\d{9}Z$/.test(id))
     if (newestId === undefined) return
@@ -79,7 +82,10 @@ export class Repository {
     )
   }
 
-  /** Reserves the place for one cluster. Otherwise the backups of a new, empty cluster could prune the backups of the lost cluster. */
+  /**
+   * Reserves the repository for one cluster. Without this check, backups of a new, empty cluster could prune
+   * the backups of the cluster that it replaces.
+   */
   async claim(clusterId: string): Promise<void> {
     const owner = await this.clusterId()
     if (owner === clusterId) return
@@ -94,7 +100,7 @@ export class Repository {
     await this.store.put(markerName, contentOf(Buffer.from(markerOf(clusterId))))
   }
 
-  /** The complete backups, oldest first. */
+  /** Returns the ids of the complete backups, oldest first. */
   async ids(): Promise<string[]> {
     if ((await this.clusterId()) === null)
       throw new BackupError(`${this.address} is not a Vivarium backup: it has no ${markerName}`)
@@ -123,7 +129,10 @@ export class Repository {
     )
   }
 
-  /** Makes a backup complete. All its other objects must be stored. */
+  /**
+   * Writes the manifest, which marks the backup as complete. All objects that the manifest refers to must
+   * already be stored.
+   */
   commit(backup: Backup): Promise<void> {
     return this.store.put(manifestName(backup.id), contentOf(packJson(backupSchema.parse(backup))))
   }
@@ -153,7 +162,8 @@ export class Repository {
   }
 
   async #get(name: string, maxBytes: number, digest?: string): Promise<Buffer> {
-    // A second download tells damage in transit from damage to the stored object.
+    // If the checksum does not match, download the object once more, in case it was only corrupted in
+    // transit.
     for (let downloads = 0; downloads < 2; downloads++) {
       const bytes = await this.store.get(name, 0, maxBytes).catch(error => {
         throw error instanceof MissingObjectError ? this.damaged(name, 'it is missing or empty') : error

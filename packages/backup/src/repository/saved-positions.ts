@@ -13,7 +13,10 @@ import type { Repository } from './repository.ts'
 
 export type Positions = ReturnType<Awaited<ReturnType<typeof readPositions>>>
 
-/** Replays the coordinators' topics up to the cut. Returns a function that gives the positions of all groups in a topic. */
+/**
+ * Replays the backed-up `__consumer_offsets` and `__share_group_state` topics. Returns a function that looks
+ * up all committed offsets and share-group state for a topic.
+ */
 export async function readPositions(repository: Repository, backup: Pick<Backup, 'topics'>) {
   const replay = (name: string, create: () => CoordinatorState) =>
     forEachPartition(partitionsOf(backup.topics.filter(topic => topic.name === name)), async partition => {
@@ -49,7 +52,8 @@ export async function readPositions(repository: Repository, backup: Pick<Backup,
 function replayingInto(offsets: CommittedOffsets): CoordinatorState {
   return {
     replay({ key, value, offset: recordOffset }, producerId) {
-      // Other records describe members, which join again.
+      // Replay only offset commits (key versions 0 and 1). Group membership is not restored, because members
+      // rejoin by themselves.
       if (key === null || key.readInt16BE(0) > 1) return
       const { group, ...partition } = decodeStored(offsetCommitKey, key).value
       if (value === null) return offsets.delete(group, partitionKey(partition), recordOffset)

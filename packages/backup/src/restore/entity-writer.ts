@@ -12,7 +12,10 @@ import { ifMissing } from '../znodes/paths.ts'
 
 const patternTypes = { Literal: 3, Prefixed: 4 }
 const matchAny = 1
-/** Time that brokers get to load new ACLs if this user may not ask them. */
+/**
+ * How long to wait for the brokers to load new ACLs, if this user lacks the permission to verify that with
+ * DescribeAcls.
+ */
 const aclPropagationMs = 2_000
 
 /**
@@ -40,10 +43,11 @@ export class EntityWriter {
     }
   }
 
-  /** Resolves when all brokers enforce the ACLs. */
+  /** Restores Kafka's ACLs, and resolves when all brokers enforce them. */
   async restoreAcls(znodes: readonly SavedZnode[]): Promise<void> {
     const { reporter } = this.#connections
-    // Brokers handle the notifications of each pattern type in order, so the last change stands for all changes.
+    // Brokers process the ACL notifications of each pattern type in order, so it is enough to wait for the
+    // last change of each type.
     const lastChanges = new Map<string, { path: string; count: number }>()
     for (const znode of znodes) {
       const { path } = znode
@@ -53,7 +57,10 @@ export class EntityWriter {
     for (const { path, count } of lastChanges.values()) await this.#awaitAcls(path, count)
   }
 
-  /** Changes an entity and creates its notification in one transaction. `entityPath` lacks the chroot. */
+  /**
+   * Updates the znode of a user, quota, configuration or ACL, and creates its change notification in the same
+   * transaction. `entityPath` is relative to the chroot.
+   */
   update(entityPath: string, change: (present: Buffer | null) => EntityUpdate): Promise<EntityUpdate> {
     const { zk, chroot } = this.#connections
     const path = chroot + entityPath

@@ -10,7 +10,10 @@ import { type SavedPartition, sizeOf } from '../repository/format.ts'
 const retiredProducerIds = 2 ** 52
 const noBatches = Buffer.alloc(0)
 
-/** Appends the saved batches that a partition of a closed topic still lacks, and aborts its open transactions. */
+/**
+ * Restores one partition of a topic that is closed to producers: appends the backed-up batches that are still
+ * missing, and then aborts any open transactions.
+ */
 export async function restorePartition(
   { cluster, repository, throttle }: Connections,
   saved: SavedPartition,
@@ -26,7 +29,7 @@ export async function restorePartition(
       const answer = await cluster.broker(leader, restoreRecords, request, { lane: laneOf(worker) })
       restoredOffset = checked(answer, `Restoring ${topic}-${partition}`).logEndOffset
     })
-  // An empty request finds out how far an interrupted restore has come.
+  // Send an empty request first to get the log end offset, from which an interrupted restore resumes.
   await send(noBatches)
   const segments = (await repository.segmentsOf(saved)).filter(segment => segment.endOffset > restoredOffset)
   onBytes(sizeOf([saved]) - sizeOf([{ pages: [], segments }]))
@@ -39,7 +42,10 @@ export async function restorePartition(
   await send(restoredOffset < endOffset ? emptyBatchAt(endOffset - 1) : noBatches, true)
 }
 
-/** Changes the producer ids in place. A live producer with the same id would have its first batches dropped as duplicates. */
+/**
+ * Moves the batches' producer ids into a reserved range, in place. Otherwise a live producer could have the
+ * same id, and its first batches would be dropped as duplicates.
+ */
 function retireProducers(batches: Buffer): Buffer {
   for (const batch = new BatchCursor(batches); batch.next(); ) {
     if (batch.isLegacy || batch.producerId < 0 || batch.producerId >= retiredProducerIds) continue
@@ -49,7 +55,10 @@ function retireProducers(batches: Buffer): Buffer {
   return batches
 }
 
-/** Keeps the log end offset of a partition whose last records compaction has removed. */
+/**
+ * Builds an empty batch that preserves a partition's log end offset when compaction has removed the
+ * partition's last records.
+ */
 function emptyBatchAt(baseOffset: number): Buffer {
   const batch = buildBatch({ records: [], baseOffset })
   batch.writeInt32BE(0, headerAt.lastOffsetDelta)

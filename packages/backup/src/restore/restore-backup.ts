@@ -71,7 +71,8 @@ async function execute(
   const recordIntent = (plan: TopicPlan) =>
     writeRestoreMarker(connections, intentOf(plan.target.name), originOf(backup, plan))
   await inParallel(topics, recordIntent, smallTransfers)
-  // A backup reads the markers once, so no backup may have begun before the intents were written.
+  // Check that we still hold the lock. A backup reads the restore markers only at its start, so a backup that
+  // started before they were written would save half-restored topics.
   await lock.check()
   await entities.restoreConfigs(configs)
 
@@ -81,7 +82,7 @@ async function execute(
     await removeRestoreMarker(connections, intentOf(plan.target.name))
   })
   const closed = claimed.filter(topic => topic.isClosed)
-  // Retention may have run since the plan was made. This check precedes the ACLs, which may deny it.
+  // Retention may have run since the plan was made. Check now, because the restored ACLs may forbid the check.
   await warnOfDeletedRecords(
     connections,
     topics.filter(({ action }) => action === 'resume'),
@@ -95,7 +96,8 @@ async function execute(
   await forEachPartition(partitions, (saved, worker) =>
     restorePartition(connections, saved, saved.target, { worker, onBytes }),
   )
-  // Without the lock, a repetition may have opened the topics, and consumers may have committed newer offsets.
+  // Check that we still hold the lock. Otherwise another run of this restore may have finished, and we would
+  // overwrite offsets that consumers have committed since.
   await lock.check()
   for (const target of closed) await restorePositions(cluster, target, target.plan.positions)
 
@@ -110,7 +112,10 @@ async function execute(
 
 const originOf = (backup: Backup, { source }: TopicPlan) => ({ backupId: backup.id, topicId: source.topicId })
 
-/** Creates or closes a topic, and claims it. The cluster may have changed since the plan, so this decides again. */
+/**
+ * Creates the topic or closes it to producers, and marks it as being restored. Repeats the plan's checks,
+ * because the cluster may have changed since the plan was made.
+ */
 async function claimTopic(
   connections: Connections,
   backup: Backup,
@@ -135,7 +140,8 @@ async function claimTopic(
   if (typeof action !== 'string') return giveUp(action.conflict)
   if (action === 'resume') {
     if (!(await isClosed(connections, target.name))) return { ...claimed, isClosed: false }
-    // The repetition may have other overrides, such as a retention that keeps the records.
+    // Apply the configuration again, because a resumed restore may have been given different overrides, such
+    // as a longer retention.
     await admin.alterConfigs(resource, configs)
     return { ...claimed, isClosed: true }
   }
@@ -155,7 +161,7 @@ async function claimTopic(
       .map(({ name, isOwn, value }) => [name, isOwn ? value : null])
     await admin.alterConfigs(resource, Object.fromEntries(before))
     return giveUp(
-      `A client has just written to topic ${target.name}. Fix: stop it, delete the topic, and restore again`,
+      `A client has just written to topic ${target.name}. Fix: stop that client, delete the topic, and restore again`,
     )
   }
   await writeRestoreMarker(connections, found.topicId, originOf(backup, plan))
@@ -175,7 +181,8 @@ async function openTopic(
     await new Admin(cluster).alterConfigs({ type: 'topic', name: topic }, { [gateConfig]: maxMessageBytes })
   } catch (error) {
     if (!(error instanceof ServerError && error.code === errorCode.TOPIC_AUTHORIZATION_FAILED)) throw error
-    // The ACLs that this restore has just written deny the request. It undoes its own setting in ZooKeeper instead.
+    // The ACLs that were just restored do not let this user alter the topic's configuration. Reopen the topic
+    // by writing to ZooKeeper directly.
     const path = paths.config('topics', topic)
     await entities.update(path, present => {
       const { [gateConfig]: _closed, ...config } = readConfig(path, present)

@@ -32,9 +32,14 @@ import { withoutRetentionDefaults } from './broker-defaults.ts'
 import { conflictOfOverrides } from './expired-records.ts'
 
 export interface RestoreOptions {
-  /** Default: the backup of an unfinished restore of the same topics, or else the newest backup. */
+  /**
+   * The backup to restore. Defaults to the backup that an unfinished restore of the same topics was using, or
+   * otherwise to the newest backup.
+   */
   backupId?: string | null
-  /** The name for each topic to restore. Default: the whole cluster. */
+  /**
+   * Maps each topic to restore to its name in the target cluster. By default, the whole cluster is restored.
+   */
   topics?: ReadonlyMap<string, string>
   /** Topics to leave out. Leaving out a topic of the coordinators leaves out the groups' positions that it holds. */
   excludedTopics?: readonly string[]
@@ -57,7 +62,7 @@ export interface RestorePlan {
   backup: Backup
   isWhole: boolean
   topics: TopicPlan[]
-  /** The remaining fields are empty unless the whole cluster is restored. */
+  /** `configs`, `acls` and `applications` are empty unless the whole cluster is restored. */
   configs: SavedZnode[]
   acls: SavedZnode[]
   applications: ApplicationPlan
@@ -69,7 +74,10 @@ interface TargetState {
   readonly brokerCount: number
 }
 
-/** Checks the cluster and every byte to be restored. Rejects if the restore would overwrite anything. */
+/**
+ * Plans a restore, after checking the target cluster and verifying all data to be restored. Rejects if the
+ * restore would overwrite anything.
+ */
 export function planRestore(connections: Connections, options: RestoreOptions): Promise<RestorePlan> {
   return withRestorePlan(connections, options, async plan => plan)
 }
@@ -172,7 +180,10 @@ function otherTopicsOf({ topics }: TargetState, plans: readonly TopicPlan[]): st
   return [...topics.keys()].filter(name => !restored.has(name) && !isSystemTopic(name))
 }
 
-/** A scheduled backup may have run since a restore was interrupted, so "the newest" can be another backup by now. */
+/**
+ * Returns the id of the backup that an interrupted restore was using, or null. The restore must resume with
+ * that backup even if a newer backup has been taken since.
+ */
 function backupToContinue(
   { cluster, reporter }: Connections,
   backupIds: readonly string[],
@@ -255,7 +266,8 @@ async function planTopics(
       continue
     }
     const positions = positionsOf(source)
-    // A topic that an interrupted restore has already opened is complete, and its consumers may be running.
+    // If an interrupted restore has already reopened the topic to producers, the topic is fully restored, so
+    // active consumer groups are not a conflict.
     const isComplete = action === 'resume' && !(await isClosed(connections, name))
     for (const { groupId } of [...(name === source.name ? positions.commits : []), ...positions.shares])
       if (!isComplete && activeGroups.has(groupId))
@@ -322,7 +334,7 @@ function targetOf(
   options: RestoreOptions,
   brokerCount: number,
 ): TopicPlan['target'] {
-  // The lists of throttled replicas name brokers of the old cluster.
+  // Drop the throttled-replica settings, because they refer to broker ids of the old cluster.
   const own = Object.entries(source.configs).filter(([key]) => !key.endsWith('.throttled.replicas'))
   return {
     name,
@@ -332,7 +344,7 @@ function targetOf(
   }
 }
 
-/** `ageMs` is the age of the topic's oldest segment. */
+/** Yields the warnings about restoring a topic. `ageMs` is the age of the topic's oldest segment. */
 function* warningsFor({ source, target }: TopicPlan, ageMs: number): Generator<string> {
   if (target.replicationFactor < source.replicationFactor)
     yield `Topic ${source.name} gets replication factor ${target.replicationFactor} instead of ${source.replicationFactor}`
@@ -344,7 +356,10 @@ function* warningsFor({ source, target }: TopicPlan, ageMs: number): Generator<s
     yield `Topic ${source.name} gets ${gateConfig}=0, and will refuse writes. If an earlier release saved the topic during an unfinished restore, it also lacks records: choose an earlier backup with --backup-id`
 }
 
-/** A restore of single topics writes no ACLs, so under a new name the records lose the protection of the old name. */
+/**
+ * Warns about topics that had ACLs. Restoring individual topics does not restore ACLs, so a topic that is
+ * restored under a new name may be unprotected.
+ */
 function warnOfAcls(
   { reporter }: Connections,
   topics: readonly TopicPlan[],

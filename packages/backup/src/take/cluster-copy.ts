@@ -10,13 +10,16 @@ import { partitionKey } from '../repository/object-names.ts'
 import { type Cut, type CutTopic, isCompacted, type Selection, takeCut } from './cut.ts'
 import { PartitionCopy } from './partition-copy.ts'
 
-/** The copies of all partitions, which advance together from one cut to the next. */
+/**
+ * Copies all partitions of a cluster in rounds. Each round copies up to a cut, which is a consistent set of
+ * end offsets.
+ */
 export class ClusterCopy {
   copiedBytes = 0
   readonly #connections: Connections
   readonly #generation: Generation
   readonly #copies = new Map<string, PartitionCopy>()
-  /** The topics that have lost records between a cut and their copy. */
+  /** The topics in which retention or compaction has removed records before this backup could copy them. */
   readonly #volatileTopics = new Set<string>()
 
   constructor(connections: Connections, generation: Generation, previous: Backup | null) {
@@ -28,7 +31,10 @@ export class ClusterCopy {
         this.#copyOf(saved).continueFrom(saved, topic, previous.timeMs)
   }
 
-  /** Discards the copy of each partition that needs an object which the listing lacks. */
+  /**
+   * Makes the backup copy a partition from scratch if any of the partition's stored objects is missing from
+   * `objects`.
+   */
   async checkObjects(objects: ReadonlySet<string>): Promise<void> {
     const check = async (copy: PartitionCopy) => {
       if (!(await copy.chain.isStoredIn(objects))) copy.restart('the last backup lacks a part of it')
@@ -36,7 +42,10 @@ export class ClusterCopy {
     await inParallel(this.#copies.values(), check, smallTransfers)
   }
 
-  /** Takes a cut, and copies up to it. `overtaken` names a partition that needs another round, if there is any. */
+  /**
+   * Takes a cut (a consistent set of end offsets) and copies all partitions up to it. If a partition lost
+   * records in the meantime and needs another round, `overtaken` is the name of that partition.
+   */
   async copyRound(selection: Selection): Promise<{ cut: Cut; overtaken: string | null }> {
     const { cluster, reporter } = this.#connections
     const sizes = await localSizes(cluster)
@@ -60,8 +69,9 @@ export class ClusterCopy {
       overtaken = name
       this.#volatileTopics.add(topic.name)
     }
-    // Topics that lose records are copied first, and the round ends as soon as they need a later cut. Their next
-    // attempt then follows within seconds, however long the rest of the cluster would take.
+    // Copy first the topics whose records are removed quickly, and end the round as soon as one of them needs
+    // a new cut. The retry then starts within seconds, instead of after the rest of the cluster has been
+    // copied.
     for (const stage of Object.values(Object.groupBy(tasks, ({ topic }) => this.#stageOf(topic)))) {
       await inParallel(stage!, extend, smallTransfers)
       if (overtaken !== null) break

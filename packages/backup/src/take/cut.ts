@@ -29,10 +29,10 @@ import { ifMissing } from '../znodes/paths.ts'
 import { readTombstoneRetention } from './tombstones.ts'
 
 const transactionTopic = '__transaction_state'
-/** A restored cluster creates these topics itself. */
+/** These internal topics are not backed up, because the target cluster of a restore creates its own. */
 export const unsavedTopics = new Set([transactionTopic, '__remote_log_metadata'])
 const specialTimestamps = { latest: -1, earliest: -2 }
-/** The part of a pause that is reserved for the commits in flight. */
+/** The part of the commit pause that is allowed for in-flight transaction commits to finish. */
 const basePauseMs = 500
 const concurrentReads = 256
 
@@ -45,7 +45,7 @@ export interface Cut {
   timeMs: number
   topics: CutTopic[]
   skipped: Backup['skipped']
-  /** The backups from which an unfinished restore is filling topics of this cluster. */
+  /** The ids of the backups that unfinished restores into this cluster are still using. */
   backupsInUse: Set<string>
 }
 
@@ -82,7 +82,8 @@ export function takeCut(connections: Connections, selection: Selection): Promise
         for (const [key, offset] of await readOffsets(cluster, stage!, 'latest')) ends.set(key, offset)
     }
     const coordinated = all.find(({ name }) => name === transactionTopic)
-    // The pause spans one round trip for each stage, and one for pausing and resuming. The factor is a margin.
+    // Commits must stay paused for one round trip per stage, plus one round trip to pause and resume. Double
+    // that time as a safety margin.
     const pauseMs = Math.ceil(basePauseMs + 2 * (stages.length + 1) * roundTripMs)
     if (coordinated === undefined) await readEnds()
     else await withoutCommits(cluster, coordinated, pauseMs, readEnds)
@@ -101,7 +102,8 @@ export function takeCut(connections: Connections, selection: Selection): Promise
     const topics = saved.map(({ name, topicId, configs, retention, partitions }) => ({
       name,
       topicId,
-      // During a reassignment, a partition lists both its old and its new replicas.
+      // Use the target replica count of a partition that is being reassigned, because its metadata lists both
+      // the old and the new replicas.
       replicationFactor: partitions
         .map(({ replicas }, index) => targetCounts.get(`${name}-${index}`) ?? replicas.length)
         .reduce((fewest, count) => Math.min(fewest, count)),
@@ -156,7 +158,10 @@ async function selectTopics(
   return { saved, skipped }
 }
 
-/** Asks all leaders in one round trip. It does not retry, because commits may be paused. */
+/**
+ * Reads the start or end offsets of all partitions, asking all leaders in parallel. Failed requests are not
+ * retried, because transaction commits may be paused during this call.
+ */
 async function readOffsets(
   cluster: Cluster,
   topics: readonly TopicInfo[],
@@ -225,7 +230,10 @@ async function withoutCommits(
   }
 }
 
-/** Compares the metadata with ZooKeeper's, because a deposed leader or coordinator may have answered. */
+/**
+ * Verifies in ZooKeeper that no topic or leader has changed while the offsets were read. Otherwise the
+ * responses might have come from a deposed leader or coordinator.
+ */
 async function checkUnchanged(
   { zk, chroot }: Connections,
   topics: readonly TopicInfo[],

@@ -23,7 +23,7 @@ export async function pruneBackups(connections: Connections, isExpired: PruningR
   const clusterId = await clusterIdOf(connections)
   await using lock = await lockCluster(connections)
   const newest = await repository.read(await repository.resolveId(null))
-  // The lock of another cluster would not exclude a running backup.
+  // Pruning needs the lock of the cluster that was backed up, because only that lock excludes a running backup.
   if (newest.clusterId !== clusterId)
     throw new BackupError(
       `${repository.address} has the backups of cluster ${newest.clusterId}, and this is ${clusterId}. Fix: connect to the cluster that was backed up`,
@@ -51,7 +51,7 @@ export async function selectExpired(
 ): Promise<string[]> {
   const expired = new Set(expiredAmong(ids.slice(0, -1), isExpired))
   if (expired.size === 0) return []
-  // To a clock that has jumped ahead, all earlier backups look expired.
+  // Compare the local clock with ZooKeeper's. If it has jumped ahead, all backups would seem to have expired.
   const nowMs = cluster.clock.wallMs()
   const ensembleMs = await lock.ensembleTimeMs()
   if (nowMs - ensembleMs > maxClockLeadMs) {

@@ -26,7 +26,7 @@ import type { Reporter } from '../reporter.ts'
 import type { SavedSegment } from '../repository/format.ts'
 
 export const fetchBytes = 1024 * 1024
-/** A broker may have to read a segment of a gigabyte before it answers. */
+/** The timeout is long because a broker may have to read a whole 1 GB segment to verify it. */
 const verificationTimeoutMs = 120_000
 const corruptSegment = { defect: 'the broker has found a corrupt segment' }
 
@@ -37,18 +37,27 @@ export class OffsetGoneError extends Error {
 
 interface Source extends RemotePartition {
   readonly logStartOffset: number
-  /** Only used with brokers that cannot verify segments. */
+  /**
+   * Whether the topic is compacted. If a broker cannot verify segments, an offset range without records is
+   * accepted only for compacted topics.
+   */
   readonly isCompacted: boolean
 }
 
-/** Consecutive batches from one response. There are none if the rest of the requested range has no records. */
+/**
+ * Consecutive batches from one fetch response. A chunk is empty if the rest of the requested range has no
+ * records.
+ */
 interface Chunk {
   readonly bytes: Buffer
   readonly batches: readonly ScannedBatch[]
 }
 
 export class LogReader {
-  /** Counts how often the records came from another replica than before. Replicas compact independently. */
+  /**
+   * The number of times that this reader has switched to another replica. A switch matters because each
+   * replica compacts its log independently.
+   */
   replicaChanges = 0
   readonly #cluster: Cluster
   readonly #reporter: Reporter
@@ -56,7 +65,7 @@ export class LogReader {
   readonly #name: string
   readonly #worker: number
   #lastReplica: number | null = null
-  /** The replicas on which this reader has met damage. They are asked last. */
+  /** The replicas on which this reader has found damage. They are tried only after all other replicas. */
   readonly #damaged = new Set<number>()
   /** The range that each replica has most recently verified. */
   readonly #verified = new Map<number, OffsetRange>()
@@ -69,7 +78,10 @@ export class LogReader {
     this.#worker = worker
   }
 
-  /** Reads the first batches of a range. While all in-sync replicas are damaged, it waits for a repair. */
+  /**
+   * Reads the first batches of an offset range. If all in-sync replicas are damaged, retries so that the
+   * brokers have time to repair the log.
+   */
   read(range: OffsetRange, maxBytes = fetchBytes): Promise<Chunk> {
     const { topic, topicId, partition } = this.#source
     return atLeader(this.#cluster, this.#source, async leader => {
@@ -98,7 +110,10 @@ export class LogReader {
     })
   }
 
-  /** Whether the leader's log still has the history from which a segment was copied (KIP-101). */
+  /**
+   * Checks by leader epoch that the leader's log has not been truncated below the end of a backed-up segment
+   * (KIP-101).
+   */
   async isInLog({ leaderEpoch, endOffset }: SavedSegment): Promise<boolean> {
     // Records from before Kafka 0.11 have no leader epoch.
     if (leaderEpoch < 0) return true
@@ -126,7 +141,7 @@ export class LogReader {
       const { batches, defect } = scanBatches(bytes, startOffset, startOffset === logStartOffset)
       const wanted = batches.filter(batch => batch.startOffset < endOffset)
       const chunk = { bytes: bytes.subarray(0, wanted.at(-1)?.endPosition ?? 0), batches: wanted }
-      // The checksum does not cover the leader epoch either.
+      // Validate the leader epochs separately, because a batch's checksum does not cover them.
       if (leaderEpoch >= 0 && wanted.some(batch => batch.leaderEpoch > leaderEpoch || batch.leaderEpoch < -1))
         return { defect: 'a batch has a leader epoch that the partition never had' }
       const isContiguous = wanted[0]?.startOffset === startOffset && !wanted.some(batch => batch.followsGap)
@@ -136,10 +151,12 @@ export class LogReader {
         return { defect: `a batch reaches beyond offset ${endOffset}` }
 
       const doubtful = { startOffset, endOffset: wanted.at(-1)?.endOffset ?? endOffset }
-      // Apache's brokers cannot verify segments, so the checks above have to suffice for them.
+      // Accept the offset gap if the broker has already verified this range, or if it is an Apache broker,
+      // which cannot verify segments.
       if (this.#isVerified(replica, doubtful) || !(await this.#canVerify(replica))) return chunk
       if ((await this.#verify(replica, doubtful)).isDamaged) return corruptSegment
-      // The first response is discarded, because the broker may have repaired the segment after sending it.
+      // Fetch the range again after the verification, because the broker may have repaired the segment since
+      // it sent the first response.
     }
   }
 
@@ -178,7 +195,7 @@ export class LogReader {
     return answer
   }
 
-  /** Returns null if the broker reports damage. */
+  /** Fetches batches from one replica. Returns null if the broker reports that the replica is damaged. */
   async #fetch(
     replica: number,
     currentLeaderEpoch: number,
@@ -205,7 +222,8 @@ export class LogReader {
       throw new OffsetGoneError(`${this.#name} has no offset ${fetchOffset}`)
     const bytes = (part && checked(part, `Reading ${this.#name}`).records) ?? Buffer.alloc(0)
     if (bytes.length > 0) return bytes
-    // A quota and a lagging high watermark cause empty responses that say nothing about the log.
+    // Retry if the response may be empty only because of a quota or a lagging high watermark. The range may
+    // still contain records.
     if (answer.throttleTimeMs > 0 || (part?.highWatermark ?? 0) < range.endOffset)
       throw this.#noRecordsAt(fetchOffset)
     return bytes

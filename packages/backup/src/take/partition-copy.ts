@@ -39,7 +39,10 @@ import { SegmentChain } from './segment-chain.ts'
 import { SegmentDraft } from './segment-draft.ts'
 import { mayHaveExpired, type RetentionAtCut } from './tombstones.ts'
 
-/** A range can be larger on a replica that has compacted less than the replica from which the range was copied. */
+/**
+ * How much larger than the stored segment its offset range may be when it is read again. The range can grow
+ * if it is now read from a replica that has compacted less.
+ */
 const maxGrowthBytes = 2 * segmentBytes
 
 export interface Round {
@@ -53,13 +56,19 @@ export interface Round {
   onBytes(count: number): void
 }
 
-/** A round, with the bounds and the leader epoch of this partition at the round's cut. */
+/**
+ * The state of one copy round for one partition, including the offset range to copy and the partition's
+ * leader epoch.
+ */
 interface Pass extends Round, OffsetRange {
   readonly leaderEpoch: number
   readonly reader: LogReader
 }
 
-/** The copy cannot be continued, and must begin again. The message gives the reason. */
+/**
+ * Thrown when a partition's existing backup data cannot be extended, so that the partition must be copied
+ * from scratch. The message gives the reason.
+ */
 class UnusableCopyError extends Error {}
 
 export class PartitionCopy {
@@ -67,11 +76,20 @@ export class PartitionCopy {
   readonly #connections: Connections
   readonly #generation: Generation
   readonly #source: RemotePartition
-  /** The bounds of the last cut that was copied. Compaction may have emptied the end of this range. */
+  /**
+   * The offset range that has been copied so far. It can extend beyond the last stored record, because
+   * compaction may have removed the records at its end.
+   */
   #copied: OffsetRange = { startOffset: 0, endOffset: 0 }
-  /** The retention of tombstones at that cut. Every record after `#copied` is younger than that cut. */
+  /**
+   * The tombstone retention at the time of the cut at which `#copied` ends. All later records were written
+   * after that time.
+   */
   #retention: RetentionAtCut | null = null
-  /** Set after a gap, until it is certain that the gap hides no tombstone. `since` precedes the gap's records. */
+  /**
+   * Set when an offset gap is found, and cleared once it is certain that no tombstone has expired in the gap.
+   * `since` is the retention at a cut from before the missing records were written, or null if there is none.
+   */
   #openGap: { since: RetentionAtCut | null } | null = null
 
   constructor(connections: Connections, generation: Generation, source: RemotePartition) {
@@ -81,12 +99,13 @@ export class PartitionCopy {
     this.chain = new SegmentChain(connections.repository, generation, source)
   }
 
-  /** Starts from the copy in the previous backup, whose cut was at `timeMs`. */
+  /** Continues from the partition's data in the previous backup, which was taken at `timeMs`. */
   continueFrom(saved: SavedPartition, topic: SavedTopic, timeMs: number): void {
     this.chain.replace(saved)
     this.#copied = saved
     if (topic.tombstones !== undefined) this.#retention = { ...topic.tombstones, timeMs }
-    // The release that wrote version 1 could miss tombstones, and later backups must not inherit the result.
+    // Backups in format version 1 may have missed tombstones, so compare their data with the log again before
+    // reusing it.
     else if (isCompacted(topic)) this.#openGap = { since: null }
   }
 
@@ -99,7 +118,10 @@ export class PartitionCopy {
     this.#openGap = null
   }
 
-  /** Copies the records up to a cut. Returns false if the copy can be consistent only with a later cut. */
+  /**
+   * Copies the partition's records up to the round's end offset. Returns false if another round is needed to
+   * make the copy consistent, for example because records were removed in the meantime.
+   */
   async extend(round: Round): Promise<boolean> {
     const { topic, timeMs, worker } = round
     const bounds = topic.partitions[this.#source.partition]!
@@ -109,7 +131,8 @@ export class PartitionCopy {
     try {
       await this.#dropOutdated(pass)
       await this.#adoptLeftovers(pass)
-      // Only a cut that was taken after a gap was read can show that the gap hides no tombstone.
+      // A gap from an earlier round is harmless if no tombstone can have expired by the time of this round's
+      // cut. A gap found in this round must wait for the next cut.
       if (this.#openGap !== null && !mayHaveExpired(this.#openGap.since, retention)) this.#openGap = null
       const mustReconcile = this.#openGap !== null
       const hadNoGap = await this.#copyNewRecords(pass)
@@ -141,7 +164,10 @@ export class PartitionCopy {
       this.restart('compaction has removed most of its records')
   }
 
-  /** Continues the chain with the segments that an interrupted run has stored. */
+  /**
+   * Reuses the segments that an interrupted backup run has stored, as far as they continue this partition's
+   * segment list.
+   */
   async #adoptLeftovers(pass: Pass): Promise<void> {
     for (const segment of this.#generation.takeLeftovers(this.#source)) {
       const { last } = this.chain
@@ -157,7 +183,7 @@ export class PartitionCopy {
   }
 
   #append(segment: SavedSegment, { startOffset }: Pass): void {
-    // The round may end early, and the next round must still know where the chain begins.
+    // Record the start offset now, because the next round needs it even if this round ends early.
     this.#copied = { startOffset, endOffset: this.#copied.endOffset }
     this.chain.append(segment)
   }
@@ -166,7 +192,10 @@ export class PartitionCopy {
     if (this.#openGap === null || since === null) this.#openGap = { since }
   }
 
-  /** Returns whether all new records were still in the log. */
+  /**
+   * Copies the records that are not in the backup yet. Returns false if it finds an offset gap, which means
+   * that compaction has removed records before they were copied.
+   */
   async #copyNewRecords(pass: Pass): Promise<boolean> {
     const { endOffset } = pass
     const knownEndOffset = this.#copied.endOffset
@@ -176,7 +205,8 @@ export class PartitionCopy {
     const copyChunk = async () => {
       const { bytes, batches } = await this.#readInto(draft, endOffset, fetchBytes, pass)
       position = draft.position
-      // Another replica may still have old records in a range that an earlier round has found empty.
+      // After a switch of replicas, records can appear in a range that an earlier round found empty, because
+      // the new replica may have compacted less.
       const hasOldRecords = batches.length > 0 && batches[0]!.startOffset < knownEndOffset
       if (hasOldRecords || draft.lastGapEndOffset > knownEndOffset) {
         hadNoGap = false
@@ -197,7 +227,10 @@ export class PartitionCopy {
     return hadNoGap
   }
 
-  /** Removes the records from the copy that the log no longer has. Returns whether there were none. */
+  /**
+   * Compares the stored segments with the log, and drops the records that compaction has removed since.
+   * Returns true if nothing had to change and all reads came from one replica.
+   */
   async #reconcile(pass: Pass): Promise<boolean> {
     const segments = await this.chain.readAll()
     if (segments === null) throw new UnusableCopyError('the last backup lacks a part of it')
@@ -205,7 +238,8 @@ export class PartitionCopy {
     const reconciled: SavedSegment[] = []
     let wasUpToDate = true
     for (const [index, segment] of [...segments.entries()].reverse()) {
-      // The ranges cover the whole log, including the offsets between the segments.
+      // Extend each segment's range back to the end of the previous segment, so that the offsets between
+      // segments are compared too.
       const range = {
         startOffset: segments[index - 1]?.endOffset ?? pass.startOffset,
         endOffset: index === segments.length - 1 ? pass.endOffset : segment.endOffset,
@@ -222,8 +256,9 @@ export class PartitionCopy {
   }
 
   /**
-   * Returns a segment with the content that a range of the log had at one moment; null if the range was empty.
-   * Compaction may strike between two responses, so the range is read until two results in a row are equal.
+   * Reads an offset range again and returns a segment with its current content, or null if the range is
+   * empty. Compaction can run between two fetches, so the range is read until two consecutive results are
+   * identical.
    */
   async #refresh(segment: SavedSegment, range: OffsetRange, pass: Pass): Promise<SavedSegment | null> {
     const maxBytes = Math.min(fetchBytes, 2 * segment.sizeBytes)

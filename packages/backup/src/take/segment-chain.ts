@@ -6,13 +6,17 @@ import type { Generation } from '../repository/generation.ts'
 import { segmentName } from '../repository/object-names.ts'
 import type { Repository } from '../repository/repository.ts'
 
-/** A manifest lists at most this many segments of a partition itself. */
+/**
+ * The maximum number of segments per partition that a manifest lists directly. Beyond that, older segments
+ * are listed in separate page objects.
+ */
 const maxUnpagedSegments = 16
 const maxSegmentsPerPage = 256
 
 /**
- * The list of a partition's segments. Every backup adds a segment to every active partition, so a flat list
- * would make each backup slower than the last. Older segments move into pages, which a backup passes on unread.
+ * The list of a partition's backed-up segments. Every backup adds a segment to each active partition, so a
+ * flat list in the manifest would make each backup slower than the previous backup. Older segments are
+ * therefore listed in separate objects, called pages, which later backups refer to without reading them.
  *
  * Invariant: the newest segment is never in a page.
  */
@@ -48,7 +52,7 @@ export class SegmentChain implements SegmentList {
     return this.#repository.segmentsOf(this).catch(nullIfDamaged)
   }
 
-  /** Whether all pages are intact, and all segments are among the objects of a listing. */
+  /** Whether all of the partition's pages are readable, and all of its segments are present in `objects`. */
   async isStoredIn(objects: ReadonlySet<string>): Promise<boolean> {
     return (
       (await this.readAll())?.every(segment => objects.has(segmentName(this.#partition, segment))) ?? false

@@ -8,7 +8,7 @@ export class SegmentDraft {
   sizeBytes = 0
   /** The next offset to read. */
   position: number
-  /** No record is missing between this offset and `position`. It is 0 while the draft has no gap. */
+  /** The offset at which the most recent offset gap ends, or 0 if there has been no gap. */
   lastGapEndOffset = 0
   readonly #startOffset: number
   #lastBatch: ScannedBatch | null = null

@@ -1,9 +1,11 @@
 /**
  * Takes one backup, and prunes earlier backups. The README explains the design.
  *
- * The backup takes a cut and copies up to it. If compaction or retention has overtaken the copy, it repeats both
- * steps. Each round copies only the records that were written during the round before, so the rounds get shorter,
- * and brokers need not hold anything back for a backup. The manifest is written last, and makes the backup complete.
+ * The backup takes a cut, which is a consistent set of end offsets, and copies all records up to these
+ * offsets. If compaction or retention removes records before they are copied, the backup takes a new cut and
+ * continues. Each round copies only the records written during the previous round, so the rounds get shorter,
+ * and brokers never have to delay compaction or retention. The manifest is written last, and marks the backup
+ * as complete.
  */
 import { lastBackupPath } from '@vivarium/broker/internal'
 import { BackupError } from '../backup-error.ts'
@@ -26,9 +28,15 @@ import { selectExpired } from './expire-backups.ts'
 
 const maxRounds = 40
 const maxZnodesAgeMs = 60_000
-/** Slightly less than a day, so that every daily backup checks its objects. */
+/**
+ * How often a backup checks that the objects it reuses still exist. The interval is slightly less than a day,
+ * so that a daily backup always performs the check.
+ */
 const objectCheckIntervalMs = 23 * 3_600_000
-/** Up to this many segments, or a few for each partition, a listing adds little to the cost of a backup. */
+/**
+ * A repository with at most this many segments, in total or per partition, is cheap to list, so every backup
+ * checks its objects.
+ */
 const cheapListing = { segments: 200, segmentsPerPartition: 4 }
 
 export interface BackupOptions {
@@ -37,7 +45,7 @@ export interface BackupOptions {
   excludedTopics?: readonly string[]
   /** Whether to check that all reused objects exist, even if the daily check is not due. */
   checksObjects?: boolean
-  /** The pruning rule. The newest backup always stays. */
+  /** Decides which earlier backups to prune. The newest backup is never pruned. */
   isExpired?: PruningRule
 }
 
@@ -77,10 +85,12 @@ export async function takeBackup(
     skipped,
     objectsCheckedMs: checksObjects ? timeMs : previous!.objectsCheckedMs,
   }
-  // Once the manifest exists, no later backup looks into this generation again.
+  // Remove the unused objects of interrupted runs now, because later backups write to a different directory
+  // and would not find them.
   await removeObjects(pruning, generation.unusedBy(backup))
   await lock.check()
-  // Pruning relies on each backup continuing its predecessor. The manifest of a killed run may have arrived late.
+  // Check that no other backup has appeared, such as a delayed manifest from a killed run. Pruning is correct
+  // only if each backup builds on its immediate predecessor.
   if ((await repository.ids()).at(-1) !== previous?.id)
     throw new BackupError(
       `Another backup has appeared in ${repository.address} meanwhile. Fix: back up again`,
@@ -116,7 +126,8 @@ async function copyUntilConsistent(
   }
   const selection = {
     isExcluded: (topic: string) => excludedTopics.some(pattern => matches(topic, pattern)),
-    // The lock keeps restores from changing their markers during the backup.
+    // Reading the restore markers once is enough, because no restore can change them while this backup holds
+    // the lock.
     restores: await readRestoreMarkers(connections),
   }
   let znodes = await saveZnodes()
@@ -133,7 +144,8 @@ async function copyUntilConsistent(
       throw new BackupError(
         `${overtaken} loses records faster than they are copied. Fix: raise --throttle, raise the topic's retention or min.compaction.lag.ms, or use --exclude-topic`,
       )
-    // A round may have taken hours, and the znodes should be about as old as the cut.
+    // Save the znodes again, so that they are from about the same time as the records. The previous round may
+    // have taken hours.
     if (round === 1 || cluster.clock.monotonicMs() - znodesSavedMs > maxZnodesAgeMs) {
       znodes = await saveZnodes()
       znodesSavedMs = cluster.clock.monotonicMs()

@@ -24,13 +24,19 @@ export interface RetentionAtCut extends TombstoneRetention {
   readonly timeMs: number
 }
 
-/** `earlier` is null if the tombstones may be of any age, as in the first copy of a partition. */
+/**
+ * Whether a tombstone that was written after `earlier` may have expired by `later`. Pass null for `earlier`
+ * if the tombstone's age is unknown, as in the first backup of a partition.
+ */
 export function mayHaveExpired(earlier: RetentionAtCut | null, later: RetentionAtCut): boolean {
   if (earlier === null || earlier.configVersion !== later.configVersion) return true
   return later.timeMs - earlier.timeMs >= Math.min(earlier.retentionMs, later.retentionMs)
 }
 
-/** Reads the retention of tombstones for topics, which are given with their own configurations. */
+/**
+ * Reads the effective `delete.retention.ms` of each topic. `configs` must hold the topic's configuration
+ * overrides.
+ */
 export async function readTombstoneRetention(
   { cluster, zk, chroot }: Connections,
   topics: readonly { name: string; configs: Record<string, string> }[],
@@ -58,7 +64,10 @@ export async function readTombstoneRetention(
   return retentions
 }
 
-/** Asks every broker, because each broker has its own default. */
+/**
+ * Returns the lowest `delete.retention.ms` that any broker applies to the topic. Every broker is asked,
+ * because their defaults can differ.
+ */
 async function shortestRetentionMs(cluster: Cluster, topic: string): Promise<number> {
   const resources = [{ resourceType: topicResource, resourceName: topic, configurationKeys: [retentionKey] }]
   const ask = async (broker: number) => {

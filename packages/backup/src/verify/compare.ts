@@ -33,11 +33,11 @@ export interface TopicComparison {
   equalRecords: number
   /** Saved records that retention or compaction has removed from the cluster. */
   removedRecords: number
-  /** Offsets that the cluster has written after the cut. */
+  /** The number of offsets that have been written to the topic since the backup. */
   newerOffsets: number
   /** The keys of the topic's configuration whose values differ. */
   changedConfigs: string[]
-  /** The first mismatch of each partition that has any. */
+  /** A description of the first mismatch in each partition that does not match the backup. */
   mismatches: string[]
 }
 
@@ -125,7 +125,10 @@ async function compareTopic(
   return result
 }
 
-/** Merges two sequences of records by offset, and counts the equal and the removed records. */
+/**
+ * Compares the backed-up records with the live records in offset order, and returns a description of the
+ * first mismatch, or null. Adds the equal and the removed records to `counts`.
+ */
 async function firstMismatch(
   saved: AsyncGenerator<DecodedRecord>,
   live: AsyncGenerator<DecodedRecord>,
@@ -175,7 +178,8 @@ async function* liveRecords(
       if (!(error instanceof OffsetGoneError)) throw error
       const { topic, partition } = source
       const [start] = await new Admin(connections.cluster).listOffsets([{ topic, partition }], 'earliest')
-      // If the log start offset has not moved, the log has been truncated during the comparison.
+      // The missing offset is harmless only if the log start offset has moved past it. Otherwise the log was
+      // truncated during the comparison.
       if (start!.offset <= position) throw error
       position = start!.offset
       reader = new LogReader(connections, { ...source, logStartOffset: position }, worker)

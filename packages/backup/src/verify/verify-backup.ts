@@ -96,7 +96,10 @@ export async function verifyRecords(
   return oldestMs
 }
 
-/** Checks a segment that has to continue its partition at `offset`. */
+/**
+ * Validates a backed-up segment that should continue its partition at `offset`. Returns a description of the
+ * problem, or null.
+ */
 function problemOf(
   partition: SavedPartition,
   segment: SavedSegment,

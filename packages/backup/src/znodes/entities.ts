@@ -1,4 +1,5 @@
-// Entities are the znodes that hold Kafka's users, quotas, configurations and ACLs. Their paths here lack the chroot.
+// An entity is a znode that holds a Kafka user, quota, configuration or ACL. In this file, entity paths are
+// relative to the chroot.
 import {
   changeRoots,
   type ResourcePattern,
@@ -20,7 +21,10 @@ export interface EntityUpdate {
   notice: string
 }
 
-/** Selects the entities of a backup. The configurations of topics are restored from the manifest instead. */
+/**
+ * Selects the configuration or ACL znodes of a backup. Topic configurations are excluded, because they are
+ * restored from the manifest.
+ */
 export function entitiesAmong(
   znodes: readonly SavedZnode[],
   chroot: string,
@@ -32,7 +36,9 @@ export function entitiesAmong(
     .filter(({ path }) => !isWithin(path, paths.configs('topics')))
 }
 
-/** Adds a saved entity to the data that the cluster has. Throws if either is malformed. */
+/**
+ * Merges a backed-up configuration or ACL znode into the znode's current data. Throws if either is malformed.
+ */
 export function mergeEntity(znode: SavedZnode, present: Buffer | null, reporter: Reporter): EntityUpdate {
   return kindOf(znode.path, '') === 'acl' ? mergeAcls(znode, present) : mergeConfig(znode, present, reporter)
 }
@@ -49,7 +55,10 @@ export function configUpdate(path: string, config: Record<string, string>): Enti
   return { data: writeConfig(config), noticePrefix: paths.configChangePrefix, notice }
 }
 
-/** Returns the resources to which the ACLs in a znode apply. The name of a group may contain slashes. */
+/**
+ * Parses the path of an ACL znode into its resource pattern. The resource name can span several path
+ * components, because group names may contain slashes.
+ */
 export function patternOf(path: string): ResourcePattern {
   const isLiteral = isWithin(path, '/kafka-acl')
   const [type, ...name] = path.split('/').slice(isLiteral ? 2 : 3)

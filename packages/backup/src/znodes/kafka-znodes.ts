@@ -1,6 +1,9 @@
 import { isWithin } from './paths.ts'
 
-/** The kinds of the brokers' znodes. `state` describes one set of brokers, and means nothing to another set. */
+/**
+ * Patterns that classify Kafka's znodes. `state` matches the runtime state of a particular cluster, which
+ * must not be restored into another cluster.
+ */
 const kinds = {
   state:
     /^\/(admin\/(delete_topics|reassign_partitions|preferred_replica_election|kept_topics|kept_transactions|purged_topics|restores|backup_lock|last_backup)|brokers|cluster\/id|controller|controller_epoch|feature|migration|latest_producer_id_block|delegation_token|(isr_change|log_dir_event)_notification|kafka-acl(-extended)?-changes|config\/changes)(\/|$)/,

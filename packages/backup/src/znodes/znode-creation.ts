@@ -17,11 +17,12 @@ export const dataOf = ({ data }: Pick<SavedZnode, 'data'>): Buffer | null =>
   data === null ? null : Buffer.from(data, 'base64')
 
 /**
- * Creates znodes, parents first, and advances the sequence counters of these and of the `existing` znodes.
+ * Creates znodes, parents first, and restores the sequence counters of both the new and the `existing`
+ * znodes.
  *
- * The saved ACL of a parent may not let this client create its children. Until the children exist, the ACL
- * therefore also names a temporary identity. A repetition that passes the same `secret` has the same identity,
- * so it can complete the work of an interrupted call, and remove the identity from the `existing` znodes too.
+ * A parent's backed-up ACL may forbid this client to create children, so a temporary identity is added to the
+ * ACL until the children exist. The identity is derived from `secret`. A retry with the same secret can
+ * therefore finish an interrupted call, including removing the identity from the `existing` znodes.
  */
 export async function createZnodes(
   zk: ZooKeeper,
@@ -40,7 +41,8 @@ export async function createZnodes(
   const paths = new Set(all.map(({ path }) => path))
   const create = (znode: SavedZnode) =>
     zk.retry(async () => {
-      // A parent that is not restored, such as Kafka's `/config`, must not inherit the ACL of one child.
+      // Create a missing parent that is not part of the restore, such as Kafka's `/config`, separately, so
+      // that it does not get this child's ACL.
       const parent = parentOf(znode.path)!
       if (!paths.has(parent) && (await zk.exists(parent)) === null) await zk.createRecursive(parent)
       await zk.createRecursive(
@@ -56,7 +58,8 @@ export async function createZnodes(
 
   const removeIdentity = ({ path }: SavedZnode) =>
     zk.retry(async () => {
-      // An ACL that this client may not read does not have the identity.
+      // If this client may not read the ACL, the ACL cannot contain the temporary identity, so there is
+      // nothing to remove.
       const found = await zk.getAcl(path).catch(ifDenied)
       if (found?.acl.some(entry => entry.id.id === id))
         await zk.setAcl(
@@ -72,7 +75,10 @@ function needsTemporaryIdentity({ sequence, acl }: SavedZnode): boolean {
   return sequence > 0 && !acl.some(({ id, perms }) => id.scheme === 'world' && perms === permission.ALL)
 }
 
-/** New sequential znodes must sort after the restored ones. The only way to advance the counter is to create children. */
+/**
+ * Advances a znode's sequence counter to its backed-up value, so that new sequential children sort after the
+ * restored children. ZooKeeper cannot set the counter directly, so a child is created and deleted repeatedly.
+ */
 async function advanceSequence(
   zk: ZooKeeper,
   { path, sequence }: SavedZnode,

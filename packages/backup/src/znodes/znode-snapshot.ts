@@ -27,16 +27,22 @@ export type LiveZnode = Content & { acl: readonly Acl[] }
 export const isEphemeral = (stat: { ephemeralOwner: bigint }): boolean =>
   ownerKind(stat.ephemeralOwner, true) === 'session'
 
-/** A client sees twice the number of children ever created, less the current ones, as `cversion`. */
+/**
+ * Returns the number of children ever created, which is the next sequence number. The `cversion` that clients
+ * see counts both creations and deletions of children.
+ */
 export const sequenceOf = ({ cversion, numChildren }: Stat): number => (cversion + numChildren) >>> 1
 
-/** Servers hide password hashes from clients without the ADMIN permission. */
+/**
+ * Whether the server has masked the password hashes in an ACL, which it does for clients without the ADMIN
+ * permission.
+ */
 export const hasHiddenHashes = (acl: readonly Acl[]): boolean =>
   acl.some(({ id }) => id.scheme === 'digest' && id.id?.endsWith(':x'))
 
 /** A ZooKeeper client that reads whole trees. */
 export class SnapshotClient extends ZooKeeper {
-  /** Reads a subtree, one znode after another. */
+  /** Reads a subtree with separate requests for each znode. The result is not a consistent snapshot. */
   async walk(root: string, isWanted: (path: string) => boolean): Promise<Map<string, LiveZnode>> {
     const tree = new Map<string, LiveZnode>()
     for (let level = [root]; level.length > 0; ) {
@@ -110,7 +116,9 @@ export class SnapshotClient extends ZooKeeper {
     )
   }
 
-  /** Reads znodes atomically, and takes the changes before that moment out of `changed`. */
+  /**
+   * Reads znodes atomically with one multiRead. Empties `changed`, and returns its earlier paths as `stale`.
+   */
   #readAtOnce(paths: readonly string[], changed: Set<string>) {
     const body = new ByteWriter(1024)
     const reads = paths.map(path => ({

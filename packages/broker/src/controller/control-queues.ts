@@ -54,7 +54,7 @@ class ControlQueue {
   #waiting: ControlRequest[] = []
   #maxWaiting = manyWaiting
   readonly #pace = new MetadataPace()
-  /** Ends the wait of the metadata updates that are being held back; null if none are. */
+  /** Call this to send the delayed metadata updates immediately. Null if no update is being delayed. */
   #release: (() => void) | null = null
   #isSending = false
   #isClosed = false
@@ -147,7 +147,10 @@ class ControlQueue {
     this.#isSending = false
   }
 
-  /** Waits for more metadata updates unless something is urgent, and merges the updates at the head of the queue. */
+  /**
+   * Merges the metadata updates at the head of the queue. Unless an urgent request is queued, first waits up
+   * to `waitMs` for more updates to arrive.
+   */
   async #gatherMetadata(waitMs: number): Promise<void> {
     const isUrgent = (request: ControlRequest) => !this.#pace.mayHold(request)
     if (this.#watchers.size === 0 && !this.#waiting.some(isUrgent)) {

@@ -15,9 +15,12 @@ import { updateMetadataType } from '@vivarium/kafka-protocol'
 import { leaderDuringDelete } from './control-batch.ts'
 import type { ControlRequest } from './effects.ts'
 
-/** This many updates in a row are sent without delay. */
+/** The number of consecutive metadata updates that are sent before rate limiting begins. */
 const burst = 20
-/** The sustained interval grows with the cluster, so that the controller's total rate of requests stays the same. */
+/**
+ * The interval between rate-limited updates grows by this much per broker, so that the controller's total
+ * request rate does not depend on the cluster's size.
+ */
 const intervalMsPerBroker = 4
 const maxIntervalMs = 250
 /**
@@ -47,10 +50,13 @@ function summaryOf(body: Extract<ControlRequest, { api: 'UpdateMetadata' }>['bod
 export class MetadataPace {
   #brokerIds = ''
   #brokerCount = 0
-  /** The time at which the bucket will be full again. */
+  /** The time at which the token bucket will be full again. */
   #refilledMs = Number.NEGATIVE_INFINITY
 
-  /** Whether the request only changes the states of partitions, compared with the last update that was sent. */
+  /**
+   * Whether a request may be delayed. Only metadata updates that change nothing but partition states may be
+   * delayed.
+   */
   mayHold(request: ControlRequest): boolean {
     if (request.api !== 'UpdateMetadata') return false
     const { onlyChangesStates, brokerIds } = summaryOf(request.body)

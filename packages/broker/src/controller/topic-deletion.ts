@@ -42,22 +42,28 @@ export function* markForDeletion(context: ControllerContext, topics: readonly st
 }
 
 /**
- * The most partitions with which this topic could be undeleted. An undelete creates the configuration, the
- * assignment and two znodes for each partition in one transaction, which ZooKeeper limits to 1 MB.
+ * Returns the maximum number of partitions that this topic may have and still be undeleted. An undelete
+ * creates the configuration, the assignment and two znodes per partition in one ZooKeeper transaction, which
+ * is limited to 1 MB.
  */
 function maxKeptPartitions({ name, config, partitions }: KeptTopic, chrootBytes: number): number {
-  // The 320 bytes include a list of replicas and an ISR of 12 characters each.
+  // The base estimate of 320 bytes per partition allows 12 characters each for the replica list and the ISR.
+  // Longer lists add to the estimate.
   const longestList = partitions.reduce((max, { replicas }) => Math.max(max, replicas.join().length), 12)
   const partitionBytes = 320 + 2 * (chrootBytes + name.length + longestList - 12)
   return Math.max(0, Math.floor((900_000 - Buffer.byteLength(JSON.stringify(config))) / partitionBytes))
 }
 
-/** Stores what an undelete needs, before the deletion shrinks the ISRs. Returns the reason if it cannot. */
+/**
+ * Saves a topic's assignment, ISRs and configuration for a later undelete. This must happen before the
+ * deletion shrinks the ISRs. Returns the reason if the topic cannot be kept, and otherwise null.
+ */
 function* keep(context: ControllerContext, name: string): Deciding<string | null> {
   const keeping = context.settings.keeping?.()
   if (keeping === undefined || keeping.retentionMs === 0) return null
   const [request, config] = yield* read([paths.deleteTopic(name), paths.config('topics', name)])
-  // An earlier controller has kept it, and it may have been purged since.
+  // An earlier controller has already saved the topic. Do not save it again, because it may have been purged
+  // since.
   if (String(request?.data) === 'kept') return null
   if (!keeping.isSupported) return 'not every broker has vivarium.deleted.topic.retention.ms'
   const partitions = context.partitionsOf(name).sort((a, b) => a.index - b.index)
@@ -119,7 +125,7 @@ function absentReplicas(context: ControllerContext, topic: string): Replica[] {
   )
 }
 
-/** The brokers that are down, and for which the deletion of one of these topics waits. */
+/** Returns the brokers that block the deletion of any of these topics because they are down. */
 export function blockingBrokers(
   context: ControllerContext,
   topics: Iterable<string> = context.deleting,
@@ -162,7 +168,10 @@ function skipRetiredBrokers(context: ControllerContext, topic: string): void {
   context.note(`The deletion of topic ${topic} does not wait for the drained brokers ${brokers.join(', ')}`)
 }
 
-/** Lets drained brokers erase their logs of a deleted topic when they return. A kept topic gets this proof when it is purged. */
+/**
+ * Records in ZooKeeper that a topic is permanently deleted, so that drained brokers can erase its logs when
+ * they return. For a topic that is kept for undelete, the purge writes this record instead.
+ */
 function* leaveProofOfDeletion(context: ControllerContext, topic: string): Deciding<void> {
   if ((context.settings.retiredBrokers?.() ?? []).length === 0) return
   const { topicId } = context.topics.get(topic)!
@@ -182,7 +191,8 @@ export function* resumeDeletions(context: ControllerContext): Deciding<void> {
     const partitions = context.partitionsOf(topic)
     const statuses = replicasOf(partitions).map(({ partition, broker }) => partition.statusOf(broker))
     if (statuses.every(status => status === 'deletion-successful')) {
-      // If all replicas were skipped, the brokers have not heard of the deletion yet.
+      // If all replicas were on drained brokers, the deletion was never started, so the live brokers must
+      // still be told about it.
       if (!context.deletionStarted.has(topic)) yield* beginDeletion(context, [topic])
       yield* leaveProofOfDeletion(context, topic)
       yield* completeDeletion(context, topic)

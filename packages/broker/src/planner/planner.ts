@@ -35,11 +35,11 @@ interface Placement {
 }
 
 const noDisks: DisksByBroker = new Map()
-/** A smaller reduction of the imbalance is not worth any reassignment. */
+/** The minimum reduction in imbalance that justifies reassigning partitions. */
 const minGain = 0.005
 /** Weight of the balance of data relative to the balance of replica counts. */
 const dataPriority = 4
-/** A move may be this many times as heavy as the move that would make two brokers equal. */
+/** A move may transfer up to this multiple of the load that would exactly equalize the two brokers. */
 const maxOvershoot = 1.2
 const minScales = { bytes: 1_000_000, bytesPerSecond: 100 }
 
@@ -47,7 +47,10 @@ export class Planner {
   readonly #racks: ReadonlyMap<number, string | null>
   readonly #disks: ReadonlyMap<number, readonly DiskLoad[]>
   readonly #ledger = new DiskLedger()
-  /** Largest first: small partitions even out the rest. */
+  /**
+   * The partitions, largest first, so that the small partitions are placed last and can even out the
+   * remaining differences.
+   */
   readonly #placements: Placement[]
   readonly #data: Loads
   readonly #replicas: Loads
@@ -71,7 +74,7 @@ export class Planner {
     for (const placement of this.#placements) this.#count(placement, 1)
   }
 
-  /** The planned changes, with the bytes that each copies. */
+  /** The planned reassignments, each with the number of bytes that it must copy. */
   get moves(): Move[] {
     return this.#placements.flatMap(({ of: { topic, partition, replicas: from, bytes }, replicas: to }) => {
       if (from.join() === to.join()) return []
@@ -121,7 +124,10 @@ export class Planner {
     return this
   }
 
-  /** Lets the following steps use the space that the moves so far will free. Returns false if they free none. */
+  /**
+   * Starts a new planning round, in which the disk space freed by the moves so far is available. Returns
+   * false if these moves free no space.
+   */
   nextRound(): boolean {
     for (const placement of this.#placements) {
       const { held, added, replicas } = placement
@@ -137,7 +143,8 @@ export class Planner {
     const imbalance = () => dataPriority * this.#data.imbalance + this.#replicas.imbalance
     const evenData = () => this.#even(this.#data, this.#placements)
     const evenBoth = () => {
-      // Small partitions fix the numbers at little cost. The data that they add is taken back from the planned moves.
+      // Balance the replica counts with the smallest partitions, which are the cheapest to move. Then correct
+      // the data imbalance that this has caused.
       this.#even(this.#replicas, this.#placements.toReversed())
       evenData()
     }
@@ -155,7 +162,10 @@ export class Planner {
     return this
   }
 
-  /** Adds and removes replicas until each partition has `factor`. A partition gets fewer if no target can take more. */
+  /**
+   * Adds or removes replicas until each partition has the replication factor `factor`. A partition gets fewer
+   * replicas if no broker can take another replica.
+   */
   replicate(factor: number): this {
     for (const placement of this.#placements) {
       while (placement.replicas.length < factor) {
@@ -173,7 +183,10 @@ export class Planner {
     return this.#placements.filter(({ replicas }) => replicas.length < factor).map(({ of }) => of)
   }
 
-  /** Repeats `step` as long as it is worthwhile, and undoes the last one. So a second plan finds nothing to do. */
+  /**
+   * Repeats `step` while it reduces the imbalance by more than `minGain`, and undoes the first step that does
+   * not. Planning again on the result therefore produces no further moves.
+   */
   #improve(imbalance: () => number, step: () => void): void {
     for (let before = imbalance(); before > 0; before = imbalance()) {
       const saved = this.#placements.map(({ replicas, added }) => ({ replicas, added }))
@@ -184,7 +197,11 @@ export class Planner {
     }
   }
 
-  /** First moves load only from above the mean to below it, which wastes nothing. Racks and large partitions may need more. */
+  /**
+   * Evens out a load in two passes. The first pass moves load only from brokers above the mean to brokers
+   * below it, which copies the least data. The second pass closes the gaps that remain because of rack
+   * constraints or large partitions.
+   */
   #even(loads: Loads, candidates: readonly Placement[]): void {
     const { mean, scale } = loads
     this.#transfer(loads, candidates, (from, to) =>
@@ -197,7 +214,10 @@ export class Planner {
     })
   }
 
-  /** Moves each candidate that is no heavier than `room`, the weight that one broker may still pass to another. */
+  /**
+   * Moves partitions from more loaded to less loaded brokers. `room(from, to)` is the maximum load that may
+   * still move between two brokers.
+   */
   #transfer(
     loads: Loads,
     candidates: readonly Placement[],
@@ -210,7 +230,8 @@ export class Planner {
         for (const id of placement.replicas) pushTo(byBroker, id, placement)
     for (const from of loads.ascending.reverse()) {
       const held = byBroker.get(from) ?? []
-      // Redirecting a planned move costs nothing.
+      // Prefer replicas that the plan already moves, because changing their destination copies no additional
+      // data.
       if (loads === this.#data)
         held.sort((a, b) => Number(a.of.replicas.includes(from)) - Number(b.of.replicas.includes(from)))
       for (const to of loads.ascending) {
@@ -244,7 +265,8 @@ export class Planner {
   #hasRoom({ of, replicas, held }: Placement, broker: number): boolean {
     const disks = this.#disks.get(broker) ?? []
     if (disks.length === 0 || replicas.includes(broker)) return true
-    // A broker that was going to give up its replica needs no copy, but must end up below its limit.
+    // If the broker already stores this replica, keeping it there needs no copy, but the disk must still end
+    // up within its limit.
     const present = held.get(broker)
     if (present !== undefined) return this.#ledger.excessOn(present) + of.bytes <= 0
     return this.#ledger.diskFor(disks, of.bytes) !== undefined
@@ -259,7 +281,10 @@ export class Planner {
     }
   }
 
-  /** Chooses a broker with room for a replica beside `others`. It must be in another rack, if the cluster has another rack. */
+  /**
+   * Chooses a broker with enough disk space for a new replica, given the partition's other replicas. If a
+   * rack has none of these replicas, the broker must be in such a rack.
+   */
   #bestAddition(placement: Placement, others: readonly number[]): number | undefined {
     const racks = others.map(id => this.#rackOf(id))
     const unused = [...this.#racks.keys()].filter(id => !others.includes(id))
@@ -334,7 +359,7 @@ export class Planner {
 
 const without = (replicas: readonly number[], id: number) => replicas.filter(other => other !== id)
 
-/** Puts `to` in the position of `from`, and the other way round if both are replicas. */
+/** Replaces `from` with `to` in a replica list. If the list contains both brokers, swaps their positions. */
 function exchanged(replicas: readonly number[], from: number, to: number): number[] {
   return replicas.map(id => (id === from ? to : id === to ? from : id))
 }

@@ -5,7 +5,10 @@ import { effectOf, type PartitionLoad, Planner, type Target } from '../planner/i
 import type { Measurement } from './measurement.ts'
 import { brokerIsDown } from './obstacles.ts'
 
-/** A drain may need space that other moves free first. This many rounds are tried before the drain is refused. */
+/**
+ * The maximum number of planning rounds before a drain is rejected. A drain needs several rounds if some
+ * moves must wait for the space that other moves free.
+ */
 const maxRounds = 8
 const maxBrokersInMessage = 5
 
@@ -16,8 +19,9 @@ interface Wanted {
 }
 
 /**
- * Plans the way to the goal, or throws an error that says why there is none. `moves` is the whole plan, and
- * `firstRound` has the moves that fit on the disks as they are now. Pure.
+ * Plans the reassignments that reach the goal, or throws an error that explains why the goal is unreachable.
+ * `moves` is the whole plan, and `firstRound` contains the moves for which there is disk space now. This
+ * function does no I/O.
  */
 export function planRebalance(
   measurement: Measurement,
@@ -26,7 +30,8 @@ export function planRebalance(
 ) {
   const partitions = [...measurement.partitions.values()]
   const known = [...new Set([...live.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])]
-  // Without racks, replicas at least stay on different machines.
+  // If no racks are configured, treat each machine as a rack, so that the replicas of a partition stay on
+  // different machines.
   const racks = new Map(live.map(({ id, rack, machine }) => [id, rack ?? machine ?? null]))
   const targets = [...racks]
     .filter(([id]) => !leaving.includes(id))

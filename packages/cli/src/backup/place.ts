@@ -1,4 +1,4 @@
-// The place of a repository, as the user writes it: a directory, or a bucket with a prefix.
+// The location of a backup repository: a local directory, or an S3 bucket with a prefix.
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { markerName } from '@vivarium/backup/internal'
@@ -7,8 +7,9 @@ import { UsageError } from '../tool/options.ts'
 type Place = { directory: string } | { bucket: string; prefix: string }
 
 /**
- * Refuses the notations of other tools for remote places. Taken as a relative path, such a notation would leave
- * the backup on the machine that it is meant to survive. A directory of that name still opens if it has backups.
+ * Parses the location of a backup repository. Rejects the remote-location syntax of other tools, such as
+ * `host:path`, because treating it as a relative path would silently store the backup on the local machine. A
+ * local directory with such a name is accepted if it already contains backups.
  */
 export function parsePlace(text: string, warn: (message: string) => void): Place {
   const [, bucket, prefix] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/.exec(text) ?? []

@@ -61,11 +61,14 @@ const spec = {
     },
     'backup-id': { argument: '<id>', about: 'The backup to verify.', default: 'the newest' },
     throttle: { ...takesRate, about: 'Maximum rate of copying.', default: '50MB' },
-    'keep-last': { argument: '<count>', about: 'Afterwards, prune all but this many backups.' },
+    'keep-last': {
+      argument: '<count>',
+      about: 'After the backup, keep this many of the newest backups and prune the rest.',
+    },
     'keep-within': {
       argument: '<time>',
       about:
-        'Afterwards, prune backups older than this, such as 30d or 6mo, unless --keep-last keeps them. Here, 6m means 6mo.',
+        'After the backup, prune backups older than this, such as 30d or 6mo, unless --keep-last keeps them. Here, 6m means 6mo.',
     },
     'prune-only': {
       about: 'Prune without taking a backup, for example when the disk is full.',
@@ -274,7 +277,7 @@ async function pruneOnly(options: Given<typeof spec>, io: CommandIo, out: Output
     return 0
   }
   await using connections = await connect(options, io)
-  // Pruning writes a manifest back if a reader has just leased it.
+  // Keep new files private: even pruning can write a file, when it restores a manifest that a reader has leased.
   process.umask(0o077)
   const pruned = await pruneBackups(connections, isExpired)
   for (const id of pruned) out.result({ id, isDryRun: false }, `Pruned backup ${id}.\n`)

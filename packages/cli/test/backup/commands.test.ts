@@ -181,7 +181,7 @@ test('a whole cluster is restored under another chroot, and clients continue', a
 })
 
 for (const version of [1, 2])
-  test(`a backup of format version ${version} restores whole`, async () => {
+  test(`a backup in format version ${version} is restored completely`, async () => {
     const expected = await unpack(await readFile(fixtureOf(version)), join(folder, `old-${version}`))
     await using target = await open()
     await target.admin.createTopics([{ name: 'orders', partitions: 3 }])
@@ -189,7 +189,7 @@ for (const version of [1, 2])
     assert.deepEqual(await survey(target), expected)
   })
 
-test('every file is private, and damage to any of them is named before anything is written', async () => {
+test('backup files are private to their owner, and a restore reports damage to any file before it writes anything', async () => {
   const copy = join(folder, 'damaged')
   await cp(place, copy, { recursive: true })
   assert.match(ok(await runCommand('backup', ['verify', '--backup', copy])), /is intact/)
@@ -252,7 +252,7 @@ test('a topic is deleted, undeleted and purged', async () => {
   assert.match((await undelete('copy')).stderr, /No deleted topic copy is kept/)
 })
 
-test('an undelete waits for the deletion of another topic of the same name, whether that is kept or not', async () => {
+test('an undelete waits until another topic with the same name is fully deleted, whether or not that topic is kept', async () => {
   await using site = await open()
   const { admin, cluster, servers, undelete } = site
   await using zk = await ZooKeeper.connect(servers.zookeeperConnect)
@@ -272,7 +272,7 @@ test('an undelete waits for the deletion of another topic of the same name, whet
   assert.deepEqual(await admin.listConsumerGroupOffsets('readers'), [])
 })
 
-test('later backups copy only what is new, and pruning removes what none of the rest needs', async () => {
+test('later backups copy only new data, and pruning removes the objects that no remaining backup needs', async () => {
   const pruned = join(folder, 'pruned')
   const backUp = async (line: string) =>
     JSON.parse(ok(await source.run('backup', pruned, `--json ${line}`)))[0]
@@ -297,7 +297,7 @@ test('a znode that cannot be read fails the backup, unless it is excluded', asyn
   await source.zk.delete('/private')
 })
 
-test('backups give the history of a znode, and restoring the root leaves the brokers alone', async () => {
+test('backups provide the history of a znode, and restoring the root znode does not change Kafka’s own znodes', async () => {
   const zk = (line: string) =>
     runCommand('zk', [...line.split(' '), '--backup', place], '', { isShortName: true })
   const at = new Date().toISOString()
@@ -317,7 +317,7 @@ test('backups give the history of a znode, and restoring the root leaves the bro
   assert.equal(String((await source.zk.getData('/config/shop')).data), 'own')
 })
 
-test('the znodes of backups and restores are as protected as the brokers’ own', async t => {
+test('the znodes that backups and restores create have the same ACL protection as the brokers’ znodes', async t => {
   await using site = await open()
   const directory = await mkdtemp(join(tmpdir(), 'backup-'))
   t.after(() => rm(directory, { recursive: true }))
@@ -356,7 +356,7 @@ test('zk restore from a backup keeps a znode that was created after the backup b
   assert.notEqual(await source.zk.exists('/config/shop/later'), null)
 })
 
-test('a place that only looks remote is refused, unless a directory of that name already has backups', async t => {
+test('a backup location in an unsupported remote syntax is rejected, unless a local directory of that name has backups', async t => {
   const workingDirectory = process.cwd()
   process.chdir(folder)
   t.after(() => process.chdir(workingDirectory))

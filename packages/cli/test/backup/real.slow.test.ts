@@ -44,7 +44,7 @@ test('a running registry serves the restored schemas, and continues their ids', 
   assert.deepEqual([await register(target, 'string'), await register(target, 'long')], [3, 2])
 })
 
-test('a busy queue of znodes is backed up with its counter', async () => {
+test('a queue of sequential znodes is backed up with its sequence counter while clients use it', async () => {
   await using source = await startCluster()
   await using target = await startCluster()
   await using zk = await ZooKeeper.connect(source.zookeeperConnect)

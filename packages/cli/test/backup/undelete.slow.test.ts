@@ -36,7 +36,7 @@ test('a tiered topic is undeleted with its remote records, and purged with them'
   await source.world.until('the bucket is empty', 40_000, () => source.remote.objects.size === 0)
 })
 
-test('a topic comes back after a power loss, with a broker down and a disk replaced', async () => {
+test('a topic can be undeleted after a power loss, with one broker down and one disk replaced', async () => {
   const site = await stage({ settings: keeping })
   const { run, admin, brokers, world } = site
   await create(site, { 'retention.ms': '-1' }, 3)
@@ -68,7 +68,7 @@ test('a topic comes back after a power loss, with a broker down and a disk repla
   assert.deepEqual(keptFiles(site), [])
 })
 
-test('a kept topic keeps its share groups, and is erased when its time is over', async () => {
+test('a deleted topic retains its share-group state for an undelete, and is erased when its retention expires', async () => {
   const site = await stage({ brokers: 1, settings: keeping })
   const { run, admin, world } = site
   await create(site)
@@ -86,7 +86,7 @@ test('a kept topic keeps its share groups, and is erased when its time is over',
   assert.deepEqual([keptFiles(site), await run(listKept(site.cluster, null))], [[], []])
 })
 
-test('a topic is kept whichever moment of its deletion kills the controller', async () => {
+test('a deleted topic is kept for undelete no matter when the controller is killed during the deletion', async () => {
   const site = await stage({ settings: keeping })
   const { run, admin, world, brokers } = site
   await create(site, {}, 2)
@@ -107,7 +107,7 @@ test('a topic is kept whichever moment of its deletion kills the controller', as
   }
 })
 
-test('kept topics go, oldest first, when a disk fills', async () => {
+test('when a disk fills, the deleted topics that are kept for undelete are erased, oldest first', async () => {
   const site = await stage({
     brokers: 1,
     settings: { ...keeping, 'vivarium.disk.reserve.bytes': 60_000, 'log.segment.bytes': 1e6 },

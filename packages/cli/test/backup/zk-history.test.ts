@@ -35,7 +35,7 @@ after(async () => {
 const run = (line: string, directory = 'live') =>
   runCommand('zk', [...line.split(' '), '--data-dir', join(folder, directory)], '', { isShortName: true })
 
-test('the history has each change with its session and a diff, but no failed one', async () => {
+test('the history lists each successful change with its session and a diff, and omits failed writes', async () => {
   await using other = await ZooKeeper.connect(servers.zookeeperConnect)
   await zk.create('/motd', 'a\nb')
   await other.multi([{ op: 'setData', path: '/motd', data: 'a\nc' }])
@@ -110,7 +110,7 @@ test('logs that end before --at are refused, because the restore would delete ne
   assert.match((await restore(end!)).stdout, /delete \/stale\/newer/)
 })
 
-test('a time inside a recursive deletion restores the whole subtree, but no unrelated deletion', async () => {
+test('restoring to a time during a recursive deletion restores the whole subtree, but does not undo unrelated deletions', async () => {
   await using other = await ZooKeeper.connect(servers.zookeeperConnect)
   for (const path of ['/shop/tree/a/1', '/shop/tree/a/2', '/shop/tree/b'])
     await zk.createRecursive(path, path)
@@ -166,7 +166,7 @@ test('after a missing or damaged log, the history begins at a later snapshot, an
   }
 })
 
-test('the directory of an Apache server has a history too', async () => {
+test('the history can be read from the data directory of an Apache ZooKeeper server', async () => {
   const fixture = (name: string) =>
     new URL(`../../../zookeeper-server/test/fixtures/apache-3.9-${name}`, import.meta.url)
   const to = join(folder, 'apache', 'version-2')

@@ -33,7 +33,7 @@ const spec = {
     },
     ...changeOptions,
     partitions: { argument: '<0,1,…>', about: 'Restore only these partitions.' },
-    'topic-id': { argument: '<id>', about: 'The topic id, if several deleted topics have the same name.' },
+    'topic-id': { argument: '<id>', about: 'The topic id, if several topics have had the same name.' },
     'leader-epoch': {
       argument: '<epoch>',
       about: 'Which lineage, by its last leader epoch; default: the newest that the topic has lost.',
