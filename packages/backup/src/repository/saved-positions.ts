@@ -42,10 +42,13 @@ export async function readPositions(repository: Repository, backup: Pick<Backup,
     // A client may have committed an offset beyond the log, or for a partition that does not exist.
     commits: (commits.get(name) ?? [])
       .filter(({ partition }) => partition < partitions.length)
-      .map(one => ({ ...one, offset: Math.min(one.offset, partitions[one.partition]!.endOffset) })),
+      .map(commit => ({
+        ...commit,
+        offset: Math.min(commit.offset, partitions[commit.partition]!.endOffset),
+      })),
     shares: (shares.get(topicId) ?? [])
       .map(({ id, progress }) => ({ ...id, ...progress }))
-      .filter(one => one.startOffset >= 0),
+      .filter(share => share.startOffset >= 0),
   })
 }
 

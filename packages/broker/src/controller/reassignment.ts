@@ -289,7 +289,9 @@ function* storeAssignment(
 export function* removeFromRequest(topic: string, index: number): Deciding<void> {
   const [znode] = yield* read([paths.reassignPartitions])
   if (znode === null || znode === undefined) return
-  const left = readReassignment(znode.data).filter(one => one.topic !== topic || one.partition !== index)
+  const left = readReassignment(znode.data).filter(
+    entry => entry.topic !== topic || entry.partition !== index,
+  )
   yield* write([
     left.length === 0
       ? { op: 'delete', path: paths.reassignPartitions, version: -1 }

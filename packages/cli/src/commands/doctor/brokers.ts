@@ -1,4 +1,4 @@
-import { counted, type Finding, ok, problem, some, warning } from './finding.ts'
+import { countedWithVerb, type Finding, ok, problem, some, warning } from './finding.ts'
 import { examineSpace, type Space } from './space.ts'
 
 export interface PartitionFacts {
@@ -114,7 +114,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
     const wanted = new Set(partitions.filter(({ leader }) => leader === null).flatMap(({ isr }) => isr))
     findings.push(
       problem(
-        counted(offline.length, 'partition', ['is offline', 'are offline']),
+        countedWithVerb(offline.length, 'partition', ['is offline', 'are offline']),
         `nobody can read or write ${some(offline)}`,
         `start broker ${[...wanted].join(' or ')}, which has all records. Only if it is lost for good: kafka-leader-election.sh --election-type unclean, which loses the newest records`,
       ),
@@ -123,7 +123,10 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
   if (blocked.length > 0)
     findings.push(
       problem(
-        counted(blocked.length, 'partition', ['rejects writes with acks=all', 'reject writes with acks=all']),
+        countedWithVerb(blocked.length, 'partition', [
+          'rejects writes with acks=all',
+          'reject writes with acks=all',
+        ]),
         `fewer replicas than min.insync.replicas are in sync: ${some(blocked)}`,
         fixFor(blocked, 'start the missing brokers'),
       ),
@@ -131,7 +134,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
   if (behind.length > 0)
     findings.push(
       warning(
-        counted(behind.length, 'partition', ['is under-replicated', 'are under-replicated']),
+        countedWithVerb(behind.length, 'partition', ['is under-replicated', 'are under-replicated']),
         `some of their replicas are down or lagging: ${some(behind)}`,
         fixFor(
           behind,
@@ -143,7 +146,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
   if (fragile.length > 0 && new Set(partitions.flatMap(({ replicas }) => replicas)).size > 1)
     findings.push(
       warning(
-        counted(fragile.length, 'partition', ['has a single replica', 'have a single replica']),
+        countedWithVerb(fragile.length, 'partition', ['has a single replica', 'have a single replica']),
         `they are lost if their broker's disk fails: ${some(fragile)}`,
         'add replicas with kafka-reassign-partitions.sh',
       ),

@@ -1,3 +1,5 @@
+import { counted } from '@vivarium/platform/internal/base'
+
 /** One result of an examination, in words. */
 export interface Finding {
   /** `problem`: something does not work. `warning`: it works, but is at risk. */
@@ -27,7 +29,11 @@ export function some(names: readonly string[]): string {
   return names.length > 5 ? `${shown} and ${names.length - 5} more` : shown
 }
 
-/** Formats a count with its noun: `1 partition is`, `3 partitions are`. */
-export function counted(count: number, noun: string, verbs: readonly [one: string, many: string]): string {
-  return count === 1 ? `1 ${noun} ${verbs[0]}` : `${count} ${noun}s ${verbs[1]}`
+/** Formats a count with its noun and verb: `1 partition is`, `3 partitions are`. */
+export function countedWithVerb(
+  count: number,
+  noun: string,
+  verbs: readonly [singular: string, plural: string],
+): string {
+  return `${counted(count, noun)} ${count === 1 ? verbs[0] : verbs[1]}`
 }

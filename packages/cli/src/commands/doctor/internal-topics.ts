@@ -1,6 +1,6 @@
 import { Admin, type Cluster } from '@vivarium/kafka-client'
 import type { BrokerFacts } from './brokers.ts'
-import { counted, type Finding, problem } from './finding.ts'
+import { countedWithVerb, type Finding, problem } from './finding.ts'
 
 /** Topics that brokers create for themselves, with the setting for their replication factor and the clients that need them. */
 const internalTopics = [
@@ -27,7 +27,7 @@ export function examineInternalTopics(
   return internalTopics.flatMap(([topic, setting, effect]) => {
     const factor = factors.get(setting) ?? 0
     if (factor <= brokers.length || partitions.some(({ name }) => name.startsWith(`${topic}-`))) return []
-    const text = `cannot be created, so ${effect} forever: ${setting}=${factor}, but only ${counted(brokers.length, 'broker', ['exists', 'exist'])}`
+    const text = `cannot be created, so ${effect} forever: ${setting}=${factor}, but only ${countedWithVerb(brokers.length, 'broker', ['exists', 'exist'])}`
     const fix = `set ${setting}=${brokers.length} in every server.properties and restart the brokers, or start more`
     return problem(topic, text, fix)
   })

@@ -3,7 +3,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { earliest, earliestLocal, latest, latestTiered, offsetsAt } from '../../kafka-tools/offsets.ts'
-import { counted, type Finding, ok, some } from './finding.ts'
+import { countedWithVerb, type Finding, ok, some } from './finding.ts'
 
 /** Offsets of a partition with segments in remote storage. */
 export interface RemotePartition {
@@ -91,7 +91,7 @@ export function examineRemoteStorage(
   return [
     ok(
       'remote storage',
-      `${counted(partitions.length, 'partition', ['uses', 'use'])} it. ${onlyRemote} records are only there; the newest ${onlyLocal} are not there yet${most}${cost}`,
+      `${countedWithVerb(partitions.length, 'partition', ['uses', 'use'])} it. ${onlyRemote} records are only there; the newest ${onlyLocal} are not there yet${most}${cost}`,
     ),
   ]
 }

@@ -133,9 +133,9 @@ function planPartition(
 ): PartitionPlan {
   const lineage =
     (leaderEpoch === null
-      ? (lineages.find(one => !live.has(one)) ?? lineages[0])
-      : lineages.find(one => one.leaderEpoch === leaderEpoch)) ?? null
-  const otherLineages = lineages.filter(one => one !== lineage)
+      ? (lineages.find(candidate => !live.has(candidate)) ?? lineages[0])
+      : lineages.find(candidate => candidate.leaderEpoch === leaderEpoch)) ?? null
+  const otherLineages = lineages.filter(candidate => candidate !== lineage)
   const plan = { partition, lineage, otherLineages, unreadable, problem: null, offsetsBeyondEnd: [] }
   const refused = (problem: string) => ({ ...plan, status: 'refused', problem }) as const
   if (lineage === null)
@@ -147,7 +147,7 @@ function planPartition(
   if (end > 0)
     return refused(`It is not empty: its log end offset is ${end}. Fix: restore into a new topic, with --to.`)
   const offsetsBeyondEnd = committed.filter(
-    one => one.partition === partition && one.offset > lineage.endOffset,
+    commit => commit.partition === partition && commit.offset > lineage.endOffset,
   )
   return { ...plan, status: 'restorable', offsetsBeyondEnd }
 }

@@ -1,3 +1,4 @@
+import { counted } from '@vivarium/platform/internal/base'
 import type { PartitionPlan, Plan, Wishes } from './plan.ts'
 import type { Lineage } from './remote-logs.ts'
 
@@ -64,10 +65,6 @@ function summaryOf(
   const newest =
     maxTimestampMs < 0 || Number.isNaN(time.getTime()) ? '' : `, newest record ${time.toISOString()}`
   return `offsets ${startOffset} to ${endOffset - 1}, ${counted(segmentCount, 'segment')}, ${size(sizeBytes)}, leader epoch ${leaderEpoch}${newest}`
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 function lines(texts: readonly string[]): string {

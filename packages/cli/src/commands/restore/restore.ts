@@ -78,20 +78,22 @@ export const run = tool<keyof typeof spec.options>(spec, async (given, io, out) 
     const nameOf = ({ partition }: PartitionPlan) => `${wishes.target}-${partition}`
     out.text(headingOf(wishes, plan))
     if (out.isJson) for (const warning of plan.warnings) io.stderr.write(`Warning: ${warning}\n`)
-    for (const one of plan.partitions) out.text(describePartition(nameOf(one), one, out.size))
+    for (const planned of plan.partitions) out.text(describePartition(nameOf(planned), planned, out.size))
     out.text(isPlanOnly ? `\n${dryRunNotice}` : '\n')
     const outcomes = isPlanOnly
       ? new Map<PartitionPlan, Outcome>()
       : await execute(cluster, wishes, plan, { replicationFactor, io })
-    for (const one of plan.partitions) {
-      const outcome = outcomes.get(one)
+    for (const planned of plan.partitions) {
+      const outcome = outcomes.get(planned)
       const text =
         outcome === undefined
           ? ''
-          : `${nameOf(one)}: ${outcome.status === 'restored' ? `restored; its log end offset is ${outcome.logEndOffset}` : `failed: ${outcome.problem}`}\n`
-      out.result({ topic: wishes.target, sourceTopicId: plan.topicId, ...one, ...outcome }, text)
+          : `${nameOf(planned)}: ${outcome.status === 'restored' ? `restored; its log end offset is ${outcome.logEndOffset}` : `failed: ${outcome.problem}`}\n`
+      out.result({ topic: wishes.target, sourceTopicId: plan.topicId, ...planned, ...outcome }, text)
     }
-    return plan.partitions.some(one => one.status === 'refused' || outcomes.get(one)?.status === 'failed')
+    return plan.partitions.some(
+      planned => planned.status === 'refused' || outcomes.get(planned)?.status === 'failed',
+    )
       ? 1
       : 0
   })
@@ -175,6 +177,6 @@ async function execute(
       return { status: 'failed', problem: failureText(error) }
     }
   }
-  await inParallel(pending, async one => outcomes.set(one, await restoreOne(one)))
+  await inParallel(pending, async planned => outcomes.set(planned, await restoreOne(planned)))
   return outcomes
 }
