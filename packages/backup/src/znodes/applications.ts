@@ -22,7 +22,10 @@ const kafkaSignature = [paths.brokerIds, paths.topics]
 export interface ApplicationPlan {
   /** The znodes that the restore creates. */
   missing: SavedZnode[]
-  /** The znodes that exist with the saved data, or that this user may not read. */
+  /**
+   * The znodes that already exist in the target ensemble, and either have the backed-up data or cannot be
+   * read by this user.
+   */
   existing: SavedZnode[]
   /** The chroots of other Kafka clusters. An empty string stands for the root. */
   skippedChroots: string[]
@@ -40,7 +43,9 @@ export async function selectApplicationZnodes(
   )
   const neighbours = await findNeighbours(connections, znodes)
   const belongsTo = (neighbour: string, path: string) => {
-    // A cluster without a chroot shares the root with applications, and a chroot may contain the restored chroot.
+    // The other cluster does not own its whole subtree if it has no chroot, or if its chroot contains the
+    // chroot that is being restored. In these cases, only Kafka's own znodes count as belonging to that
+    // cluster.
     const isShared =
       neighbour === '' || (backup.chroot.length > neighbour.length && isWithin(path, backup.chroot))
     if (!isShared) return isWithin(path, neighbour)
@@ -85,7 +90,8 @@ export function restoreApplications(
   backup: Backup,
   { missing, existing }: ApplicationPlan,
 ): Promise<void> {
-  // A repeated restore derives the same secret, and only someone who can read the backup can derive it.
+  // Derive the secret for the temporary ZooKeeper identity from the manifest. A retried restore then gets the
+  // same secret, and nobody can compute it without access to the backup.
   const secret = digestOf([Buffer.from(JSON.stringify(backup))])
   return createZnodes(zk, missing, existing, reporter, secret)
 }
@@ -96,14 +102,16 @@ async function findNeighbours({ zk, chroot }: Connections, znodes: readonly Save
   const neighbours: string[] = []
   const isLive = async (root: string) => {
     for (const path of kafkaSignature) {
-      // A server denies access only to a znode that exists.
+      // Treat a permission error as proof that the znode exists, because ZooKeeper checks ACLs only on
+      // existing znodes.
       const exists = await zk.retry(async () => (await zk.exists(root + path)) !== null).catch(ifDenied)
       if (exists === false) return false
     }
     return true
   }
   const check = async (root: string) => {
-    // A backup leaves out the `/brokers` of its own cluster, so only other clusters have a saved signature.
+    // A backup omits its own cluster's `/brokers` subtree, so any `/brokers` znodes in the backup belong to
+    // another Kafka cluster.
     const wasNeighbour = kafkaSignature.every(path => saved.has(root + path))
     if (wasNeighbour || (root !== chroot && (await isLive(root)))) neighbours.push(root)
   }
