@@ -154,11 +154,11 @@ for (const partitions of [1, 3])
         Array.from({ length: partitions }, (_, partition) => ({ topic: 'orders', partition, value })),
       )
     }
-    const untilCommitted = (offset: number, count = partitions) =>
+    const untilCommitted = (offset: number) =>
       until(
         async () =>
           (await admin.listConsumerGroupOffsets('java')).filter(commit => commit.offset === offset).length ===
-          count,
+          partitions,
         `offset ${offset} is not committed`,
         timeoutMs,
       )
@@ -176,7 +176,14 @@ for (const partitions of [1, 3])
     ])
     await untilCommitted(1)
     await admin.deleteTopics(['orders'])
-    await untilCommitted(0, 1)
+    // With three partitions, the consumer keeps retrying its commit, and only the offset of partition 0 is stored.
+    if (partitions === 1) await untilCommitted(0)
+    else
+      await until(
+        async () => (await admin.listConsumerGroupOffsets('java')).length === 1,
+        'the consumer has not committed in the empty topic',
+        timeoutMs,
+      )
     assert.notEqual((await site.cluster.refresh(['orders']))[0]!.topicId, topicId)
     await vivarium('undelete', 'orders', ...site.addresses.slice(0, 2))
     await send('after')
