@@ -33,14 +33,18 @@ const miniSearch = {
     // Readers type questions. Filler words are dropped, and "adding brokers" matches "add a broker".
     processTerm: term => {
       const word = term.toLowerCase()
-      if (/^(an?|the|how|what|which|where|do|does|can|i|my|to|of|in|on|is|are|for|with|and)$/.test(word))
+      if (/^(an?|the|how|what|which|where|do|does|can|i|it|my|to|of|in|on|is|are|for|with|and)$/.test(word))
         return null
       return word.replace(/(?<=.{3})(ing|ed|es|e|(?<!s)s)$/, '')
     },
   },
   searchOptions: {
     fuzzy: term => (term.length > 6 ? 1 : false),
-    boostDocument: id => (/\/docs\/(guides|concepts|reference|tutorials)\//.test(id) ? 1 : 0.4),
+    boostDocument: (id, term) => {
+      // The Kubernetes guide repeats many tasks. The general guide comes first, unless the reader asks for Kubernetes.
+      if (id.includes('/guides/kubernetes')) return /^(kube|helm|chart|pod)/.test(term) ? 2 : 0.5
+      return /\/docs\/(guides|concepts|reference|tutorials)\//.test(id) ? 1 : 0.4
+    },
   },
 }
 

@@ -20,7 +20,7 @@ const withoutSite = !existsSync(built) && 'the site has not been built: run `npm
 
 /** Everyday questions, each with the pages that answer it. */
 const questions: Readonly<Record<string, RegExp>> = {
-  'how do I install': /guides\/(install|deployment|kubernetes)/,
+  'how do I install': /guides\/(install|deployment)/,
   'which ports are used': /files-and-ports/,
   'leader election': /zookeeper-client|coordination/,
   'service discovery': /zookeeper-client|coordination/,
@@ -35,11 +35,20 @@ const questions: Readonly<Record<string, RegExp>> = {
   'consumer lag': /metrics/,
   'prometheus grafana': /metrics/,
   'renew certificates': /security/,
-  'add a broker': /resizing|kubernetes/,
+  'add a broker': /resizing/,
   'restore a backup': /backup/,
   'undelete a topic': /undelete/,
   'disk is full': /disks/,
-  'rolling upgrade': /rolling-restarts|upgrading|kubernetes/,
+  'rolling upgrade': /rolling-restarts|upgrading/,
+  'stop the cluster': /running/,
+  'wipe the data': /running/,
+  'change ports': /files-and-ports/,
+  'add partitions': /guides\/topics/,
+  'maximum message size': /guides\/topics/,
+  'browse and edit znodes': /guides\/znodes/,
+  'turn on TLS and passwords': /guides\/security/,
+  'what is unsupported': /compatibility/,
+  'add a broker in Kubernetes': /kubernetes/,
 }
 
 describe('the site of the manual', { skip: withoutBrowser || withoutSite }, () => {
@@ -95,6 +104,7 @@ describe('the site of the manual', { skip: withoutBrowser || withoutSite }, () =
         'docs/tutorials/monitoring',
         'docs/concepts/monitoring',
         'api/vivarium/kafka/avro',
+        'docs/no-such-page',
       ]
       for (const path of paths) {
         await visit(page, `${path}.html`)
@@ -106,7 +116,7 @@ describe('the site of the manual', { skip: withoutBrowser || withoutSite }, () =
     })
   }
 
-  test('the first search result answers each of twenty everyday questions', async () => {
+  test('the first search result answers each everyday question', async () => {
     await using page = await openPage(browser, {})
     await visit(page, 'docs/')
     await page.getByRole('button', { name: 'Search' }).click()
