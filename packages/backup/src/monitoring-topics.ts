@@ -1,3 +1,6 @@
-/** The monitor and the dashboard write to these topics as soon as a new cluster runs. */
+/**
+ * Matches the topics of Vivarium's monitor and dashboard. A new cluster writes to these topics as soon as it
+ * runs, so the target of a restore may already have records of its own in them.
+ */
 export const monitoringTopics =
   /^((zookeeper|kafka)-(logs|metrics)|consumer-lag|alerts(-history)?|alert-silences|monitor-dlq|dashboard-audit|vivarium-canary)$/

@@ -39,8 +39,9 @@ const folderOf = (chroot: string) => `${chroot}/admin/restores`
 export const intentOf = (topic: string): string => `topic:${topic}`
 
 /**
- * Returns the markers of the restores that have not been given up. An operator gives up a restore by deleting its
- * topics. An intent may name a topic that was never created and so cannot be deleted, and therefore expires.
+ * Returns the markers of the restores that may still be resumed. A claim (`/admin/restores/TOPIC_ID`) counts
+ * until an operator abandons the restore by deleting the topic. An intent (`/admin/restores/topic:NAME`)
+ * counts only for `intentLifetimeMs`, because there may be no topic to delete.
  */
 export function activeMarkers(
   markers: RestoreMarkers,

@@ -71,7 +71,7 @@ test('a restored cluster is backed up and restored again, although both clusters
   assert.deepEqual(values, ['commit', 'commit', 'commit', 'new'])
 })
 
-test('a topic that is restored into its own cluster is compared, and an unrelated topic with its name is not', async () => {
+test('a comparison matches a topic that was deleted and restored, but reports a new topic with the same name as recreated', async () => {
   const site = await stage({ brokers: 1 })
   const remove = () => site.run(site.admin.deleteTopics(['t'])).then(() => site.world.pass(2_000))
   await create(site)
@@ -86,7 +86,7 @@ test('a topic that is restored into its own cluster is compared, and an unrelate
   assert.deepEqual(await compare(site, backup), ['recreated', 0])
 })
 
-test('a topic of the monitor, which a restore skips, is no mismatch in the restored cluster', async () => {
+test('a comparison reports the target cluster’s own alerts topic as recreated, not as a mismatch', async () => {
   const alert = async ({ run, admin, cluster }: Stage, value: string) => {
     await run(admin.createTopics([{ name: 'alerts', partitions: 1 }]))
     await run(new Producer(cluster).send([{ topic: 'alerts', value }]))

@@ -38,7 +38,7 @@ test('one verification names all damaged objects, and its advice restores the in
   assert.match(target.warnings.join(), /ACLs.* are not restored/)
 })
 
-test('the advice for a missing or damaged marker makes the repository usable again', async () => {
+test('if the repository’s marker file is missing or damaged, verify and backup fail and print the content that it needs', async () => {
   const site = await filled()
   const { objects } = site.store
   await site.backUp()
@@ -51,7 +51,7 @@ test('the advice for a missing or damaged marker makes the repository usable aga
   }
 })
 
-test('a backup warns if the earlier backups are not in its place, as when a file system is not mounted', async () => {
+test('a backup warns if the repository lacks the cluster’s earlier backups, as when a file system is not mounted', async () => {
   const site = await filled()
   await site.backUp()
   await site.backUp()
@@ -70,7 +70,7 @@ test('a backup reports an excluded znode that does not exist, and a restore repo
   assert.match(target.warnings.join(), /leaves out the znodes in \/config\/users/)
 })
 
-test('a restore that failed before it created its topic keeps its backup over a weekend', async () => {
+test('the backup of a restore that failed before creating its topic is not pruned, even after the restore’s lease is gone', async () => {
   const site = await filled()
   const expected = await site.read('t')
   await site.backUp()
@@ -90,7 +90,7 @@ test('a restore that failed before it created its topic keeps its backup over a 
   assert.deepEqual(await site.read('t'), expected)
 })
 
-test('the plan checks the replicas and the configuration of an empty topic that a client has created', async () => {
+test('planning a restore into an existing empty topic warns of a lower replication factor, and rejects an invalid override', async () => {
   const source = await filled(2)
   await source.backUp()
   const target = await stage({ seed: 2, brokers: 2, from: source })
@@ -101,7 +101,7 @@ test('the plan checks the replicas and the configuration of an empty topic that 
   await assert.rejects(plan({ 'retention.ms': 'forever' }), /retention.ms/)
 })
 
-test('the progress of share groups can be skipped in a cluster without share groups', async () => {
+test('excluding __share_group_state lets a backup be restored into a cluster that has share groups disabled', async () => {
   const source = await filled()
   await source.run(source.admin.alterShareGroupOffsets('packers', [at(1)]))
   const { backup } = await source.backUp()

@@ -110,7 +110,7 @@ test('pruning backups in any order leaves exactly the objects that the remaining
   assert.deepEqual(await (await restored(site, { brokers: 1 })).read('t'), await site.read('t'))
 })
 
-test('a clock that is a year ahead prunes nothing, and the advice lets backups continue after its correction', async () => {
+test('a backup prunes nothing if its clock is a year ahead, and backups continue once its future-dated manifest is deleted', async () => {
   const { site, id } = await withObsoleteBackup()
   const { clock } = site.cluster
   const { wallMs } = clock
@@ -128,7 +128,7 @@ test('a clock that is a year ahead prunes nothing, and the advice lets backups c
   await assertOnlyNeededObjects(site)
 })
 
-test('a place that is too full for a backup can be pruned, but only through its own cluster', async () => {
+test('a repository that rejects writes can be pruned, but only while connected to the cluster that was backed up', async () => {
   const { site, id } = await withObsoleteBackup()
   await site.backUp()
   site.store.faultOf = operation => (operation === 'put' ? 'refused' : null)

@@ -104,7 +104,7 @@ async function main(): Promise<void> {
   const shortages = watchOpenFiles(log)
   if (port !== null) await servePages(broker, { host, port }, shortages)
   await broker.start()
-  // Testcontainers and many test scripts wait for these lines of Apache's broker.
+  // Log the same phrases as Apache's broker, because Testcontainers and many test scripts wait for them.
   if (zookeeper !== null) log.info('The broker accepts clients. Transitioning from RECOVERY to RUNNING.')
   log.info('Kafka Server started')
   await notifySystemd(() => broker.notReadyBecause(), settings.values['vivarium.shutdown.max.wait.ms'], log)

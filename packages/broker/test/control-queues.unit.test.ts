@@ -207,7 +207,7 @@ test('many partition changes are batched into few requests to a broker, but urge
   assert.equal(known.metadata.size, changes, 'the failure of a broker ends the delay')
 })
 
-test('a slow broker learns of an undeleted topic, although another topic had its name in between', () => {
+test('merged metadata updates keep an undeleted topic, even if another topic with its name was created and deleted in between', () => {
   const update = (topicId: string, leader: number) => {
     const topicStates = [{ topicName: 'orders', topicId, partitionStates: [{ partitionIndex: 0, leader }] }]
     const body = { topicStates, liveBrokers: [], ungroupedPartitionStates: [] }

@@ -47,7 +47,10 @@ export const restoreRecords = api(
     topicId: uuid(),
     partition: int32(),
     logStartOffset: int64(),
-    /** The log end offset in the previous response. */
+    /**
+     * The `logEndOffset` of the previous RestoreRecords response for this partition, or 0 in the first
+     * request.
+     */
     restoredOffset: int64(),
     batches: bytes(),
     /**

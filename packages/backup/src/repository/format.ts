@@ -28,7 +28,10 @@ const segment = z.object({
   generation: generation.optional(),
 })
 
-/** A page lists older segments of a partition, so that later manifests need not repeat them. */
+/**
+ * A page is a separate object that lists older segments of a partition. Manifests refer to the page, so that
+ * they need not repeat the list.
+ */
 export const pageSchema = z.object({ segments: z.array(segment) })
 
 const page = z.object({

@@ -22,7 +22,10 @@ import {
 } from './object-names.ts'
 import { packJson, type Repository } from './repository.ts'
 
-/** Writes the new objects of one backup, and knows which objects interrupted runs have already written. */
+/**
+ * Writes the new objects of one backup into one directory of the repository, called a generation. Objects
+ * that an interrupted attempt has already written there are reused.
+ */
 export class Generation {
   readonly #repository: Repository
   readonly #previous: Backup | null

@@ -27,8 +27,8 @@ export interface RepositoryAccess {
 
 interface LeaseOptions {
   /**
-   * A stable name for a task that can be resumed. If the task fails, its lease stays in place until a retry
-   * succeeds or the lease expires.
+   * A name that stays the same across the attempts of a resumable task, such as a restore. If it is set and
+   * the task fails, the lease keeps protecting the backup until a retry succeeds or the lease expires.
    */
   resumableAs?: string
 }

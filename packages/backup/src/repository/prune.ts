@@ -78,8 +78,8 @@ export async function prune(
 }
 
 /**
- * Removes expired leases and orphaned objects. An object is orphaned if no backup refers to it and it is not
- * newer than the oldest backup.
+ * Removes expired leases, and the objects that pruned backups have left behind. Objects that were written
+ * after the oldest remaining backup in format version 2 are never removed here.
  */
 export async function sweep(pruning: Pruning, objects: ReadonlySet<string>): Promise<void> {
   const { repository, clock } = pruning
@@ -88,8 +88,8 @@ export async function sweep(pruning: Pruning, objects: ReadonlySet<string>): Pro
     for (const id of await repository.ids()) {
       const backup = await repository.read(id)
       unused = unused.difference(await objectsOf(repository, backup, new Set()))
-      // Stop at the first backup in format version 2. A later backup can refer to an older object only if
-      // this backup refers to it too.
+      // Newer backups need not be read. From format version 2 on, a backup reuses only the objects of its
+      // predecessor, so no newer backup needs an old object that this backup does not need.
       if (backup.version > 1)
         return [...unused].filter(name => isOwnObject(name) && (generationOf(name) ?? '') < id)
     }
@@ -138,7 +138,8 @@ async function garbageOf(
   neighbourIds: readonly string[],
 ): Promise<string[]> {
   const neighbours = await Promise.all(neighbourIds.map(id => repository.read(id)))
-  // A page that two backups share need not be read, because both backups need all its segments.
+  // Skip the pages (stored lists of segments) that the expired backup shares with the previous or next
+  // backup. That backup still needs every segment in such a page.
   const sharedPages = pagesOf([backup]).intersection(pagesOf(neighbours))
   let garbage = await objectsOf(repository, backup, sharedPages)
   for (const neighbour of neighbours)

@@ -39,7 +39,8 @@ export async function readPositions(repository: Repository, backup: Pick<Backup,
   const commits = Map.groupBy(all, ({ topic }) => topic)
   const shares = Map.groupBy(progress.all(), ({ id }) => id.topicId)
   return ({ name, topicId, partitions }: SavedTopic) => ({
-    // A client may have committed an offset beyond the log, or for a partition that does not exist.
+    // Brokers accept commits beyond the end of a log, so lower such offsets to the backed-up end offset. Drop
+    // the commits for partitions that the backed-up topic does not have.
     commits: (commits.get(name) ?? [])
       .filter(({ partition }) => partition < partitions.length)
       .map(commit => ({

@@ -14,7 +14,10 @@ interface RestoredTopic {
   target: { name: string; configs: Readonly<Record<string, string>> }
 }
 
-/** Returns the reason why an interrupted restore cannot continue with these overrides; null if it can continue. */
+/**
+ * Checks the `--topic-config` overrides with which an interrupted restore is resumed. Returns an error
+ * message if they change the retention after it has already deleted restored records, and otherwise null.
+ */
 export async function conflictOfOverrides(
   { cluster, reporter }: Connections,
   topic: RestoredTopic,
@@ -45,9 +48,10 @@ export async function warnOfDeletedRecords(
     )
 }
 
-/** Returns the names of the topics in which a log starts later than in the backup. */
+/** Returns the names of the topics in which a partition has a higher log start offset than in the backup. */
 async function withDeletedRecords(cluster: Cluster, topics: readonly RestoredTopic[]): Promise<Set<string>> {
-  // A log that is only compacted may start later without any loss, because a restore skips a large leading gap.
+  // Ignore topics with `cleanup.policy=compact`. If compaction has left a large offset gap before the first
+  // record, the restored log starts after that gap, although no record is lost.
   const isOnlyCompacted = ({ source, target }: RestoredTopic) =>
     source.retention['cleanup.policy'] === 'compact' && !target.configs['cleanup.policy']?.includes('delete')
   const sources = new Map(

@@ -6,7 +6,10 @@ import { atLeader, laneOf } from '../leaders.ts'
 import { download } from '../repository/downloads.ts'
 import { type SavedPartition, sizeOf } from '../repository/format.ts'
 
-/** No cluster ever assigns a producer id that is this large. */
+/**
+ * The start of the range into which restored producer ids are moved. No cluster assigns an id this large, so
+ * restored ids cannot collide with the ids of live producers.
+ */
 const retiredProducerIds = 2 ** 52
 const noBatches = Buffer.alloc(0)
 

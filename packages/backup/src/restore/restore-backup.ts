@@ -82,7 +82,8 @@ async function execute(
     await removeRestoreMarker(connections, intentOf(plan.target.name))
   })
   const closed = claimed.filter(topic => topic.isClosed)
-  // Retention may have run since the plan was made. Check now, because the restored ACLs may forbid the check.
+  // Retention may have deleted restored records since the plan was made. Check for that before restoring the
+  // ACLs, which may deny this user access to the topics.
   await warnOfDeletedRecords(
     connections,
     topics.filter(({ action }) => action === 'resume'),

@@ -41,9 +41,15 @@ export interface RestoreOptions {
    * Maps each topic to restore to its name in the target cluster. By default, the whole cluster is restored.
    */
   topics?: ReadonlyMap<string, string>
-  /** Topics to leave out. Leaving out a topic of the coordinators leaves out the groups' positions that it holds. */
+  /**
+   * Topics to leave out. Exclude `__consumer_offsets` to skip all committed offsets, or `__share_group_state`
+   * to skip the state of share groups.
+   */
   excludedTopics?: readonly string[]
-  /** Whether to restore only topics and positions, without reading the saved znodes. */
+  /**
+   * Whether to restore only topics, committed offsets and share-group state, without reading the saved
+   * znodes.
+   */
   skipsZnodes?: boolean
   replicationFactor?: number | null
   /** Overrides for the configuration of all restored topics. */
@@ -133,7 +139,7 @@ export async function withRestorePlan<T>(
   })
 }
 
-/** Reads the saved znodes, and warns about the znodes that the restore will lack. */
+/** Reads the backed-up znodes. Warns if this restore skips the znodes, or if the backup has excluded some. */
 async function readZnodes(
   connections: Connections,
   backup: Backup,
@@ -152,7 +158,10 @@ async function readZnodes(
   return verifyZnodes(connections, backup)
 }
 
-/** Verifies and replays the topics of the coordinators, unless they are excluded. */
+/**
+ * Reads the committed offsets and the share-group state by verifying and replaying the backed-up
+ * `__consumer_offsets` and `__share_group_state`. Skips either topic, with a warning, if it is excluded.
+ */
 async function readWantedPositions(
   connections: Connections,
   backup: Backup,

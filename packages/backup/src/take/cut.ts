@@ -4,7 +4,9 @@
  * - Each transaction has all its commit markers before the cut, or none. For this, the coordinators hold back new
  *   commits while the end offsets are read. The pause has a timeout, so that a backup that dies does no harm.
  * - No committed offset lies beyond the records, and no record lacks its schema. For this, the end offsets are
- *   read in stages: first the groups' topics, then all other topics, and last the schemas.
+ *   read in stages: first `__consumer_offsets` and `__share_group_state`, then the ordinary topics, and last the
+ *   schema registry's `_schemas`. A schema is written before its records, and a record before the commit of its
+ *   offset, so each stage includes everything that the previous stage refers to.
  * - No answer comes from a deposed leader or coordinator. For this, the leader epochs are compared with
  *   ZooKeeper afterwards.
  *
@@ -32,7 +34,10 @@ const transactionTopic = '__transaction_state'
 /** These internal topics are not backed up, because the target cluster of a restore creates its own. */
 export const unsavedTopics = new Set([transactionTopic, '__remote_log_metadata'])
 const specialTimestamps = { latest: -1, earliest: -2 }
-/** The part of the commit pause that is allowed for in-flight transaction commits to finish. */
+/**
+ * Transaction commits are paused while the end offsets are read. The timeout of that pause includes this much
+ * time for the commits in flight to finish.
+ */
 const basePauseMs = 500
 const concurrentReads = 256
 

@@ -15,8 +15,8 @@ import { activeMarkers, backupIdsOf, readRestoreMarkers } from '../restore-marke
 const maxClockLeadMs = 24 * 3_600_000
 
 /**
- * Prunes without taking a backup, and returns the ids of the pruned backups, newest first. It writes no new object,
- * so it also works when the place is too full for another backup.
+ * Prunes without taking a backup, and returns the ids of the pruned backups, newest first. Pruning writes no
+ * new object, so it works even if the disk or bucket is too full for another backup.
  */
 export async function pruneBackups(connections: Connections, isExpired: PruningRule): Promise<string[]> {
   const { cluster, repository } = connections

@@ -82,13 +82,14 @@ export class PartitionCopy {
    */
   #copied: OffsetRange = { startOffset: 0, endOffset: 0 }
   /**
-   * The tombstone retention at the time of the cut at which `#copied` ends. All later records were written
-   * after that time.
+   * The topic's `delete.retention.ms` at the moment when `#copied.endOffset` was the log end offset, together
+   * with that moment's time. All records that are not copied yet were written afterwards.
    */
   #retention: RetentionAtCut | null = null
   /**
-   * Set when an offset gap is found, and cleared once it is certain that no tombstone has expired in the gap.
-   * `since` is the retention at a cut from before the missing records were written, or null if there is none.
+   * Set when the copy finds offsets that compaction has removed. If an expired tombstone was among them, the
+   * backup may still hold a deleted key. Cleared once that is ruled out. `since` is a value of `#retention`
+   * from before the removed records were written, or null if there is none.
    */
   #openGap: { since: RetentionAtCut | null } | null = null
 
@@ -131,8 +132,9 @@ export class PartitionCopy {
     try {
       await this.#dropOutdated(pass)
       await this.#adoptLeftovers(pass)
-      // A gap from an earlier round is harmless if no tombstone can have expired by the time of this round's
-      // cut. A gap found in this round must wait for the next cut.
+      // Forget an offset gap from an earlier round if no tombstone in it can have expired by the start of
+      // this round. Do this before copying: a gap that this round finds may have appeared after the round's
+      // start, so only the next round can judge it.
       if (this.#openGap !== null && !mayHaveExpired(this.#openGap.since, retention)) this.#openGap = null
       const mustReconcile = this.#openGap !== null
       const hadNoGap = await this.#copyNewRecords(pass)

@@ -153,7 +153,10 @@ async function copyUntilConsistent(
   }
 }
 
-/** If a file system is not mounted, its mount point looks like a new place, and the backup lands on the local disk. */
+/**
+ * Warns if the repository is empty although this cluster has been backed up before. The repository's file
+ * system may not be mounted, in which case the backup would go to the local disk.
+ */
 async function warnOfEmptyPlace({ zk, chroot, repository, reporter }: Connections): Promise<void> {
   const stat = await zk.retry(() => zk.exists(chroot + lastBackupPath))
   if (stat === null) return
@@ -162,7 +165,10 @@ async function warnOfEmptyPlace({ zk, chroot, repository, reporter }: Connection
   )
 }
 
-/** A mistyped path would put the znodes into the backup that the operator wants to keep out of it. */
+/**
+ * Warns about each `--exclude-znode` path that does not exist. After a typo, the backup would contain the
+ * znodes that the operator meant to exclude.
+ */
 async function warnOfUnknownZnodes(
   { zk, reporter }: Connections,
   { excludedZnodes = [] }: BackupOptions,

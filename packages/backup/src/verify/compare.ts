@@ -61,8 +61,9 @@ export function compareWithCluster(connections: Connections, backup: Backup): Pr
         continue
       }
       const result = await compareTopic(connections, { saved, live, onBytes })
-      // In the original cluster, a topic with a new id was either restored or created again. In another cluster, the
-      // same holds for the monitor's topics. Only the records can tell the two cases apart.
+      // The live topic may share only its name with the backed-up topic: in the original cluster if its topic
+      // id has changed, and in another cluster if it is a topic that the monitor creates by itself. It may
+      // also be a restored copy, so report it as recreated only if its records do not match.
       const mayBeUnrelated =
         cluster.clusterId === backup.clusterId ? live.topicId !== saved.topicId : monitoringTopics.test(topic)
       const matchesBackup = result.equalRecords > 0 && result.mismatches.length === 0

@@ -59,8 +59,8 @@ export async function verifyZnodes({ repository, reporter }: Reading, backup: Ba
 }
 
 /**
- * Reads every batch of some topics, and adds the damaged objects to `damage`. Returns the timestamp of each topic's
- * oldest segment, by which retention judges.
+ * Reads every batch of the given topics, and adds the damaged objects to `damage`. Returns, for each topic,
+ * the lowest `maxTimestampMs` of its segments, which shows whether retention would delete restored records.
  */
 export async function verifyRecords(
   { repository, reporter }: Reading,

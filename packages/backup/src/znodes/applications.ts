@@ -90,8 +90,9 @@ export function restoreApplications(
   backup: Backup,
   { missing, existing }: ApplicationPlan,
 ): Promise<void> {
-  // Derive the secret for the temporary ZooKeeper identity from the manifest. A retried restore then gets the
-  // same secret, and nobody can compute it without access to the backup.
+  // `createZnodes` adds a temporary identity to the ACLs, so that it can create children of protected znodes.
+  // Derive that identity's secret from the manifest: a retried restore then gets the same secret, and nobody
+  // can compute it without access to the backup.
   const secret = digestOf([Buffer.from(JSON.stringify(backup))])
   return createZnodes(zk, missing, existing, reporter, secret)
 }

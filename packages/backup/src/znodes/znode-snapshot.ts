@@ -117,7 +117,8 @@ export class SnapshotClient extends ZooKeeper {
   }
 
   /**
-   * Reads znodes atomically with one multiRead. Empties `changed`, and returns its earlier paths as `stale`.
+   * Reads znodes atomically with one multiRead. When the response arrives, moves all paths from `changed` to
+   * the result's `stale`, so that `changed` then collects only the changes after this read.
    */
   #readAtOnce(paths: readonly string[], changed: Set<string>) {
     const body = new ByteWriter(1024)

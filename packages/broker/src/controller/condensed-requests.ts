@@ -106,7 +106,9 @@ function merged(requests: readonly Metadata[]): Metadata {
     for (const topic of body.topicStates) {
       const key = keyOf(topic)
       const known = topics.get(key) ?? { topic, states: new Map() }
-      // An undeleted topic has its former id, but must follow the deletion of any topic that had its name in between.
+      // Move the topic to the end, so that topics are ordered by their last update. An undeleted topic keeps
+      // its id, and would otherwise precede the deletion of another topic that used the name in between. That
+      // deletion would then remove the undeleted topic from the broker's cache.
       topics.delete(key)
       topics.set(key, known)
       for (const state of topic.partitionStates) known.states.set(state.partitionIndex, state)

@@ -75,7 +75,8 @@ class ControlQueue {
     this.#waiting.push(request)
     this.#pushed++
     if (this.#release !== null && !this.#pace.mayHold(request)) this.#release()
-    // Updates that are being held back will be merged shortly, once for all brokers.
+    // Shorten a long queue by merging its requests. Skip this while rate limiting delays the metadata
+    // updates, because they are merged when the delay ends, once for all brokers.
     if (this.#release === null && this.#waiting.length > this.#maxWaiting) {
       // The first request has already been sent.
       const [sent, ...others] = this.#waiting

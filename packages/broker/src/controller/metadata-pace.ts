@@ -24,12 +24,13 @@ const burst = 20
 const intervalMsPerBroker = 4
 const maxIntervalMs = 250
 /**
- * From this cluster size on, waits end at multiples of the interval. All queues then hold the same updates, and share the
- * work of merging and encoding them (`shared-metadata.ts`).
+ * With at least this many brokers, delayed metadata updates are sent at multiples of the rate limit's
+ * interval. The queues of all brokers then send the same updates at the same moment, and share the work of
+ * merging and encoding them (`shared-metadata.ts`).
  */
 const minBrokersToAlign = 10
 
-/** The queues of all brokers get the same body, so each body is examined only once. */
+/** Caches `summaryOf` for each UpdateMetadata body, because the same body is queued for every broker. */
 const summaries = new WeakMap<object, { onlyChangesStates: boolean; brokerIds: string }>()
 
 function summaryOf(body: Extract<ControlRequest, { api: 'UpdateMetadata' }>['body']) {

@@ -21,7 +21,10 @@ const lengthPrefixBytes = 4
 
 export class SharedMetadata {
   readonly #encoded = new WeakMap<Body, Buffer>()
-  /** The queues of a large cluster merge at the same moment (`metadata-pace.ts`), so the last result is enough. */
+  /**
+   * Caches the result of the last `merge`. One entry is enough, because in a large cluster the queues of all
+   * brokers merge the same updates at the same moment (`metadata-pace.ts`).
+   */
   #lastMerge: { updates: readonly ControlRequest[]; result: ControlRequest } | null = null
 
   /** Merges consecutive UpdateMetadata requests to one broker. */

@@ -19,7 +19,10 @@ interface DiskWatchHost {
 export class DiskWatch {
   /** The reserved disk space of each log directory, by the directory's path. */
   readonly reserves: ReadonlyMap<string, DiskReserve>
-  /** The offset at which each log was last read. The scrubber checks the offsets that do not advance. */
+  /**
+   * The offset at which each log was recently read. If that offset stops advancing, a reader may be stuck at
+   * a corrupt batch, so `disks/scrubber.ts` verifies the batches there.
+   */
   readonly reads = new Map<PartitionLog, number>()
   /** The logs in which damage has been detected, and which are waiting to be repaired. */
   readonly damaged = new Set<PartitionLog>()

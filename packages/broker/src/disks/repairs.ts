@@ -7,6 +7,10 @@
  * a copy fits, and rewrites the segment. This module supplies the copies, first from each replica
  * (ReadReplica) and then from remote storage, and retries with backoff for as long as the log is damaged.
  *
+ * A copy normally fits only if its leader epochs match the local leader epoch checkpoint. That checkpoint can
+ * be wrong too, so a copy that is marked as committed (`isCommitted`) may be used even if its epochs differ.
+ * This is the last resort, after all sources have responded or are overdue, and none had a matching copy.
+ *
  * Invariants:
  * - Only one log is repaired at a time, which bounds the disk and network load of repairs.
  * - A copy is marked as committed only if it lies below the high watermark of an in-sync replica, because

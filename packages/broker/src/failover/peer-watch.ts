@@ -171,7 +171,8 @@ export class PeerWatch {
       this.#isHeard = true
       this.missed = 0
     }
-    // A peer that has just started does not become ready until it receives this heartbeat.
+    // Send the first heartbeat immediately, because a peer that has just started does not report itself ready
+    // until every running broker has reached it.
     if (this.missed === null && features.fastFailoverLevel > 1) this.sendHeartbeat()
     await new Promise(resolve => {
       connection.onClose = resolve

@@ -14,9 +14,16 @@
  *     cleared     suspected   an observer   it sees the first sign; a second observer then adds its id
  *     suspected   fenced      an observer   two observers agree, and `gracePeriodMs` pass without an answer
  *     suspected   refuted     the suspect   it is running, and its disks work
- *     refuted     cleared     the suspect   its immunity ends; until then only the session timeout applies
+ *     refuted     cleared     the suspect   its immunity (see below) ends
  *
- * A broker that finds itself fenced stops leading, and registers again with a new broker epoch.
+ * A broker that refutes a suspicion becomes immune: while its znode says `refuted`, no observer can suspect it,
+ * so a crash is noticed only when its session expires. The first immunity lasts `zookeeper.session.timeout.ms`.
+ * Each further immunity lasts twice as long, up to 10 minutes (`maxImmunityMs`), so that a persistent network
+ * fault cannot make leadership flap. The doubling starts over after 10 minutes without immunity.
+ *
+ * `fenced` is final for a broker epoch. It ends when the broker registers with a new epoch, because a znode
+ * that names an older epoch counts as `cleared`. A crashed broker registers when it restarts. A running broker
+ * that finds itself fenced stops leading, registers again as soon as its disks work, and becomes immune too.
  *
  * Invariants:
  * - Every write is conditional on the znode's version, so a refutation and a fencing cannot both succeed.

@@ -35,9 +35,12 @@ export default handler(offsetCommit, [0, 9], async (request, context, broker) =>
   }
 
   /**
-   * While an undelete replaces a topic, its consumers must rebalance to get their restored offsets. But Java's
-   * consumer postpones a rebalance while its automatic commit fails with a retriable error (KAFKA-13310). That
-   * commit would succeed once the undeleted topic is back, and overwrite the restored offsets.
+   * Returns the error code for a commit to a partition that does not exist.
+   *
+   * An undelete may first delete an empty topic that clients have created under the same name. That topic's
+   * consumers must rebalance to get their restored offsets, so they get REBALANCE_IN_PROGRESS once the group
+   * is rebalancing. After the usual retriable error, Java's consumer would postpone the rebalance and retry
+   * its automatic commit (KAFKA-13310), which would overwrite the restored offsets once the topic is back.
    */
   function codeIfUnknown(topic: string, offset: number): number {
     if (memberId === '' || !broker.keptTopics.reservations.isReplacing(topic))

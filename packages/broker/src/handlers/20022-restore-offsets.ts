@@ -23,8 +23,9 @@ export default forOwnTools(
 )
 
 /**
- * Makes the members of a classic group drop their positions in a replaced topic. The group would not rebalance
- * by itself if its leader reads no partition of that topic. Other kinds of groups assign partitions by topic id.
+ * Rebalances a classic group that subscribes to `topic`, so that its members fetch the restored offsets. The
+ * group would not rebalance by itself if its leader reads no partition of that topic. Other group types need
+ * no help: they assign partitions by topic id, and so notice that the topic was replaced.
  */
 function rebalanceConsumers({ groups, clock }: Broker, groupId: string, topic: string): void {
   const group = groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)

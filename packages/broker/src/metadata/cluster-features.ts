@@ -141,7 +141,8 @@ export class ClusterFeatures {
   }
 
   /**
-   * Whether every registered broker honours drained brokers and the throttle of a rebalance.
+   * Whether every registered broker supports the rebalancer: it assigns no new replicas to drained brokers,
+   * and applies the replication throttle of a rebalance.
    * @internal
    */
   get hasRebalancer(): boolean {

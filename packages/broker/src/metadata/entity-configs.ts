@@ -154,9 +154,9 @@ export class EntityConfigs {
 
   /** Loads a new topic's configuration, for which ZooKeeper usually has no change notification. */
   async loadTopic(name: string): Promise<void> {
-    // The controller can announce a topic before this broker's ZooKeeper server has applied its creation. That
-    // server then has no configuration, or still has the configuration of a deleted topic of the same name.
-    // With the wrong retention, the topic would lose records that it is meant to keep.
+    // Sync with the ZooKeeper leader first, because the controller can announce a topic before this broker's
+    // ZooKeeper server has applied its creation. That server would return no configuration, or the
+    // configuration of a deleted topic with the same name, and the wrong retention could delete records.
     await this.#broker.zookeeper.sync(paths.configs('topics'))
     await this.#load(`topics/${name}`)
   }

@@ -332,8 +332,9 @@ export class ZooKeeperSession {
     await fresh.connected(diagnosisMs / 2)
     await fresh.sync('/')
     if (fresh.lastZxid >= seen || this.isConnected) return
-    // Stop checking. Each check opens a session and so advances the ensemble's zxid, until the empty ensemble
-    // would accept this broker again.
+    // Stop checking, because each check opens a session and so advances the ensemble's zxid. Once that zxid
+    // reached the zxid that this broker has seen, the broker would reconnect to an ensemble that lacks its
+    // data.
     this.#diagnosis?.cancel()
     this.dataLoss =
       `ZooKeeper has lost data: this broker has seen transaction 0x${seen.toString(16)}, which the ensemble no longer has. Fix: mount ` +

@@ -92,7 +92,8 @@ export class Planner {
       for (const from of placement.replicas.filter(id => brokers.includes(id))) {
         const staying = placement.replicas.filter(id => !brokers.includes(id))
         let to = this.#bestAddition(placement, staying)
-        // If another replica stays in the drained broker's rack, the partition loses no rack, wherever this replica goes.
+        // If no broker in an unused rack has room, accept any broker with room, provided that another replica
+        // stays in the drained broker's rack. The partition then still spans as many racks as before.
         if (to === undefined && staying.some(id => this.#rackOf(id) === racks.get(from))) {
           const withRoom = [...this.#racks.keys()].filter(
             id => !staying.includes(id) && this.#hasRoom(placement, id),

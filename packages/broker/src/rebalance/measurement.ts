@@ -179,8 +179,8 @@ function diskOf(
     capacityBytes,
     usedBytes,
     limitBytes: capacityBytes - headroom - (margins.get(id) ?? 0),
-    // Allow only half of the distance to the level at which a broker pauses copying, so that the rebalancer
-    // reverts a reassignment before that happens.
+    // Plans leave `headroom` bytes free, and a broker pauses copying when only `copiesStopBytes` are free.
+    // Revert reassignments halfway between the two, so that they are reverted before they stall.
     slackBytes: Math.floor((headroom - copiesStopBytes) / 2),
     isNearlyFull: freeBytes <= copiesStopBytes,
   }

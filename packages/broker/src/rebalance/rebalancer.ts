@@ -12,8 +12,9 @@
  * - A rebalance never fills a disk. A goal that does not fit is refused, each move claims its space in a recent
  *   measurement before it starts, and a move whose space has vanished is reverted. Between two measurements, the
  *   receiving broker protects itself (`disk-space/full-disks.ts`).
- * - A move that cannot complete is not started, and holds no slot if it has started. Otherwise it could block the
- *   moves that would remove its obstacle.
+ * - Each broker receives only a few moves at a time (`maxMovesPerBroker` in `round.ts`). A move that cannot complete
+ *   is not started, and stops counting against that limit if it has started. Otherwise blocked moves could use up
+ *   the limit, and keep out the moves that would unblock them.
  * - A running rebalance makes progress, or `status.problem` says what it is waiting for (`progress-watch.ts`).
  * - A move starts only from the assignment that it was planned for, so it never changes a replication factor.
  * - The throttle is derived from the goal, so it cannot outlive the rebalance.
@@ -65,7 +66,10 @@ export class Rebalancer {
   readonly #goal: StoredGoal
   #auto = new AutoRebalance()
   #run: Run | null = null
-  /** The reason why the last step of the rebalance was blocked, or an empty string if it was not blocked. */
+  /**
+   * The reason why the last periodic `#step` could not advance the rebalance, or an empty string if nothing
+   * blocked it.
+   */
   #obstacle = ''
   #loggedProblem = ''
   readonly #mutex = new Semaphore(1)
@@ -184,7 +188,7 @@ export class Rebalancer {
     })
   }
 
-  /** Runs an action under a mutex, so that operator commands and rebalance steps never overlap. */
+  /** Runs an action under a mutex, so that operator commands and the periodic `#step` never overlap. */
   async #exclusively<T>(action: () => Promise<T>): Promise<T> {
     try {
       return await this.#mutex.run(action)
@@ -243,7 +247,10 @@ export class Rebalancer {
     })
   }
 
-  /** Performs one step of the rebalance. Rejects with the reason if the rebalance is currently blocked. */
+  /**
+   * Runs periodically to advance the rebalance, for example by planning or starting the next reassignments.
+   * Rejects with the reason if the rebalance is currently blocked.
+   */
   async #step(): Promise<void> {
     const { id, controller, metadata, earlyRequests, settings } = this.#broker
     const isInformed = metadata.controllerId === id && earlyRequests.isClusterKnown

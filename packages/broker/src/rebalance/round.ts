@@ -13,8 +13,8 @@ import { obstacleTo } from './obstacles.ts'
  */
 const maxMovesPerBroker = 5
 /**
- * The maximum number of leaderships that move to a broker in one step. The number is limited because each
- * leader change makes clients retry requests.
+ * The maximum number of partitions whose leadership moves to one broker in one call of `Round.advance`. The
+ * number is limited because each leader change makes clients retry requests.
  */
 const maxElectionsPerBroker = 10
 const requestOptions = { timeoutMs: 5_000, purpose: 'sizes' }
@@ -165,7 +165,10 @@ function busyBrokers(move: Move): number[] {
   return added.length > 0 ? added : move.to.slice(0, 1)
 }
 
-/** Limits the number of changes that each broker takes part in. */
+/**
+ * Counts the reassignments or leader elections of each broker against a limit. Each takes one of the broker's
+ * `perBroker` slots.
+ */
 class Slots {
   readonly #perBroker: number
   readonly #taken = new Map<number, number>()

@@ -89,8 +89,8 @@ export class LostRecords {
   }
 
   /**
-   * Records that a log directory has lost records. Call this when a log is shorter than expected: unless the
-   * machine has lost power, that means the log is damaged.
+   * Durably marks a log directory as having lost records through damage. Call this when a log is shorter than
+   * expected. Does nothing if the machine may have lost power, because unsynced writes then explain the loss.
    * @internal
    */
   async add(folder: string): Promise<void> {

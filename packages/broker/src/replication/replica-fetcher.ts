@@ -316,8 +316,9 @@ export class ReplicaFetcher {
       partition.lacksSpace = records !== null && !this.#hasSpaceFor(partition, records)
       if (records !== null && records.length > 0 && !partition.lacksSpace) {
         if (hasNewGaps(partition, records, highWatermark)) {
-          // Checkpoint the compacted range before appending these records, and fetch them again afterwards.
-          // Extending the range to the high watermark avoids another checkpoint for each later gap.
+          // The leader has compacted these batches, so they may lack tombstones. Checkpoint that fact first,
+          // and fetch the batches again afterwards. The checkpoint covers all offsets up to the high
+          // watermark, so that further gaps need no checkpoint of their own.
           this.#cut(followed, () => log.expiredTombstones.raiseTo(highWatermark))
           return false
         }

@@ -31,7 +31,10 @@ export class ReplicaLogs {
     this.#log = log
   }
 
-  /** Sets aside the logs of all partitions that are not in `assigned`. Their files stay on disk. */
+  /**
+   * Sets aside the logs of all partitions that are not in `assigned`: closes each log, and keeps its files in
+   * a directory with the suffix `-stray`.
+   */
   async setAsideUnassigned(assigned: ReadonlySet<string>): Promise<void> {
     const unassigned = [...this.#logs.logs()].filter(({ name }) => !assigned.has(name))
     if (unassigned.length === 0) return

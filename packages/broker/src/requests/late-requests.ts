@@ -26,9 +26,9 @@ export class LateRequests {
   #nameChars = 0
 
   /**
-   * Closes the connection if the request is stale. If the sender was still using the connection, it simply
-   * reconnects. By default the sender is identified by host and client id, which is unique only for brokers,
-   * so pass `name` for other senders.
+   * Closes the request's connection if the sender has already used a newer connection. If the sender still
+   * needs the closed connection, it reconnects. By default the sender is identified by host and client id,
+   * which is unique only for brokers, so pass `name` for other senders.
    */
   refuse({ clientId, client }: Sender, name = `${client.host} ${clientId}`): void {
     if (!this.admit(name, client.connectedMs)) throw new CloseConnection(staleReason)

@@ -21,8 +21,8 @@ export interface OpenTransaction extends ProducerIdentity {
    */
   readonly maxAgeMs: number | null
   /**
-   * Whether the traces would reveal a commit marker in any other partition. False if a partition is offline
-   * or may have expired the producer's state.
+   * Whether the TraceProducers responses would reveal a commit marker of this producer in any other
+   * partition. False if a partition is offline or may have expired the producer's state.
    */
   readonly areCommitsVisible: boolean
 }

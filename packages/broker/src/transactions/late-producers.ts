@@ -25,7 +25,10 @@ export class LateProducers {
     leader: new LateRequests(),
   }
 
-  /** Returns false if the request is stale. */
+  /**
+   * Returns false if the request is stale, which means that the producer has already reached this broker in
+   * the same role over a newer connection.
+   */
   admit(role: Role, { producerId, producerEpoch }: ProducerIdentity, { client, clientId }: Origin): boolean {
     // The key includes the principal, so that one user cannot make the broker close another user's
     // connections.

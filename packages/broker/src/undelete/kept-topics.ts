@@ -115,7 +115,9 @@ export class KeptTopics {
     return this.#remember(await this.store.list())
   }
 
-  /** Remembers the topics of a listing that are still kept, and returns them. */
+  /**
+   * Updates the caches from ZooKeeper's list of deleted topics. Returns the topics that have not been purged.
+   */
   #remember(listing: readonly KeptTopic[]): KeptTopic[] {
     const topics = listing.filter(topic => !isPurged(topic))
     this.#names = new Map(topics.map(({ topicId, name }) => [topicId, name]))

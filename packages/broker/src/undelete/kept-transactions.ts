@@ -178,7 +178,11 @@ export class KeptTransactions {
   }
 }
 
-/** Among a producer's outcomes, finds the outcome of the transaction whose last batch has the given leader epoch. */
+/**
+ * Finds the saved outcome of a transaction that is open in partition `index`, and whose last batch has the
+ * leader epoch `batchEpoch`. A topic that was deleted several times can have several outcomes for one
+ * producer, so this picks the outcome from the first deletion after that batch.
+ */
 function firstOutcomeSince(
   outcomes: readonly KeptTransaction[],
   index: number,

@@ -47,7 +47,10 @@ export class KnownDeletions {
     this.#broker.metadata.onUpdate(() => this.#metadataUpdated())
   }
 
-  /** Whether all kept topics are known. If not, call `catchUp`. */
+  /**
+   * Whether the cache has been filled from ZooKeeper since this broker last registered. If not, it may lack
+   * deletions, so call `catchUp` first.
+   */
   get isCurrent(): boolean {
     return this.#listedEpoch === this.#broker.epoch
   }

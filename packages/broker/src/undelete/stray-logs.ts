@@ -98,8 +98,9 @@ export class StrayLogs {
   }
 
   /**
-   * Returns the partition's leader if all assigned replicas are in sync and none of them depends on this
-   * stray log. Otherwise returns null.
+   * Returns the partition's leader if all assigned replicas are in sync, and otherwise null. Also returns
+   * null if this broker is assigned a replica that it has not opened yet, because it may reopen this stray
+   * log.
    */
   #leaderOfFullIsr({ topic, topicId, partition }: KeptLog): number | null {
     const { id, metadata, replicas } = this.#broker
@@ -151,9 +152,9 @@ export class StrayLogs {
   }
 
   /**
-   * Frees space on a full disk by erasing its logs of the oldest deleted topic. This does not use ZooKeeper,
-   * which may be on the same full disk. The topic remains available for undelete, because other disks may
-   * still have all its partitions.
+   * Frees space in a full log directory by erasing that directory's logs of the topic that was deleted first.
+   * This does not use ZooKeeper, which may be on the same full disk. The topic remains available for
+   * undelete, because other disks may still have a replica of every partition.
    */
   async evictOldest({ kept, path }: LogDirectory, isDeleted: (log: KeptLog) => boolean): Promise<void> {
     const logs = kept.all.filter(isDeleted).sort((a, b) => a.keptMs - b.keptMs)

@@ -141,7 +141,7 @@ test('in random clusters, every accepted drain empties its broker, and its first
   assert.ok(accepted > 50 && accepted < 200, `${accepted} drains were accepted`)
 })
 
-test('a drain uses the same rack if the other racks are full and the partition loses no rack', () => {
+test('a drain puts two replicas in one rack if they already shared that rack and the other racks are full', () => {
   const directories = [
     { broker: 1, rack: 'a', free: 0, holds: [0] },
     { broker: 2, rack: 'a', free: 0, holds: [0] },

@@ -47,7 +47,7 @@ for (const [task, method] of [
   })
 }
 
-test('a task with a fixed rate stops at its first bug', async () => {
+test('a periodic task keeps running after operational errors, but stops at its first bug', async () => {
   const { world, cluster } = await clusterWithOrders(1, [[1]])
   let runs = 0
   cluster.brokers[0]!.broker!.tasks.every('Counting', 100, () => {

@@ -34,7 +34,7 @@ test('over a fast link, fetch responses grow to their maximum size regardless of
     assert.equal(catchUpOver({ bytesPerMs: mb, latencyMs }).slowestMs, latencyMs + 10)
 })
 
-test('a lagging follower catches up on its partitions in turn, while every response includes the uncommitted records', async () => {
+test('a lagging follower’s partitions take turns in fetch responses, but records above the high watermark are always sent', async () => {
   const settings = { 'log.segment.bytes': 8 * mb, 'min.insync.replicas': 2 }
   const made = await clusterWithOrders(1, Array(4).fill([1, 3, 2]), settings)
   const { world, cluster, client } = made

@@ -209,7 +209,7 @@ test(
 )
 
 test(
-  'a fenced producer does not close the connection of its successor',
+  'a fenced producer’s request on a newer connection does not make the broker close the current producer’s connection',
   withConnections(async (older, newer) => {
     const identity = await older.ask(1, initProducerId, 4, { transactionalId, transactionTimeoutMs: 60_000 })
     older.producer = { ...older.producer, producerEpoch: identity!.producerEpoch }

@@ -21,6 +21,6 @@ test(`${powerLosses} power losses of all machines lose no commit or offset, and 
   t.diagnostic(`${commits} acknowledged commits`)
 })
 
-test('old clients see no anomaly through delayed requests, a power loss and idle weeks', async () => {
+test('exactly-once semantics hold for old clients despite delayed requests, a power loss and weeks of idleness', async () => {
   assert.ok((await check(1, episodes)) > 20)
 })

@@ -145,7 +145,7 @@ test('a transaction whose commit marker a leader change may have lost is reporte
   assert.equal(leader().hanging.list().length, 1)
 })
 
-test('a commit in another partition is still detected after a later transaction has written to that partition', async () => {
+test('a hanging transaction that was committed in another partition is not aborted, even if its producer has written there again', async () => {
   const { write, mark, isBlocked } = await scene()
   for (const index of [0, 1]) await write(stranger, index)
   await mark(stranger, 1, true)
@@ -197,7 +197,7 @@ const singleCopies = {
   'offsets.topic.num.partitions': 3,
 }
 
-test('a transaction is reported if its coordinator may have lost one of its partitions in a restart', async () => {
+test('a hanging transaction is reported, not aborted, if its restarted coordinator may have forgotten that it included the partition', async () => {
   const { world, cluster, client, write, begin, leader, restart } = await scene({
     ...singleCopies,
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': 3_000,

@@ -126,7 +126,7 @@ test('reassignments started by another tool pause before they fill a disk, and t
 })
 
 for (const full of [[1], [2, 3]])
-  test(`an added broker relieves full brokers that have dropped out of every ISR (${full.length} of 3)`, async () => {
+  test(`a rebalance onto a new broker restores every ISR after brokers have dropped out with full disks (${full.length} of 3)`, async () => {
     const { world, ask, leaveFree, write, writeToAll, done, partitions } = await scene(3, {
       'min.insync.replicas': 3 - full.length,
     })

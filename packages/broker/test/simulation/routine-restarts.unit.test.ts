@@ -70,7 +70,7 @@ for (const [reason, settings] of [
     assert.match(leader.log, new RegExp(`waiting for broker ${lagging.id} to catch up.*: ${reason}`))
   })
 
-test('a clone of a running broker’s machine is refused', async () => {
+test('a broker on a clone of a running broker’s machine exits, and the original stays registered', async () => {
   const { world, brokers } = await scene()
   const { epoch } = brokers[0].broker!
   const clone = new Duplicates(world).start(brokers[0], { hasCopiedSession: true })

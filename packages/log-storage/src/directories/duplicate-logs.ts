@@ -43,7 +43,8 @@ export async function resolveDuplicateLogs(
 }
 
 function newestFirst(a: PartitionLog, b: PartitionLog): number {
-  // A longer log may end with records that a later leader has truncated (KIP-101). An empty log has no epoch.
+  // Compare the last leader epochs before the end offsets, because the longer log may end with records that a
+  // newer leader has truncated (KIP-101). If either log is empty and so has no epoch, only the offsets count.
   const [epochOfA, epochOfB] = [lastEpochOf(a), lastEpochOf(b)]
   if (epochOfA >= 0 && epochOfB >= 0 && epochOfA !== epochOfB) return epochOfB - epochOfA
   return b.logEndOffset - a.logEndOffset || b.logStartOffset - a.logStartOffset

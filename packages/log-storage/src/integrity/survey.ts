@@ -77,8 +77,9 @@ export class Survey {
     if (held !== null && offset < held.nextOffset) {
       if (held.offset === nextOffset) return
       this.#held = null
-      // The two batches overlap, and either base offset may be corrupt. Trust the new batch only if it leaves
-      // exactly enough offsets for the previous batch.
+      // This batch overlaps the previous batch, which follows an offset gap, so either base offset may be
+      // corrupt. Keep this batch only if the previous batch would fit exactly before it. For example, after
+      // offsets 0-9, batches that claim 50-54 and 15-19 show that the first really holds 10-14.
       if (offset !== nextOffset + held.nextOffset - held.offset) return
     }
     // A damaged byte range must have contained at least one offset. The batch after that range therefore has

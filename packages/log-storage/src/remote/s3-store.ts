@@ -158,7 +158,8 @@ export class S3Store implements ObjectStore {
       try {
         return await this.#download(name, position, length)
       } catch (error) {
-        // The SDK retries a request only until the headers of its response have arrived.
+        // Retry here if the connection broke during the response body, because the AWS SDK does not retry
+        // once the response headers have arrived.
         if (!((error as Error).cause instanceof BrokenBodyError) || downloads === maxDownloads) throw error
       }
     }

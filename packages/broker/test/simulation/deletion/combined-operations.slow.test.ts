@@ -71,7 +71,7 @@ test('an undelete resumes a drain with the throttle that the operator had chosen
   assert.equal(site.controller()!.rebalancer.throttle, 500)
 })
 
-test('a drained broker that has missed the reuse of a name keeps both topics apart (KAFKA-14616)', async () => {
+test('a drained broker that was down while a topic was deleted and recreated does not mix the two topics’ logs (KAFKA-14616)', async () => {
   const site = await scene(3)
   await site.create([3])
   await site.write({ first: 'topic' })
@@ -94,7 +94,7 @@ test('a drained broker that has missed the reuse of a name keeps both topics apa
   assert.deepEqual(site.filesWith(3, 'namesake'), [])
 })
 
-test('a leader whose log directory is from release 0.1 recognizes an outdated follower', async () => {
+test('a leader without an expired-tombstone checkpoint (release 0.1) still detects a follower that has missed a tombstone', async () => {
   const site = await scene(2)
   await site.create([1, 2], quicklyCompacted)
   await site.write({ erased: 'secret', kept: '1' })

@@ -50,7 +50,7 @@ test('a deletion says that it waits for a failed disk, and stops waiting when th
   assert.deepEqual(await site.read(), ['secret=1'])
 })
 
-test('a purge names a broker with a failed disk, which erases its log when the disk works again', async () => {
+test('purging a deleted topic reports a broker with a failed disk, and that broker erases its log after the disk is repaired', async () => {
   const site = await withTwoDirectories()
   await site.delete()
   await breakDirectory(site, 2)
@@ -71,7 +71,7 @@ test('a topic is undeleted while a kept log is on a failed disk, and that replic
   assert.deepEqual(await site.read(), ['secret=1', 'later=2'])
 })
 
-test('a broker starts after a replica has left its failed disk, and has returned to its other disk', async () => {
+test('a broker with an old log of a partition on a repaired disk and a newer log on another disk starts and serves the newer log', async () => {
   const site = await withTwoDirectories()
   await breakDirectory(site, 2)
   await site.reassign([1])

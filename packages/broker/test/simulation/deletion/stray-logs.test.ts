@@ -36,7 +36,7 @@ async function loseZnodes(site: Scene, restore?: () => Promise<unknown>) {
   await site.world.pass(sweepMs)
 }
 
-test('a replica that returns to a drained broker starts empty, and its old log is erased later', async () => {
+test('a replica that is reassigned back to a formerly drained broker starts empty, and its old log is erased later', async () => {
   const site = await afterDrain({}, quicklyCompacted)
   await site.boot(3)
   await site.undrain(3)
@@ -123,7 +123,7 @@ test('the only copy of a log is kept if ZooKeeper, restored to before an undelet
   assert.equal(site.filesWith(1, 'precious').length, 1)
 })
 
-test('a replica returns to a broker on which an operator has deleted the old log by hand', async () => {
+test('a partition can be reassigned back to a broker after an operator has deleted its stray log there by hand', async () => {
   const site = await afterDrain()
   await site.boot(3)
   await site.run(site.server(3).broker!.disk.removeTree(dirname(site.filesWith(3, 'secret')[0]!)))
