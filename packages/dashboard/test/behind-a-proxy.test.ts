@@ -29,7 +29,7 @@ async function start(t: TestContext, settings: object, people?: object) {
   return { port: await dashboard.start(), warnings }
 }
 
-test('a proxy is trusted by its address or its network', async t => {
+test('the user header is accepted only from a proxy whose IP address or network is in proxy.addresses', async t => {
   const statusWith = async (...addresses: string[]) => {
     const proxy = { header: 'X-Forwarded-User', addresses }
     const { port, warnings } = await start(t, {}, { people: { anna: { role: 'read' } }, proxy })
@@ -78,7 +78,7 @@ test('the public URL works whether or not the proxy passes on its host and path'
   assert.equal((await send(port, '/', { host: 'other.example.org' })).status, 403)
 })
 
-test('the public URL may have an underscore in its host, and opens without a final slash', async t => {
+test('the dashboard loads from a public URL that has an underscore in its host and no trailing slash', async t => {
   const { port } = await start(t, { publicUrl: 'http://kafka_ui.example.org/tools/kafka' })
   for (const path of ['/tools/kafka', '/tools/kafka?since=1'])
     assert.match(

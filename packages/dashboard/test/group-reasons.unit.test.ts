@@ -38,7 +38,7 @@ test('a group without members says so, and how long records have waited', () => 
   ])
 })
 
-test('a group’s status and explanation both follow the lag trend, even if the monitor’s verdict differs', () => {
+test('a group is shown as falling behind or catching up as its lag changes, even if the monitor still reports keeping-up', () => {
   const shown = (direction: 'growing' | 'shrinking', writtenPerSecond: number, readPerSecond: number) => {
     const trend = { direction, writtenPerSecond, readPerSecond }
     const look = { verdict: 'keeping-up', lag: 90, members: 1, attempts: null, trend } as const

@@ -89,7 +89,7 @@ test('an unknown incident is not found', async t => {
     await assert.rejects(pageOf(t, [], { id }), { status: 404, message: /There is no incident/ })
 })
 
-test('the causes of an alert are the conditions active while it fired, except for very brief conditions', async t => {
+test('BrokerDown is listed as the cause of UnderMinIsr only if the two alerts overlap, and not if it was only briefly pending', async t => {
   const causesOf = async (...others: AlertRecord[][]) =>
     (await pageOf(t, [episode('UnderMinIsr', 0, 10, 100), ...others].flat())).causes
       .map(({ rule }) => rule)
@@ -138,7 +138,7 @@ test('an incident’s time range starts before the first cause and extends past 
   assert.equal((await timesOf(episode('ConsumerStuck', 0, 5, 9, { labels: { group: 'g' } })))[0], -720)
 })
 
-test('the page shows the worst value with which the alert has fired', async t => {
+test('if an alert fired with 2, 5 and then 3 offline partitions, its incident page shows 5', async t => {
   const records = [2, 5, 3].flatMap(value =>
     episode('OfflinePartitions', 0, 5, null).map(one => ({ ...one, value: one.value! * value })),
   )
@@ -269,7 +269,7 @@ test('a restart command is suggested only if it is configured, and no advice is 
   assert.deepEqual(await commandsOf(60, 'restart {name}'), [])
 })
 
-test('the page of a resolved alert shows a later outage if a cause that is still active led to that outage', async t => {
+test('the page of a resolved leader change shows a later loss of quorum if the server that caused both is still down', async t => {
   const records = [
     ...episode('LeaderChanged', 0, 1, 20),
     ...episode('ServerDown', 0, 3, null),

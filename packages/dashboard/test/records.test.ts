@@ -539,7 +539,7 @@ test('a replay resumes at the given offsets, and a failed replay reports where t
   assert.deepEqual((await replay('resuming', { resumeAt })).resume!.resumeAt, resumeAt)
 })
 
-test('individually selected records are copied in the given order, or not at all', async () => {
+test('selected records are copied in the given order, and nothing is copied if one of the offsets does not exist', async () => {
   await topicWith('picked', [{ value: 'a' }, { value: 'b' }])
   await topicWith('picks')
   const copy = (status: number, ...offsets: number[]) =>

@@ -113,7 +113,7 @@ test('an import reports up to ten ignored fields, and the first ambiguous line',
   assert.match(await noticesOf(file, { as: 'jsonl' }), /^Line 3 .*Left out: "x"/)
 })
 
-test('the CSV delimiter is taken from the file’s hint, or else is the first delimiter outside quotes', async () => {
+test('a CSV import takes its delimiter from a leading sep= line, or else uses the first delimiter outside quotes', async () => {
   for (const file of [
     '"a,b";value\n1;x',
     'SEP=|\na,b|value\n1|x',
@@ -174,7 +174,7 @@ test('users see and cancel only their own transfers, and the numbers of running 
   assert.ok(running.every(({ signal }) => signal.aborted))
 })
 
-test('a CSV export says how each part is encoded, and damaged records fail the download', async () => {
+test('a CSV export names the encodings of keys and values, and damaged records fail the download', async () => {
   const views = [
     {
       key: { text: '7', format: 'int32' },
@@ -242,7 +242,7 @@ async function copyLetter(
   return `${copy.topic}-${copy.partition} ${copy.value}`
 }
 
-test('a dead letter is resolved to its original record only if it has no key or value and a complete source position', async () => {
+test('copying a dead letter fetches the original record only if the dead letter has no key or value and its headers give the partition and offset', async () => {
   const at = { partition: '1', offset: '70' }
   assert.equal(await copyLetter(at), 'orders-1 1:70')
   assert.equal(

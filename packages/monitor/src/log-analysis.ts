@@ -68,7 +68,7 @@ export interface LogReport {
    * reached.
    */
   uncounted: number
-  /** The first `maxAlerts` transitions. */
+  /** An item for each time that an alert fired or resolved, limited to the first `maxAlerts`. */
   alerts: { ts: number; state: AlertRecord['state']; rule: string; severity: Severity; summary: string }[]
   /** How often each rule has fired in the whole log. */
   fired: Record<string, number>

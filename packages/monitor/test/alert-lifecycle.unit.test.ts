@@ -137,7 +137,7 @@ test('groups may have any name, even after the state was saved', () => {
   )
 })
 
-test('the time for which writes were stalled counts towards the alert for rejected writes', () => {
+test('UnderMinIsr fires sooner if WritesStalled was pending just before it', () => {
   const failing = { count: 1, names: ['orders-2'] }
   const story = new Story()
   story.play(4, { brokers: { stalled: failing } })

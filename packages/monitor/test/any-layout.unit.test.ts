@@ -32,7 +32,7 @@ function reparsed({ pattern, print }: Printer, isConfigured: boolean) {
   })
 }
 
-test('for any log pattern, either all rules match or the log is reported as unreadable, and 95 % of patterns are parsed', t => {
+test('a log in any generated pattern either triggers the same rules as the original or is wholly unreadable, and at least 95 % are readable', t => {
   let [understood, exact] = [0, 0]
   for (const printer of generated) {
     const entries = reparsed(printer, false)
@@ -310,7 +310,7 @@ test('a rule matches after a prefix of unknown fields, but not in a sentence or 
   assert.deepEqual(rulesIn(`Path:/${refusal}`), [])
 })
 
-test('the ^ of a custom rule skips a prefix only where the start of the message was guessed', () => {
+test('the ^ of a custom rule matches after unknown header fields only if no separator marks the start of the message', () => {
   const { counts } = ruleFrom('Own', customRule.parse({ log: '^slow' }))
   assert.equal(counts!(recordIn(`${time} WARN a.B zk1 slow disk`)), true)
   assert.equal(counts!(recordIn(`${time} WARN a.B - not slow`)), false)

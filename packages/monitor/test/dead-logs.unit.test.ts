@@ -18,7 +18,7 @@ function storyOf(name = 'server-2', kind: 'file' | 'network' = 'file') {
 }
 
 for (const kind of ['file', 'network'] as const)
-  test(`a ${kind} log with no line about a restart is reported as silent until a new line arrives`, () => {
+  test(`if a server restarts but its ${kind} log gets no new line, LogSilent fires until a line arrives`, () => {
     const { play, silent } = storyOf('server-2', kind)
     play(5, { metrics: { 'server-2': refused } })
     play(70)

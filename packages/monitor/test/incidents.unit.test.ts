@@ -197,7 +197,7 @@ const timelines: [title: string, lives: Life[], expected: string[], silenced?: s
 for (const [title, lives, expected, silenced] of timelines)
   test(title, () => assert.deepEqual(notifications(lives, silenced), expected))
 
-test('a notification lists up to 20 consequences, and is neither repeated nor left open after a restart', () => {
+test('a notification lists up to 20 alerts that its alert caused, and a restarted monitor resolves it without sending it again', () => {
   const [now, cause] = [{ nowMs: 0, wallMs: 0 }, alert({})]
   for (const [count, last] of [
     [0, undefined],

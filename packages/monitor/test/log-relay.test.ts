@@ -55,7 +55,7 @@ test('the publisher uses relayed entries only if they directly follow its curren
   assert.equal(after('a', 50), undefined)
 })
 
-test('each line is parsed and published once, whether the rules or the publisher read ahead', async t => {
+test('each log line is parsed and published once, whether the alert rules or the publisher reach the line first', async t => {
   await using servers = await startCluster()
   await using folder = await temporaryFolder()
   const path = join(folder.path, 'zookeeper.log')

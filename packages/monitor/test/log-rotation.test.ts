@@ -71,7 +71,7 @@ for (const route of routes) {
 
   for (const [appender, nameOf] of Object.entries(namings))
     for (const isDown of [false, true])
-      test(`${route}: three rotations by ${appender} lose nothing${isDown ? ', although nothing was running' : ''}`, async t => {
+      test(`${route}: three rotations by ${appender} lose no lines${isDown ? ', even if the reader is stopped meanwhile' : ''}`, async t => {
         const { path, log, rotate } = await setUp(t)
         if (isDown) await log.stop()
         rotate(lines(4, 1_000), nameOf(1))

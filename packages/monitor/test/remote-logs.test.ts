@@ -99,7 +99,7 @@ test('a remote file is read through growth, rotation and copytruncate, and from 
   assert.deepEqual(gaps, [])
 })
 
-test('acknowledged log lines stay readable after their source has died, including lines from its earlier runs', async t => {
+test('log lines that the monitor has received stay readable after the remote server dies, including lines in rotated files', async t => {
   const { path, feed, listener, readerAt, gaps } = await setUp(t, spoolFiles)
   const write = await openLogSpool(path, assert.fail, {
     maxFileBytes: 200,

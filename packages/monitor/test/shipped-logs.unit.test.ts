@@ -101,7 +101,7 @@ for (const [name, wrap] of Object.entries(shippers))
     assert.equal(problem, null)
   })
 
-test('a record without a host is reported, unless its key names the host or the topic has only one log', () => {
+test('a shipped record without a host field is reported as a problem, unless its key names the host or the topic has only one log', () => {
   const two = [logOf('zk1'), logOf('zk2')]
   assert.equal(feed([logOf('zk1')], [head]).records[0]!.server, 'zk1')
   assert.equal(feed(two, [{ log: head }], { key: Buffer.from('zk2') }).records[0]!.server, 'zk2')
@@ -169,7 +169,7 @@ const plainShippers: Record<string, (text: string, host: string, n: number) => s
 }
 
 for (const [name, wrap] of Object.entries(plainShippers))
-  test(`${name}: the prefix of a line names its host, and is not part of the entry`, () => {
+  test(`${name}: the host in a line’s prefix selects the server, and the prefix is stripped from the entry`, () => {
     const lines = [head, ...stack, 'more text']
     const values = lines.flatMap((text, n) => ['zk1', 'zk2', 'web1'].map(host => wrap(text, host, n)))
     assert.deepEqual(
@@ -239,7 +239,7 @@ for (const [name, [wrap, stepMs]] of Object.entries(orders))
       )
   })
 
-test('a stack trace that could belong to several entries becomes dead letters that explain the fix', () => {
+test('stack trace lines that could belong to several entries become dead letters that advise keying records by host', () => {
   const { records, stacks, problems } = spread(text => text, 0)
   assert.deepEqual(
     stacks,

@@ -30,13 +30,13 @@ test('the log entries and counters of a cluster that recovers from a suspension 
   assert.deepEqual(fired(story), [])
 })
 
-test('signs of a stall raise alerts once the recovery time after a suspension is over', () => {
+test('quorum loss and session expiry raise alerts if they continue for 30 s after a suspended machine resumes', () => {
   const story = resumedAfter(40)
   story.play(30, stalled)
   for (const rule of ['QuorumLost', 'SessionLost']) assert.ok(fired(story).includes(rule), rule)
 })
 
-test('signs of a stall raise an alert if a log shows that only the monitor was suspended', () => {
+test('a quorum loss that a server logged while only the monitor was suspended raises an alert', () => {
   const story = resumedAfter(40)
   const record = { ...recordedEntry('QuorumLost'), server: 'server-2' }
   story.engine.observe({ kind: 'log', record: record as never, ageMs: 20_000 })
@@ -44,7 +44,7 @@ test('signs of a stall raise an alert if a log shows that only the monitor was s
   assert.deepEqual(fired(story), ['QuorumLost'])
 })
 
-test('a broker that stays down, and lost records, are reported 15 s after a suspension', () => {
+test('a crashed broker and an unclean election raise alerts 15 s after a suspended machine resumes', () => {
   const story = resumedAfter(40)
   story.play(16, { ...crashed, brokerRising: { uncleanElections: 1 } })
   for (const rule of ['BrokerDown', 'UncleanElection']) assert.ok(fired(story).includes(rule), rule)

@@ -77,7 +77,7 @@ test(
 )
 
 test(
-  'a configured replication factor is honoured',
+  'with replicationFactor 2 and three brokers, the monitor’s topics get two replicas and no problem is reported',
   withThreeBrokers(async scene => {
     const own = new MonitorTopics(scene.cluster, 3, false, 2)
     await own.create()

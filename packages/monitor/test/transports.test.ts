@@ -164,7 +164,7 @@ test('a webhook with a private CA and mutual TLS works, and each failure names t
   assert.match(await verdictOf({ url, tls: { insecureSkipVerify: true, ...client } }), /: delivered$/)
 })
 
-test('TLS settings that cannot take effect are refused', async () => {
+test('a receiver’s TLS settings are rejected for an invalid CA, a key that does not match the certificate, or an http URL', async () => {
   const url = 'https://127.0.0.1:1/'
   const mismatched = { cert: certified('a').cert, key: certified('b').key }
   assert.match(await verdictOf({ url, tls: { ca: 'ca.pem' } }), /receivers\.0\.tls cannot be used.*"file"/s)

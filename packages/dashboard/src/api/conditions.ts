@@ -12,8 +12,9 @@ export const partitionCounts: ReadonlyMap<string, (sample: Partial<BrokersRecord
 ])
 
 /**
- * Returns the conditions that hold now. The state of the partitions comes from the newest sample and not from the
- * alerts, because the value of an alert is refreshed only now and then, and a planned restart suppresses the alert.
+ * Returns the cluster's current problems, in the form of alerts. Alerts about partitions, such as
+ * OfflinePartitions, are replaced by the counts in `sample`, the newest sample of the brokers. The sample is
+ * more accurate: an alert's count is refreshed only occasionally, and a planned restart suppresses the alert.
  */
 export function presentConditions(alerts: readonly Condition[], sample: BrokersRecord | null): Condition[] {
   if (sample === null) return [...alerts]

@@ -19,8 +19,10 @@ interface Sample extends Pick<GroupRecord, 'verdict' | 'members' | 'lag'> {
 }
 
 /**
- * Returns the status that every page shows for a group. The monitor's verdict takes minutes to change, because it
- * raises alerts, so a stall or a clear trend of the lag takes precedence over the verdict.
+ * Returns the status that every page shows for a consumer group. The default is the monitor's classification
+ * of the group (`verdict`), which takes minutes to change because alerts depend on it. Two quicker signals
+ * override any verdict except `stuck`: a pause in commits and, unless the verdict is `empty`, a growing or
+ * shrinking lag.
  */
 export function statusOf(sample: Sample | null | undefined): GroupStatus {
   if (sample == null) return 'unknown'

@@ -38,7 +38,10 @@ export interface GroupLook extends Pick<GroupRecord, 'verdict' | 'lag' | 'member
   attempts: NonNullable<GroupRecord['attempts']> | null
   /** Some of the committed offsets that do not advance, if the group is stuck. */
   stuck?: GroupRecord['stuck']
-  /** Set if the group has stopped committing, even before it counts as stuck. */
+  /**
+   * How long the group has had lag without committing. Set once the pause is unusually long, which is before
+   * the monitor classifies the group as `stuck`.
+   */
   stalledMs?: number | undefined
   /** The time lag: a lower bound on how long the oldest unconsumed record has waited. */
   oldestMs?: number | undefined

@@ -28,7 +28,7 @@ export interface Failure {
   entry: LogEvent | null
 }
 
-/** One episode of an alert, with its impact and causes. */
+/** One occurrence of an alert, from its start to its end, with its causes and its impact on clients. */
 export interface IncidentStatus {
   alert: AlertRecord
   isOpen: boolean

@@ -113,8 +113,9 @@ export interface Update extends Partial<Live> {
 /** `Live` without its long lists, for `brief=true`. GET /api/lag, /api/history/alerts and /api/history/charts have the rest. */
 export interface Brief extends Omit<Live, 'groups'> {
   /**
-   * For each verdict, the number of application consumer groups and the first few group names. `stalled`
-   * groups have stopped committing, but do not count as stuck yet.
+   * The applications' consumer groups by status, such as `keeping-up` or `stuck`: the number of groups and
+   * the first few names. `stalled` groups have stopped committing, but not yet for long enough to count as
+   * `stuck`.
    */
   consumers: Partial<Record<GroupVerdict | 'stalled', BrokersRecord['offline']>>
   /** Number of alerts that are left out, because there are many alike: by state and rule, such as `firing GroupEmpty`. */

@@ -24,7 +24,10 @@ export interface LogPage {
   entries: number
   sinceMs: number | null
   kinds: LogKind[]
-  /** The total number of matching kinds of log entries, before the `count` limit is applied. */
+  /**
+   * The number of matching rows before the `count` limit is applied. Each row stands for the log entries that
+   * have the same level, class and message template.
+   */
   found: number
 }
 

@@ -12,8 +12,8 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
   const partitions = subscribedOf(group)
   const waiting = partitions.filter(partition => (lagOf(partition) ?? 0) > 0)
   const lag = sumOf(waiting)
-  // The page shows the lag from the monitor's sample, which is a few seconds old. Do not claim "no lag" while
-  // that sample still has lag.
+  // `lag` is current, but the page displays `look.lag`, which the monitor sampled a few seconds ago. Say "no
+  // lag" only if the displayed number agrees.
   if (lag === 0) return look?.lag ? [] : ['The group has no lag.']
   const reasons: string[] = []
   const orphans = waiting.filter(({ reader }) => reader === null)

@@ -6,7 +6,7 @@ import { dateTime } from './format.ts'
 export interface Step {
   text: string
   command?: string | undefined
-  /** A page that helps with the step. */
+  /** A link to the dashboard page that helps the user follow this advice. */
   action?: { text: string; path: string[]; query?: Record<string, string> } | undefined
 }
 

@@ -80,7 +80,10 @@ export class AlertQueue {
     return [...dropped].map(({ alert }) => alert)
   }
 
-  /** Removes alerts that another monitor delivers. */
+  /**
+   * Removes the notifications with these ids, because the other monitor of the active/standby pair will send
+   * them.
+   */
   remove(ids: ReadonlySet<string>): void {
     this.#entries = this.#entries.filter(({ alert }) => !ids.has(alert.id))
   }
@@ -99,8 +102,9 @@ export class AlertQueue {
       seen.add(alert.fingerprint)
       return isFirst && !isSilenced(alert) && (refusal === null || refusal.retryAtMs <= nowMs)
     })
-    // If an alert has resolved and then fired again, its queued resolution blocks the new notification, so
-    // the resolution gets the same priority.
+    // Firing notifications are sent before resolutions. But if an alert has resolved and fired again, the new
+    // firing notification cannot overtake the queued resolution. So rank each entry by the latest
+    // notification of its alert.
     const hasUnsentFiring = ({ alert }: Entry) => {
       const latest = last.get(alert.fingerprint)!
       return latest.state === 'firing' && !latest.isReminder
@@ -123,7 +127,10 @@ export class AlertQueue {
     return together.slice(0, max).map(({ alert }) => alert)
   }
 
-  /** Marks these alerts as being sent. One of the methods below reports the outcome. */
+  /**
+   * Marks these alerts as in flight. The caller then reports the outcome with `accepted`, `deferred`,
+   * `failed`, `refuse` or `park`.
+   */
   posting(alerts: readonly AlertRecord[]): void {
     this.#posted = new Set(alerts)
   }

@@ -69,7 +69,11 @@ export class Alerter {
   #isActive: boolean
   /** On the standby monitor, the latest state received from the active monitor. */
   #mirrored: Handover | null = null
-  /** True from a takeover until a receiver has accepted the inherited notifications. No heartbeat is sent meanwhile. */
+  /**
+   * Set when this monitor takes over from its peer, until at least one receiver has accepted the
+   * notifications that the peer left undelivered. Meanwhile, the monitor sends no heartbeat to the external
+   * heartbeat service.
+   */
   #hasBacklog = false
   #unsent: AlertRecord[]
   /** Serializes the delivery of notifications to the receivers. */
@@ -209,8 +213,9 @@ export class Alerter {
   adopt(reported: readonly AlertRecord[]): void {
     this.#advance()
     const firing = this.#engine.adopt(reported).filter(({ state }) => state === 'firing')
-    // In a pair, a published alert does not prove that a notification was sent: the peer may have crashed in
-    // between. Rely on the peer's handover instead.
+    // In an active/standby pair, do not mark these alerts as notified: the peer may have crashed after
+    // writing an alert to Kafka but before notifying anyone. The state copied from the peer says which
+    // notifications were sent.
     if (this.#isPaired) return
     const notified = new Set(this.#incidents.notified.map(({ fingerprint }) => fingerprint))
     this.#incidents.adopt(

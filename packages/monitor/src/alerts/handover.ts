@@ -18,7 +18,10 @@ export interface Handover {
    */
   unsent: readonly AlertRecord[]
   undelivered: [string, AlertRecord[]][]
-  /** Ids of the latest notifications for which the sender is responsible, delivered or not. */
+  /**
+   * Ids of the latest notifications that the active monitor has delivered or will deliver. The standby must
+   * not send them too.
+   */
   claimed: readonly string[]
 }
 
@@ -37,9 +40,9 @@ export function inOwnTime(handover: Handover, nowMs: number): Pick<Handover, 'op
 }
 
 /**
- * Merges the active monitor's list of down processes into this monitor's list. The active monitor decides
- * whether a downtime is a planned restart. The grace period starts when either monitor first saw the process
- * down.
+ * Merges the active monitor's list of down servers and brokers into the standby's list, `away`. The standby
+ * adopts the active monitor's view of whether a downtime is a planned restart. If both monitors list a
+ * process, the earlier start of the downtime is kept, so that a takeover does not delay the alert.
  */
 export function backdateAbsences({ away }: Presence, handover: Handover, nowMs: number): void {
   for (const [name, absence] of Object.entries(handover.away)) {
@@ -81,8 +84,9 @@ export class Claims {
   }
 
   /**
-   * Passes responsibility for notifications to the active monitor. `notified` lists the open alerts that this
-   * monitor considers sent. It stays responsible for any of these alerts that the handover does not mention.
+   * Passes responsibility for notifications to the active monitor. `notified` lists the open alerts for which
+   * this monitor believes a notification was sent. If the active monitor does not know one of these alerts,
+   * this monitor keeps the alert in `#orphans`, to send its resolution later.
    */
   cede(notified: readonly AlertRecord[], { incidents, claimed }: Handover): void {
     const known = new Set([...claimed, ...incidents.flatMap(({ sent }) => sent.map(({ id }) => id))])

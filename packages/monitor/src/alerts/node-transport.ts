@@ -64,8 +64,9 @@ export const nodeTransport: Transport = {
     signal.addEventListener('abort', () => smtp.close())
     try {
       const { rejected = [], rejectedErrors = [] } = await smtp.sendMail({ ...mail, to: [...mail.to] })
-      // If the server has deferred some recipients, report a rejection, which is retried at a long interval.
-      // Quick retries would flood the other recipients with duplicates.
+      // If the mail server has temporarily refused some recipients (4xx), return 550, which the caller
+      // retries only at a long interval. Each retry goes to all recipients, so quick retries would flood the
+      // accepted recipients with duplicates.
       const isDeferred = rejectedErrors.some(({ responseCode = 500 }) => responseCode < 500)
       return {
         status: isDeferred ? 550 : 250,

@@ -12,8 +12,8 @@ import { Receivers } from './receivers.ts'
 import { Secrets } from './secrets.ts'
 
 /**
- * The maximum duration of a silence. Older changes can be forgotten, because any silence that they replaced
- * has expired.
+ * The maximum duration of a silence. The record that a silence was ended early is kept for this long, after
+ * which the silence would have expired anyway.
  */
 const maxSilenceMs = 30 * 24 * 3_600_000
 
@@ -85,9 +85,11 @@ export class Notifier {
     (this.silences.get(acknowledgementKey(alert))?.until ?? 0) > this.#world.clock.wallMs()
 
   /**
-   * Sets or ends a silence or an acknowledgement, unless a newer change is known. Changes sent directly by
-   * the dashboard are stored with their timestamp. They may never reach the Kafka topic, whose older records
-   * would otherwise undo them at the next start.
+   * Sets a silence or an acknowledgement, or ends it if `silence` is null.
+   *
+   * Changes arrive from a Kafka topic, or from the dashboard over HTTP. A change from the dashboard may never
+   * reach the topic, so it is stored with its timestamp, and older changes to the same key are ignored.
+   * Otherwise, rereading the topic after a restart would undo the dashboard's change.
    */
   setSilence(key: string, silence: Silence | null, ts: number, from: 'topic' | 'dashboard'): void {
     if ((this.silences.get(key)?.ts ?? ts) > ts) return

@@ -143,8 +143,8 @@ export class Outbox {
   }
 
   /**
-   * Records that the receiver knows the `notified` alerts to be firing, except for alerts whose notification
-   * is still queued.
+   * Resets the list of alerts that the receiver has been told are firing. The new list is `notified`, without
+   * the alerts that are not routed to this receiver or whose firing notification is still queued.
    */
   assume(notified: readonly AlertRecord[]): void {
     const queued = this.#queue.alerts.filter(({ state, isReminder }) => state === 'firing' && !isReminder)
@@ -192,8 +192,8 @@ export class Outbox {
     const nowMs = this.#world.clock.monotonicMs()
     if (nowMs < this.#resendAtMs) return
     this.#resendAtMs = nowMs + alertmanagerResendMs
-    // The resent alerts are marked as reminders. A reminder that is rejected or silenced neither delays nor
-    // cancels the alert's resolution.
+    // Mark the resent alerts as reminders, because the queue drops a reminder once its alert resolves. A
+    // rejected or silenced resend therefore cannot delay or cancel the resolution.
     const firing = this.#notified().filter(alert => !this.#isSilenced(alert))
     this.#enqueue(firing.map(alert => ({ ...alert, isReminder: true })))
   }

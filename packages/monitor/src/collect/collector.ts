@@ -39,7 +39,10 @@ export class Collector {
   readonly #events: CollectorEvents
   readonly #stopping = new AbortController()
   readonly #logs = new Map<FollowedLog, LogWatcher>()
-  /** The positions at which new watchers resume, so that the rules see no entry twice. */
+  /**
+   * How far each log has already been read. A new log watcher resumes there, so that the alert rules see no
+   * entry twice.
+   */
   readonly #earlierPositions: Map<string, Position>
   /** The Kafka sampler; null if only a ZooKeeper ensemble is monitored. */
   readonly #kafka: KafkaSampler | null

@@ -66,8 +66,8 @@ export function pairMemberOf(
     setSilence: (key, silence) => notifier.setSilence(key, silence, silence.ts!, 'dashboard'),
     onRejoined: () => publishing.reconcile(),
     setActive: isActive => {
-      // A monitor that has not yet copied its peer's state keeps its own unpublished transitions, because the
-      // peer may never have been running.
+      // Pass on the alert records that are not in Kafka yet. Use the list copied from the peer (`inherited`)
+      // if there is one. Otherwise keep this monitor's own list, because the peer may never have run.
       publishing.republish(isActive, inherited ?? publishing.unpublished())
       inherited = null
       alerter.setActive(isActive)

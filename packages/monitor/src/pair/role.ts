@@ -24,7 +24,10 @@
 export interface Standing {
   /** A random id of the monitor's process. */
   id: string
-  /** The term in which the monitor last became active. */
+  /**
+   * The term in which the monitor last became active. Like a leader epoch, the term increases with every
+   * takeover. If both monitors are active, the higher term wins.
+   */
   term: number
   isActive: boolean
   /** The number of servers and brokers that respond to the monitor. */
@@ -35,7 +38,10 @@ export interface Standing {
 
 /** A standby takes over when it has heard nothing for this long. */
 export const silenceMs = 4_000
-/** A standby also takes over from a monitor that has been impaired for this long. */
+/**
+ * A standby also takes over if, for this long, the active monitor has been unable to deliver notifications or
+ * has reached fewer servers and brokers than the standby.
+ */
 const impairedMs = 15_000
 /**
  * The minimum time between takeovers from an impaired peer. It keeps the roles from flapping when both
@@ -89,7 +95,8 @@ export class Role {
     const outranks = this.term === peer.term ? own.id > peer.id : this.term > peer.term
     const isImpaired = !this.isActive && peer.isActive && (peer.isUndelivering || peer.reach < own.reach)
     this.#impairedSinceMs = isImpaired ? (this.#impairedSinceMs ?? nowMs) : null
-    // Messages that were sent during a pause of this process arrive just after it, and may be out of date.
+    // Just after this process resumes from a suspension, it receives old messages from the peer. Wait for
+    // `pauseMs` before believing that the peer is on standby.
     const isCurrent = nowMs - this.#resumedMs > pauseMs
     if (!peer.isActive)
       return outranks && isCurrent ? this.#activate('the other monitor is on standby') : null

@@ -32,7 +32,7 @@ const runtimeTime = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}(?:Z|[+-]\d\d:\d\d))
 const modernSyslog = /^<\d{1,3}>1 (\S+) (\S+) (\S+) \S+ \S+ (?:-|(?:\[(?:[^\]\\]|\\.){0,1000}\]){1,16}) ?/
 const syslogTimes = [
   /\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:?\d\d)/,
-  // `journalctl` writes the month in the user's language.
+  // `Mar 02 10:15:30`, or `Mär 02 10:15:30`, because `journalctl` writes the month in the user's language.
   /[A-Za-zÀ-ž][a-zà-ž]{2,4}\.? [ \d]\d \d\d:\d\d:\d\d(?:\.\d{1,9})?/,
   // The `journalctl` output formats `short-full`, `with-unit`, `short-unix` and `short-monotonic`.
   /[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d:\d\d [A-Z\d+-]{3,5}/,
@@ -115,8 +115,8 @@ export class Envelopes {
     const [prefix, name = ''] = composePrefix.exec(line) ?? []
     if (prefix === undefined) return podPrefix.exec(line)?.[0] ?? ''
     if (numberedContainer.test(name) || this.#containers.has(name)) return prefix
-    // A word before `|` is not always a container name. It may be the thread, level or logger of a layout
-    // that separates its fields with `|`.
+    // In `kafka | …`, the first word is a container name. In `main | …` or `info | …`, it is a field of a log
+    // layout that uses `|` as its separator, and must not be stripped.
     const isField = name === 'main' || levelOf(name) !== null || /[A-Z]/.test(name)
     if (isField || !isWholeLine(line.slice(prefix.length), nowMs)) return ''
     remember(this.#containers, name)
@@ -152,7 +152,9 @@ export class Envelopes {
     const [prefix, tag = '', processId, colon] = firstWord.exec(rest) ?? []
     if (prefix === undefined || levelOf(tag) !== null || isStackLine(rest)) return null
     const text = rest.slice(prefix.length)
-    // A tag from rsyslog's `imfile` need not end in a colon, so check for other signs of a tag too.
+    // A syslog tag (the program name) usually looks like `kafka:` or `kafka[123]:`, but rsyslog's `imfile`
+    // can write a bare `kafka`. Accept a bare word if it was a tag before, or if a timestamp, JSON or a stack
+    // trace line follows it.
     const isTag =
       this.#tags.has(tag) ||
       processId !== undefined ||

@@ -65,7 +65,10 @@ const exceptionName = /(?:Exception|Error)$/
 /** Matches `thread:Class@line`, as printed by Apache ZooKeeper's pattern `%t:%C{1}@%L`. */
 const threadAndLogger = /^(?<thread>.*):(?<name>[\w$.]+)@(?<line>\d+|\?)$/s
 const threadName = /^main\b|[Tt]hread|^QuorumPeer\[|^SessionTracker$|-\d+$|cport:|secure=/
-/** Kafka begins messages with a context such as `[KafkaServer id=1]`, and ZooKeeper with `[5 times]`. */
+/**
+ * Matches bracketed text that starts a message and must not be taken for a thread name, such as Kafka's
+ * `[KafkaServer id=1]` or ZooKeeper's `[5 times]`.
+ */
 const messageContext = /^(?:[A-Z][\w-]* |\d+ times$)/
 /**
  * Matches a bracketed field that a user has added to Kafka's layout: a known thread name, a server id or
@@ -101,8 +104,8 @@ export function parseFreeLayout(text: string, nowMs: number, shipped: Written | 
   let end = trailerOf(text)
   let header = new Header(end === null ? text : text.slice(0, end.at), nowMs, end)
   if (end !== null && header.level === null) {
-    // No level precedes the logger in parentheses, so that logger belongs to the header. Parse the whole line
-    // again.
+    // The text that looked like fields after the message is really part of the header, because no level
+    // precedes it, as in `10:15:30 (a.b.Leader) [WARN]`. Parse the whole line again as a header.
     end = null
     header = new Header(text, nowMs, null)
   }
@@ -126,8 +129,9 @@ export function parseFreeLayout(text: string, nowMs: number, shipped: Written | 
 }
 
 /**
- * Whether the line begins an entry. A level alone is not enough, because continuation lines may mention a
- * level, too. A line without a timestamp needs further signs of a header.
+ * Whether a line that contains a log level begins an entry. A continuation line such as `Error while reading`
+ * contains a level too. So a line without a timestamp also needs a thread, a logger, an upper-case level or
+ * `hasOtherSign` (a logger after the message, or a time added by syslog or a container runtime).
  */
 function isEntry(text: string, header: Header, hasOtherSign: boolean): boolean {
   const hasOrigin = header.thread !== undefined || header.logger !== undefined || hasOtherSign
@@ -167,7 +171,10 @@ class Header {
   myid: string | undefined
   thread: string | undefined
   logger: string | undefined
-  /** The logger of Apache ZooKeeper's layout, which keeps its abbreviated package. */
+  /**
+   * The logger name as written in Apache ZooKeeper's layout, including the package: `o.a.z.Leader` in
+   * `[main:o.a.z.Leader@868]`.
+   */
   className: string | undefined
   line: string | undefined
   /** The number of plain words before the level. */
@@ -223,15 +230,17 @@ class Header {
   }
 
   /**
-   * Whether the `key=` or bracket at this position starts the message. That is the case if the preceding
-   * fields already form the complete header of a common layout.
+   * Whether the `key=` or the bracket at `at` starts the message instead of another header field. It does if
+   * the text before it is a complete header of a common layout. For example, `[KafkaApi-1]` starts the
+   * message in `[2026-03-02 10:15:30,123] ERROR [KafkaApi-1] Failed (kafka.server.KafkaApis)`.
    */
   #beginsMessage(at: number, isKey: boolean): boolean {
     if (this.written === null || this.level === null || this.#hasKeys) return false
     if (isKey && this.#isAfterLogger && this.endsInSeparator) return true
     if (!this.#hasKafkaFrame || !this.isMinimal || this.logger !== undefined) return false
-    // Only a qualified logger at the end of the line proves that this is Kafka's layout, because any message
-    // may end in a word in parentheses.
+    // A line that ends in a dotted name such as `(kafka.log.LogManager)` has Kafka's layout. A single word
+    // such as `(Retrying)` may belong to the message, so then assume Kafka's layout only if no ` - `
+    // separator follows `at`.
     const isCertain = this.#lastLogger !== null || !this.#text.includes(' - ', at)
     return isCertain && this.#text[at - 1] === ' ' && matchAt(addedField, this.#text, at) === null
   }
@@ -304,7 +313,7 @@ class Header {
   #readGroup(at: number): number | null {
     const text = this.#text
     const end = groupEnd(text, at)
-    // A fixed-width field may have truncated the thread name, including its closing bracket.
+    // Unbalanced brackets may be a thread name that was cut to a fixed width, as in `[QuorumPeer[myid] `.
     if (end === null) return this.#readCutGroup(at)
     const inner = text.slice(at + 1, end - 1).trim()
     if (this.#hasTimeOrLevel(inner)) return this.#gapEnd(at + 1)
@@ -350,7 +359,8 @@ class Header {
     if (inner.startsWith('"')) return false
     if (this.#unknown.length > 0 && !threadName.test(inner)) return false
     if (messageContext.test(inner)) return false
-    // Kafka's threads begin their messages with `[ExpirationReaper-1-Produce]: `.
+    // Brackets followed by a colon are usually not the thread field, because Kafka begins some messages that
+    // way: `[ExpirationReaper-1-Produce]: Starting`.
     const mayBeMessage = this.#lastLogger !== null || this.endsInSeparator || !threadName.test(inner)
     return !(mayBeMessage && this.#text[end] === ':')
   }
@@ -358,7 +368,8 @@ class Header {
   #readWord(at: number): number | null {
     const end = Math.max(wordEnd(this.#text, at), at + 1)
     const word = this.#text.slice(at, end)
-    // `%x` prints "null" for an empty context.
+    // These two words do not indicate the start of the message: `main` is a thread name, and log4j's `%x`
+    // prints `null` for an empty diagnostic context.
     if (word === 'null' || word === 'main') return this.#skipUnknown(at, end)
     if (!plainWord.test(word.replace(/[:,.]$/, ''))) return this.#skipUnknown(at, end)
     if (this.level === null) return ++this.plainWords > maxPlainWords ? null : this.#skipUnknown(at, end)
@@ -380,15 +391,16 @@ class Header {
     // If no timestamp has been found yet, keep scanning, because the timestamp may come later in the header.
     const giveUp = this.written === null ? next : null
     if (this.#lastLogger !== null && this.logger === undefined) return giveUp
-    // Messages contain colons and bars, too, and the audit log contains tabs. So a bar or a tab counts as a
-    // separator only if the same character occurs earlier in the header.
+    // A `|` or a tab can also occur in a message, so it counts as a field separator only if the same
+    // character occurs earlier in the header. A colon never counts here.
     const [mark] = /[:|\t]/.exec(between) ?? []
     const isKnownMark =
       mark === undefined || (mark !== ':' && this.#text.lastIndexOf(mark, this.messageAt - 1) >= 0)
     const isSeparated = separator.test(between) && isKnownMark
     if (this.#isAfterLogger && this.endsInSeparator) {
-      // After `logger - `, assume that the message has begun, unless the token is clearly a field. A second
-      // dash proves nothing, because messages contain dashes too.
+      // After `logger - `, a token is a header field only if `|` follows it, or if it is a thread name
+      // followed by a separator. In `Leader - main - Started`, `main` is a field. In `Leader - zk1 - timed
+      // out`, `zk1` starts the message.
       const isField = isSeparated && (mark === '|' || threadName.test(this.#unknown[0]!))
       return isField ? this.#endField(end) : giveUp
     }

@@ -18,7 +18,7 @@ const conversions = {
   line: ['L', 'line'],
   location: ['l', 'location'],
   newline: ['n'],
-  /** Other conversions whose output contains no spaces. */
+  /** Other conversion words whose output has no spaces, such as `%M` (method) and `%pid`. */
   word: [
     ...['r', 'relative', 'M', 'method', 'F', 'file', 'T', 'tid', 'threadId', 'tp', 'threadPriority', 'pid'],
     ...[
@@ -41,7 +41,7 @@ const conversions = {
     ...['X', 'mdc', 'MDC', 'x', 'NDC', 'K', 'map', 'MAP', 'marker', 'markerSimpleName', 'kvp', 'maskedKvp'],
     ...['cn', 'contextName', 'property', 'properties'],
   ],
-  /** The stack trace, which forms the continuation lines. */
+  /** Conversion words such as `%ex`, which print a stack trace on the lines after the message. */
   exception: [
     ...['ex', 'exception', 'throwable', 'xEx', 'xException', 'xThrowable', 'rEx', 'rException', 'rThrowable'],
     ...['rootException', 'wEx', 'nopex', 'nopexception'],
@@ -59,11 +59,12 @@ type Step =
   | { kind: 'literal'; text: string }
   | { kind: 'time'; read: TimeReader }
   /**
-   * `longest` matches the longest text that the field can have. `isShortestFirst` is set if that match may
-   * also include the text after the field, so that shorter lengths are tried first.
+   * Matches one field of the line. `longest` matches the longest text that the field can have.
+   * `isShortestFirst` is set for free-text fields such as the thread name, where `longest` would swallow the
+   * following fields, so shorter lengths are tried first.
    */
   | { kind: 'field'; name: FieldName | null; longest: RegExp; minLength: number; isShortestFirst: boolean }
-  /** The next `count` steps may be missing. */
+  /** Makes the next `count` elements of the list optional, as for `%notEmpty{…}`. */
   | { kind: 'optional'; count: number }
   | { kind: 'message' }
 
@@ -162,7 +163,10 @@ function stepsOf(pieces: readonly Piece[]): Step[] {
   })
 }
 
-/** The attempt to match one line with a list of steps. */
+/**
+ * Matches one log line against a compiled pattern. Each `Step` of the pattern consumes one part of the line,
+ * such as a literal, the timestamp or the level.
+ */
 class Match {
   written: Written | null = null
   readonly fields: { [Name in FieldName]?: string } = {}
@@ -229,9 +233,12 @@ class Match {
   }
 
   /**
-   * Returns the position after a literal, or null if it does not match. Fields may be padded, so a space in
-   * the pattern matches any number of spaces. An empty field has already consumed the spaces after it, so a
-   * space just before `from` also counts as a match.
+   * Matches literal text of the pattern at `from`. Returns the position after the text, or null on a
+   * mismatch.
+   *
+   * Fields may be padded, so a space in the pattern matches any number of spaces. It also matches a space
+   * that was just consumed: if `%x` is empty in `%p %x %m`, the pattern's first space consumes both spaces in
+   * the line.
    */
   #literalEnd(literal: string, from: number): number | null {
     const text = this.#text

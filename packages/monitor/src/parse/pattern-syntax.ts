@@ -15,7 +15,10 @@ export interface Conversion {
   options: string[]
 }
 
-/** Literal text, a conversion, or pieces that are printed only if they are not empty. */
+/**
+ * A part of a pattern: literal text, a conversion such as `%d`, or parts that a line may lack, such as the
+ * content of `%notEmpty{…}`.
+ */
 export type Piece = string | Conversion | { optional: Piece[] }
 
 const maxPatternLength = 1_000
@@ -75,7 +78,7 @@ function conversionAt(
     throw new PatternError(`has the unknown conversion ${prefix} at position ${at + 1}; replace it by %X`)
   let end = at + modifier.length + word.length
   const options: string[] = []
-  // Logback has the wrapped pattern in parentheses, and log4j in the first braces.
+  // Accept both forms of a nested pattern: logback's `%highlight(%p)` and log4j's `%highlight{%p}`.
   while (pattern[end] === '{' || (isWrapper && options.length === 0 && pattern[end] === '(')) {
     const closing = closingOf(pattern, end)
     options.push(pattern.slice(end + 1, closing))
@@ -84,7 +87,7 @@ function conversionAt(
   if (!isWrapper) return { pieces: [{ word, options }], end }
   const inner = piecesOf(options[0] ?? '', words)
   if (optionalWrappers.has(word)) return { pieces: [{ optional: inner }], end }
-  // A group in parentheses may be padded as a whole.
+  // A group such as `%-30(%d %t)` is padded to a fixed width, so allow spaces before and after it.
   return { pieces: word === '' ? [{ optional: [' '] }, ...inner, { optional: [' '] }] : inner, end }
 }
 

@@ -33,8 +33,8 @@ const quietMs = 250
 /** The shipper checks its file at least this often. */
 const idleMs = 3_000
 /**
- * How long the shipper waits for relayed entries before it reads the log itself. The relay delivers a log's
- * last entry only after two polls without new data.
+ * How long to wait for the alert rules' log reader to pass on its parsed entries, before reading the file
+ * directly. That reader passes on a log's last entry only after two polls without new data.
  */
 const relayMs = 1_000
 /**
@@ -79,8 +79,8 @@ export class LogShipper {
     const { name, relay = new LogRelay() } = this.#source
     const runs = new RelayedRuns(record => outgoingOf(this.#source, record))
     const listener = (run: Run) => {
-      // The shipper must report lost lines when it reaches the line that announces them. So it reads such
-      // entries itself, instead of taking them from the relay.
+      // Do not cache a batch that contains a server's "N log lines are missing here" notice. The shipper then
+      // reads the batch from the file, which is the only path that reports the loss.
       if (run.records.some(record => unwrittenLinesIn(record) !== undefined)) runs.skip(run)
       else runs.add(run)
     }

@@ -96,8 +96,8 @@ export class Publisher {
       for (const target of new Set(raw.logs.map(({ topic }) => topic)))
         background(shipTopic(this.#connection, raw, target), fail)
     background(this.alerts.open().then(reported), fail)
-    // Add the size limit before checking replication, because the replication check uses that limit to
-    // recognise topics that an earlier release created.
+    // Add the size limits to the monitor's topics first. `keepReplicated` recognises a topic from an earlier
+    // release by its exact configuration, including these limits.
     background(
       this.#limitTopics().then(() => this.#connection.keepReplicated()),
       fail,

@@ -91,8 +91,8 @@ export class RelayedRuns {
       (run.afterOffset ?? run.offsets[0] ?? run.lastOffset) <= last &&
       last < run.lastOffset
     const isPublished = (run: Held) => run.file === file && run.lastOffset <= offset
-    // Discard the cached runs that precede the position. If no run continues from the position, discard
-    // everything up to the last published run.
+    // Discard the cached batches (`runs`) before the batch that continues from `offset`. If there is no such
+    // batch, discard everything up to and including the last batch that is already published.
     const runs = [...this.#held]
     const next = runs.findIndex(run => follows(run, offset))
     for (let old = next < 0 ? runs.findLastIndex(isPublished) + 1 : next; old > 0; old--) this.#shift()
@@ -101,9 +101,9 @@ export class RelayedRuns {
     const records: Sendable[] = []
     let [last, end, takenBytes] = [offset, 0, 0]
     for (let run = this.#held.peek(); run !== undefined && follows(run, last); run = this.#held.peek()) {
-      // After a crash, the publisher resumes from the newest record in either the log's topic or the dead
-      // letter topic. So a run with dead letters is sent alone, which keeps them from overtaking earlier
-      // runs.
+      // Send a batch that has dead letters (unparsable entries) on its own. After a crash, publishing resumes
+      // from the newest record in either the log's topic or the dead letter topic. If a dead letter were
+      // written ahead of an earlier batch, that batch could be skipped.
       if (last > offset && (run.hasDeadLetters || takenBytes + run.values.length > maxTakenBytes)) break
       this.#shift()
       for (let i = 0; i < run.destinations.length; i++) {

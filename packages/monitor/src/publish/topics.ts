@@ -111,8 +111,9 @@ export class MonitorTopics {
         ['cleanup.policy', 'retention.ms'].every(key => own.get(key) === configs[key])
       const missing = Object.entries(configs).filter(([key]) => !own.has(key))
       if (!isUntouched || missing.length === 0) continue
-      // A compacted topic may have been created by an operator. The size limit alone would identify the topic
-      // as created by the monitor, so also mark it as foreign, which leaves its replication factor untouched.
+      // A compacted topic may have been created by an operator. With the size limit added, its configuration
+      // would equal that of a topic created by the monitor, and the monitor would raise its replication
+      // factor. `replicationRecord(0)` marks the topic to prevent that.
       const isForeign = configs === compacted
       const added = { ...Object.fromEntries(missing), ...(isForeign && replicationRecord(0)) }
       await admin.alterConfigs({ type: 'topic', name }, added, { awaitsBrokers: false })

@@ -160,8 +160,8 @@ export class RuleEngine {
     if (!isWarm && view.nowMs - view.wokeMs < warmUpMs) return null
     const found = this.rules.map(rule => ({ rule, findings: rule.find(view, rule.thresholds) }))
     const isUnknown = (alert: OpenAlert) => view.nowMs < this.#adoptedUntilMs || isUnobservable(view, alert)
-    // After a suspension, each alert is delayed by at most `recoveryMs`, so that repeated suspensions cannot
-    // suppress it forever.
+    // Just after the monitor resumes from a suspension, such as a VM pause, alerts stay pending for an extra
+    // `recoveryMs`. The delay does not accumulate, so an alert still fires if suspensions repeat.
     return step(open, found, view, isUnknown, isAftermath(view.suspension, view.nowMs) ? recoveryMs : 0)
   }
 }

@@ -153,7 +153,7 @@ export class GroupHistory {
 
   #judge({ ts, members }: GroupSample, lag: number): GroupVerdict {
     if (lag === 0) return 'keeping-up'
-    // The problem does not end when the stuck consumer exits. It ends when the committed offsets advance.
+    // A stuck group stays `stuck` until its committed offsets advance, even if all its consumers have exited.
     if (this.#wasStuck && this.#stuck.size > 0) return 'stuck'
     if (members === 0 && this.#absences.isUsual(ts)) return 'keeping-up'
     const isUsed = members > 0 || (this.#commitsWithoutMembers > 0 && !this.#group.isStuck)

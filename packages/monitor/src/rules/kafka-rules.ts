@@ -30,7 +30,10 @@ const brokersThat = thresholdRules('broker', brokersIn)
 
 interface GroupDeclaration extends Declaration {
   summarize: (group: GroupRecord) => string
-  /** Verdicts that mean that the problem has become worse. They keep a firing alert open, but do not start an alert. */
+  /**
+   * Group states that are worse than the state that the rule detects. If a group moves into one of these
+   * states, its firing alert stays open, but no new alert starts.
+   */
   worseVerdicts?: readonly GroupRecord['verdict'][]
 }
 

@@ -1,13 +1,14 @@
 /**
- * Uses the probes to detect events that every server and broker must log. An idle server may log nothing for
- * weeks, so silence alone does not show that the server has stopped writing to its log file. But a start or
- * an election without a log line does show that.
+ * Uses the monitor's probes to detect starts and elections, two events that always produce a log line.
+ *
+ * An idle server may log nothing for weeks, so a quiet log file is no reason for an alert. But if a start or
+ * an election adds no line, the server is no longer writing to the monitored file.
  */
 import type { BrokerStatus, MetricsRecord } from '../records.ts'
 import type { Dictionary } from './dictionary.ts'
 
 export interface LogEvidence {
-  /** The process must have written a log line at or after this time. */
+  /** The earliest possible time of the event. A working log has a line from this time or later. */
   notBeforeMs: number
   event: 'start' | 'election'
 }
@@ -20,7 +21,10 @@ const quorumRoles: readonly string[] = ['leader', 'follower', 'observer', 'looki
 /** A refused connection, unlike a timeout, proves that the process is not running. */
 const refused = /ECONNREFUSED/
 
-/** Records a start or election that the server must have logged. `before` is the server's previous sample. */
+/**
+ * Records in `evidence` a ZooKeeper server's start or election, for which a log line is expected. `before` is
+ * the server's previous sample.
+ */
 export function noteServerEvents(
   evidence: Dictionary<LogEvidence>,
   { server, ts, role, values: { uptime }, error = '' }: MetricsRecord,
@@ -46,7 +50,10 @@ export function noteServerEvents(
   if (hasChangedRole) evidence[server] = { notBeforeMs: before.ts - slackMs, event: 'election' }
 }
 
-/** Records that a stopped or unregistered broker must write a log line before it can be up again. */
+/**
+ * If a broker is stopped or unregistered, records in `evidence` that a new log line is expected by the time
+ * the broker is up again.
+ */
 export function noteBrokerEvents(evidence: Dictionary<LogEvidence>, broker: BrokerStatus, ts: number): void {
   const { id, isUp, hasLeft, error = '' } = broker
   // Double the tolerance, because scraping the brokers takes longer than probing a ZooKeeper server.

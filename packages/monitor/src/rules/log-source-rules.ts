@@ -2,8 +2,8 @@ import { type Finding, type Rule, rule } from './rule.ts'
 import type { View } from './view.ts'
 
 /**
- * A process always logs at startup. This tolerance covers the shipper's delay, and the time between those
- * lines and the first successful probe.
+ * A process always logs at startup, so its log is reported as silent if no line arrives within this time
+ * before or after the monitor sees the start. The margin covers a slow startup and the log shipper's delay.
  */
 const shippingMs = 120_000
 /** Allow this long for a line to reach a file, and for the monitor to read it. */

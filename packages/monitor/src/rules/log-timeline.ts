@@ -10,8 +10,8 @@ import { stepForward, stepMs } from './steps.ts'
  */
 const maxDisorderMs = 60_000
 /**
- * Limits how much simulated time the rules are evaluated for after each log entry, even if a rule has a
- * longer window.
+ * Between two log entries, the replay advances its clock second by second and evaluates the rules. After this
+ * much simulated time, it jumps straight to the next entry.
  */
 const maxFollowedMs = 24 * 3_600_000
 

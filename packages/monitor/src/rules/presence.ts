@@ -24,8 +24,9 @@ interface Absence {
   /** Whether it began with a graceful shutdown. */
   isRestart: boolean
   /**
-   * Whether the process may still be starting: it has not been up since the monitor started, it has logged a
-   * start, or the monitor could not observe a start.
+   * Whether the process may be down only because it is still starting. Set if the process has not been up
+   * since the monitor started, if it has logged a start, or if it is the only broker and the monitor has no
+   * log that could show a start.
    */
   isStarting?: boolean
 }

@@ -27,8 +27,9 @@ export interface Rule {
   /** How long a finding must hold before the alert fires. */
   readonly forSeconds: number
   /**
-   * Rules in the same family detect different stages of one problem. A new alert inherits the time for which
-   * another alert of its family has been pending.
+   * A name shared by rules that detect stages of one problem, such as WritesStalled and UnderMinIsr. If one
+   * alert has been pending for 4 s when the other begins, those 4 s count towards the new alert's
+   * `forSeconds`.
    */
   readonly family?: string
   /** How long the alert keeps firing after its finding is gone, so that a value near a threshold does not make it flap. */

@@ -207,7 +207,8 @@ export const serverRules: readonly Rule[] = [
     threshold: 0.2,
     read: ({ server, values }, view) => {
       const before = (view.history[server] ?? []).findLast(({ ts }) => view.nowMs - ts >= 50_000)
-      // Ignore a drop right after a suspension, because sessions expire whenever the whole machine resumes.
+      // Do not compare with a sample from before the machine recovered from a suspension, such as a VM pause.
+      // Sessions expire when the machine resumes, so a loss of ephemeral znodes is expected.
       if (before !== undefined && before.ts < (view.suspension?.recoveredMs ?? 0)) return 0
       const then = before?.values.ephemerals_count ?? 0
       return then < 10 ? 0 : 1 - (values.ephemerals_count ?? then) / then

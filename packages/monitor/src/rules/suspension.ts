@@ -31,7 +31,10 @@ const shortRecoveryMs = 3_000
 /** The time of a log entry is estimated, and may be off by this much. */
 const estimateMs = 2_000
 
-/** The log rules that a suspension of the whole cluster would trigger. */
+/**
+ * The log rules that ignore entries written just after a suspension, because pausing the cluster's machine is
+ * enough to cause such entries.
+ */
 export const stallEntries: ReadonlySet<string> = new Set([
   'QuorumLost',
   'SessionExpiryBurst',

@@ -129,7 +129,7 @@ export interface View {
   events: Dictionary<LogEvents>
   /** When the latest log entry of each server and broker was written. */
   lastLines: Dictionary<number>
-  /** The latest event that each server and broker must have logged. */
+  /** For each server and broker, the latest start or election for which a log line is expected. */
   logEvidence: Dictionary<LogEvidence>
   /** The rates under anomaly detection. */
   habits: EventRates

@@ -26,7 +26,7 @@ test('a monitor whose clock is a day behind publishes no log entry twice when it
   await live(51_882_011)
 })
 
-test('a second notification is sent if the ensemble fails 30 seconds after its shared disk fills up', async () => {
+test('a full shared disk causes one notification, and the ensemble’s failure 30 seconds later causes a second', async () => {
   const site = new Site(110_059_848)
   const { world, monitors, members, brokers, diary } = site
   const workload = new Workload(site)

@@ -20,8 +20,8 @@ import type { IncidentStatus } from '../../api/incidents.ts'
 import { durationOf, type Episode } from './episodes.ts'
 
 /**
- * A condition that never fired and lasted less than this, such as a quick election, does not count as the
- * cause of an incident.
+ * An alert that was pending for less than this and never fired, as during a quick election, is not listed as
+ * a cause of an incident.
  */
 const blipMs = 5_000
 /** The assumed duration of an alert episode whose end was not recorded. */

@@ -62,7 +62,8 @@ export function failureOf(
     earlier.findLast(({ kind }) => kind === 'restart')?.ts ?? 0,
     log.findLast(({ ts, message }) => ts <= startsAt && startMessage.test(message))?.ts ?? 0,
   )
-  // The alert begins later than the failure if the monitor has waited for a planned restart.
+  // Prefer the time of the `down` event to the start of the alert. The monitor delays the alert while the
+  // downtime looks like a planned restart.
   const downMs = earlier.findLast(({ kind, ts }) => kind === 'down' && ts >= startedMs)?.ts ?? startsAt
   const logEndsAt = log.findLast(({ ts }) => ts <= startsAt)?.ts ?? null
   const failure = (kind: Failure['kind'], entry?: Remembered) => ({
@@ -88,7 +89,8 @@ export function failureOf(
     return failure(wouldShowShutdown ? 'killed' : 'exited')
   }
   if (!noResponse.test(summary)) return null
-  // A frozen process logs again as soon as it resumes, which is before the monitor notices its return.
+  // Ignore entries from the last seconds of the alert. A frozen process logs again as soon as it resumes,
+  // before the alert ends, and would otherwise be classified as `unreachable`.
   const certainlyDownUntilMs = (endsAt ?? entries.at(-1)?.ts ?? 0) - noticedWithinMs
   const keepsLogging = log.some(({ ts }) => ts > startsAt && ts < certainlyDownUntilMs)
   return failure(keepsLogging ? 'unreachable' : 'frozen')
@@ -97,7 +99,8 @@ export function failureOf(
 function isFatal(entry: Remembered, summary: string): boolean {
   if (!isWarningOrWorse(entry)) return false
   const text = textOf(entry)
-  // A warning about an expired certificate may be about a client, unless the probe has failed for the same reason.
+  // A warning about an expired certificate may refer to a client's certificate. Treat the warning as fatal
+  // only if the monitor's probe of this server also reports an expired certificate.
   if (entry.level === 'WARN') return expiredCertificate.test(text) && expiredCertificate.test(summary)
   return entry.level === 'FATAL' || fatalReason.test(text) || fatalExit.test(text)
 }

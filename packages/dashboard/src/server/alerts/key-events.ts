@@ -8,8 +8,9 @@ import type { Episode } from './episodes.ts'
 
 const maxKeyEvents = 8
 /**
- * Allows for the duration of a scrape. A sample is timestamped when its scrape begins, so it is older than
- * the alert that it raises.
+ * Events up to this long before the start of an incident still belong to the incident. A sample is
+ * timestamped when its scrape begins, so an event in the sample can predate the alert that the same sample
+ * raises.
  */
 const scrapeMs = 4_000
 /**

@@ -61,8 +61,8 @@ async function readCoordinator(cluster: Cluster, broker: number, found: GroupOff
       found.push({ id, committed: await groupProgress(cluster, id).catch(unlessDeleted) })
   }
   await Promise.all(Array.from({ length: concurrency }, work))
-  // If some groups have no coordinator, a Vivarium broker returns the groups that it coordinates together
-  // with an error code.
+  // Check the ListGroups error only now, after the listed groups were added to `found`. If some groups have
+  // no coordinator, a Vivarium broker returns an error code but still lists its own groups.
   if (code !== errorCode.NONE) throw new ServerError(code, 'listing groups')
 }
 

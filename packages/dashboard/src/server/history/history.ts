@@ -37,7 +37,7 @@ const hourMs = 3_600_000
 interface SampleSource<T> {
   recent: readonly T[]
   read(range: TimeRange, stepMs: number): Promise<T[]>
-  /** Chooses the samples that represent one step of a chart. */
+  /** Given all samples in the time interval of one chart point, returns the samples to plot. */
   pick(samples: T[]): T[]
 }
 
@@ -192,8 +192,8 @@ export class History {
     const all = within([...(stored ?? []), ...recent], { from: range.from - 2 * stepMs, to: range.to })
     all.sort((a, b) => a.ts - b.ts)
     const steps = [...Map.groupBy(all, ({ ts }) => roundedDown(ts, stepMs)).values()]
-    // A cluster that has only just started has too few points at this resolution, so chart every sample
-    // instead.
+    // A newly started cluster has too little history to fill `minSteps` chart points. In that case, plot
+    // every sample instead of one per `stepMs`.
     const isYoung = steps.length < minSteps && (all[0]?.ts ?? 0) >= memorySinceMs
     if (isYoung) return { stepMs: recentStepMs, samples: within(recent, range) }
     return { stepMs, samples: steps.flatMap(pick) }

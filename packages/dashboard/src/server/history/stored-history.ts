@@ -180,8 +180,8 @@ export class StoredHistory {
         const count = (seen.get(sample.server) ?? 0) + 1
         seen.set(sample.server, count)
         if (count === 1) samples.push(sample)
-        // Unresponsive servers are sampled less often, but once any server has four samples, every server has
-        // appeared at least once.
+        // Stop at the fourth sample of any one server. By then every server has appeared at least once, even
+        // an unresponsive server, which is sampled less often.
         if (count === 4) break
       }
       return samples

@@ -159,8 +159,10 @@ export class MonitorFeed {
   }
 
   /**
-   * Detects samples that have already arrived from the other source (topic or journal). An older timestamp
-   * from the same source still counts as new, because it means that the monitor's clock was set back.
+   * Returns false for a duplicate sample. Samples arrive from two sources, a Kafka topic and the monitor's
+   * HTTP API, so a sample is a duplicate if the other source has already delivered one at least as recent. If
+   * the timestamps of a single source go backwards, the monitor's clock was set back, and the sample counts
+   * as new.
    */
   #isNew(key: string, ts: number, source: Source): boolean {
     const newest = this.#newest.get(key)

@@ -99,8 +99,8 @@ function withReservedWordsAsFields(source: string): string {
 }
 
 /**
- * Returns the descendants of `node` in which a name such as `string` does not refer to a record field, as in
- * `type(x) == string`.
+ * Returns the descendants of `node` that must not be read as record fields. Examples are the type name
+ * `string` in `type(x) == string`, and the loop variable `item` in `items.all(item, item > 0)`.
  */
 function nonFieldsBelow(node: ASTNode): ASTNode[] {
   if (node.op === '==' || node.op === '!=' || node.op === 'in') {

@@ -15,8 +15,8 @@ export interface FileRecord {
   /** Fields or columns that are no part of the record. */
   ignored?: readonly string[]
   /**
-   * True if the key or value looks like the wrapper that exports use, such as `{"text": …}`, although the
-   * line is not from an export.
+   * Exported files wrap each key and value in an object such as `{"text": "hello"}`. True if this line is not
+   * from an export, but its key or value has that shape.
    */
   isAmbiguous?: boolean
 }

@@ -14,8 +14,8 @@ const acknowledgedMinutes = 30 * 24 * 60
 
 export function incidentRoutes(incidents: Incidents, silences: Silences) {
   /**
-   * Returns the acknowledgement keys for an alert and for each of its causes that the user is allowed to
-   * acknowledge.
+   * Returns the keys under which to store the acknowledgement of incident `id`: one for its alert, and one
+   * for each causing alert that the user is allowed to acknowledge.
    */
   const keysOf = async (c: Context, id: string) => {
     const { user } = visitOf(c)

@@ -148,8 +148,9 @@ function pathOf(from: Point, points: readonly Point[], to: Point): string {
   const shift = half < 0 ? nodeSize.height / 4 : 0
   const way = [
     { x: from.x + half, y: from.y + shift },
-    // Every second layout point lies in a column of nodes. Cross that column horizontally, so that the edge
-    // does not overlap a node.
+    // The points of an edge alternate between the gaps and the columns of the diagram. Replace each point in
+    // a column with a horizontal segment as wide as a node, so that the edge passes between the column's
+    // nodes.
     ...points
       .slice(1, -1)
       .filter((_, at) => at % 2 === 1)

@@ -7,8 +7,9 @@ const overdueMs = 2_000
 const warmUpMs = 30_000
 
 /**
- * Counts how often the canary's partitions were available. The counters only grow, so any two samples give the
- * availability between them, even if no sample of the outage itself is read. Pure.
+ * Measures availability with the canary, the test records that the monitor writes to each broker and reads
+ * back. Counts all checks and the failed checks. Both counters are cumulative, so the difference between any
+ * two samples gives the availability in that period. Does no I/O.
  */
 export class Availability {
   /** For each partition, the time since which the canary has waited for a record, or null if it is not waiting. */

@@ -86,8 +86,9 @@ export class LogFollower {
   /** Whether the latest poll found the end of the log, while its source was reachable. */
   #wasAtEnd = false
   /**
-   * Whether the last byte that was read is zero, so that a sequence of zero bytes is reported as a gap only
-   * once. It is also true at the start of a file, where zeros are not reported.
+   * Whether the last byte read was zero. Zero bytes in a log mean that lines were lost, and this flag keeps a
+   * run of zeros that spans several chunks from being reported more than once. It starts as true, so that
+   * zeros at the start of a file are not reported.
    */
   #isInHole = true
   /**
@@ -97,7 +98,10 @@ export class LogFollower {
   #isAmongCopies = false
   /** The state of the current log file during the most recent search through the log's files. */
   #seenCurrent: Seen | null = null
-  /** Fingerprints of the rotated files that existed before the log's first line was seen. They are not read. */
+  /**
+   * Content fingerprints of the rotated files that already existed before the follower saw the log's first
+   * line. The follower skips these files.
+   */
   #history: ReadonlySet<string> | null = null
   /**
    * The inode, size and modification time of the current file when the follower last caught up. Polls skip
@@ -144,13 +148,15 @@ export class LogFollower {
       return this.#moveOn(version)
     }
     if (count > 0) return { batch: this.#take(this.#buffer.subarray(0, count)), isCaughtUp: false }
-    // The file has grown since the read, or a remote source is about to report that it was replaced.
+    // The read returned nothing although the file has more bytes, so try again later. Either the file has
+    // just grown, or it is a remote file whose replacement has not been reported yet.
     if (sizeBytes > position) return pollLater
     const currentInode = stat === undefined ? (await look(this.#files, path, null))?.inode : stat?.inode
     this.isMissing = currentInode === undefined
     if (currentInode === file.inode) return this.#wait(version)
-    // The open file has been renamed, and can grow while the current file stays unchanged. So later polls
-    // must not be skipped.
+    // The open file was renamed by a rotation, so look for its successor, unless the file at `path` is
+    // unchanged since the last search. Passing null to `#wait` makes later polls keep reading, because the
+    // renamed file can still grow.
     return version !== null && version === this.#searchedVersion ? this.#wait(null) : this.#moveOn(version)
   }
 
@@ -186,7 +192,8 @@ export class LogFollower {
   }
 
   #take(chunk: Buffer): Batch | null {
-    // A writer without O_APPEND keeps its offset after a truncation, and leaves zeros in place of the unread lines.
+    // Report zero bytes as lost lines. If a log is truncated and its writer does not use O_APPEND, the writer
+    // continues at its old offset, and everything before that offset reads as zeros.
     if (chunk[0] === 0 && !this.#isInHole)
       this.#options.onGap(
         `${this.#options.path} has zeros in place of lines at byte ${this.#assembler.position}`,
@@ -258,7 +265,8 @@ export class LogFollower {
       this.#searchedVersion = version
       return this.#wait(isOpen ? null : version)
     }
-    // The writer has switched to a newer file, but may have appended to this file since our last read.
+    // A newer file exists, but the writer may have appended to the open file since our last read. Read those
+    // bytes before switching files.
     if (isOpen && (await this.#file!.size()) > wanted.offset) return pollAgain
     return this.#begin(next, Number.POSITIVE_INFINITY, () => {
       // Include the inode to make the message unique, because the publisher deduplicates identical gap

@@ -142,8 +142,8 @@ export class LogReader {
   }
 
   /**
-   * Rereads the log's newest entry (the anchor) if the file has changed, as happens during a burst of lines
-   * or while the source is unreachable.
+   * Updates `#anchor` to the log's newest entry if the file has been modified. While the reader is catching
+   * up, it computes the age of each entry relative to that newest entry.
    */
   async #moveAnchor(): Promise<void> {
     const modifiedMs = this.#world.files.stat?.(this.#source.path)?.modifiedMs
@@ -178,7 +178,8 @@ export class LogReader {
     for (const bytes of [tail.subarray(-shortTailBytes), tail]) {
       const assembler = new EntryAssembler(0, this.#parser)
       const entries = [...assembler.push(bytes), ...assembler.finish()]
-      // Unless the file is short, its tail begins in the middle of a line.
+      // Unless `bytes` is the whole file, it probably begins in the middle of a line, so ignore the entry at
+      // offset 0.
       const isCut = bytes.length === shortTailBytes || bytes.length === tailBytes
       const last = entries.findLast(({ fields, offset }) => fields !== null && !(isCut && offset === 0))
       if (last !== undefined) return last.fields

@@ -61,8 +61,8 @@ export async function findPlace(
     newestFirst.push(seen)
     if (seen.hasSameHead && seen.inode === wanted!.inode) return placeAt(seen)
   }
-  // If several files begin with the same bytes, for example with a banner, we cannot tell which file is the
-  // copy.
+  // The reader's file was not found by its inode, so look for a copy with the same first bytes. Accept only a
+  // unique match, because unrelated files can begin with the same startup banner.
   const copies = newestFirst.filter(({ hasSameHead }) => hasSameHead)
   return placeAt(acceptsCopy && copies.length === 1 ? copies[0]! : null)
 }

@@ -15,8 +15,9 @@ import {
 const maxTailBytes = 8 * 2 ** 20
 const maxTailParts = 2_000
 /**
- * The number of rotated spool files whose ends are also kept in memory. A server in a crash loop creates a
- * new file at every start.
+ * The number of rotated files whose last bytes are also kept in memory. This applies to a spool, the files in
+ * which a server buffers its log for monitors. A server in a crash loop creates a new spool file at every
+ * start.
  */
 const keptFiles = 8
 const keptBytes = 2 ** 19
@@ -84,8 +85,8 @@ export class RemoteLog implements LogFiles {
       try {
         const after = this.#version
         const { value, bytes } = await this.#ask<'follow'>({ ask: 'follow', after, waits })
-        // Our next request acknowledges these lines, after which a failing server may exit. Fetch its earlier
-        // files before that.
+        // A server that is about to exit waits only until our next `follow` request acknowledges its last
+        // lines. So fetch the ends of its rotated files now, while the server is still running.
         if (value.isSpool && (!waits || !this.#isCurrent(value.current))) await this.#list(true)
         this.#apply(value, bytes)
         waits = true
@@ -126,8 +127,9 @@ export class RemoteLog implements LogFiles {
   async rotated(): Promise<string[]> {
     if (!this.isSpool && this.#disk !== null) {
       await this.#list(false)
-      // After a rotation, the list may contain a copy of the file that we still believe to be current. A
-      // reader must not get both the file and its copy.
+      // Check whether the file cached as current has just been rotated, and if so, mark it as replaced.
+      // Otherwise a reader would get the same lines twice: from the cache, and from the rotated copy in the
+      // new list.
       const current = this.#current
       if (current !== null && current.sizeBytes > 0 && (await this.#fetch(current, 0, 0)).sizeBytes === 0)
         this.#replaced = current
@@ -162,7 +164,10 @@ export class RemoteLog implements LogFiles {
     return known.inode === state.inode && isSameContent(known.head.toString('base64'), state.head)
   }
 
-  /** If the inode now holds other content, the file counts as deleted, and its size is returned as 0. */
+  /**
+   * Reads a range of a remote file, identified by its inode. If the file's first bytes no longer match
+   * `head`, the file was rewritten or its inode was reused, and the result is empty with size 0.
+   */
   async #fetch({ inode, head }: Known, position: number, length: number) {
     const { value, bytes } = await this.#ask<'read'>({ ask: 'read', inode, position, length })
     const isReplaced = value.head !== undefined && !isSameContent(head.toString('base64'), value.head)

@@ -81,7 +81,8 @@ function openTelemetryTexts(resourceLogs: unknown): ShippedText[] {
   return listAt(resourceLogs, 'scopeLogs')
     .flatMap(scope => listAt(scope, 'logRecords'))
     .flatMap(record => {
-      // The journald receiver sends all fields of an entry as the body.
+      // Look for fields in the body too, because OpenTelemetry's journald receiver puts them there as
+      // key-value pairs.
       const all: JsonObject = {
         ...resource,
         ...attributesIn(valueAt(record, 'attributes')),

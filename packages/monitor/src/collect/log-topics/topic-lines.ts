@@ -34,7 +34,10 @@ export interface ShippedEntry extends ReadEntry {
 interface Held extends PlacedLine {
   stream: Stream
   text: string
-  /** The continuation lines that have been moved into this entry, and the length of all its lines. */
+  /**
+   * `more` holds the entry's continuation lines, such as a stack trace. `length` is the total length of the
+   * entry's lines.
+   */
   more: string[]
   length: number
   fields: LogLine | null
@@ -194,8 +197,9 @@ export class TopicLines {
   }
 
   /**
-   * Removes and returns the entries that are complete. The age of an entry is the age of its Kafka record. If
-   * the shipper is sending a backlog, the time between the entry and the newest entry of its log is added.
+   * Removes and returns the log entries that are complete. An entry's `ageMs` is the larger of two values:
+   * the age of its Kafka record, and how long before the log's newest entry it was written. The second value
+   * matters when a shipper sends old lines in new Kafka records.
    */
   takeDue(nowMs: number, wallMs: number): ShippedEntry[] {
     const due: ShippedEntry[] = []
@@ -344,7 +348,10 @@ function assignmentIn(stream: Stream): Assignment {
   return { continuations, owners }
 }
 
-/** Whether another partition is still delivering lines from before this line. */
+/**
+ * Whether another partition is still delivering lines that were written before `line`. If so, more lines of
+ * the same log entry may yet arrive from that partition.
+ */
 function isAhead(line: Held, nowMs: number): boolean {
   for (const [partition, latest] of line.stream.latest)
     if (partition !== line.partition && latest.arrivedMs + holdMs > nowMs && compareLines(latest, line) < 0)

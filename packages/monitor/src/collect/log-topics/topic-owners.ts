@@ -19,7 +19,10 @@ export type Ownership =
   | { owner: ShippedLog }
   /** `candidates` lists the logs that the problem affects. If it is missing, the problem affects all logs. */
   | { candidates?: readonly ShippedLog[]; problem: string }
-  /** The record is from the machine of these logs, but names a file that `source` does not match. */
+  /**
+   * The record comes from a monitored machine, but its file matches no log's `source` setting. `neighbours`
+   * lists the monitored logs on that machine.
+   */
   | { neighbours: readonly ShippedLog[] }
 
 /** Decides whose log a shipper's record belongs to. Pure. */
@@ -30,8 +33,8 @@ export function ownershipOf(
 ): Ownership {
   const named = hosts.length > 0 || key === null ? hosts : [key.toString()]
   const onHost = logs.filter(log => log.hosts.some(own => named.some(host => isSameHost(own, host))))
-  // A record's key need not be a host name. So only a host field, and not the key, can prove that a record is
-  // from another machine.
+  // If the record has a host field that matches no log, the record is from an unmonitored machine. A key that
+  // matches no log may not be a host name at all, so in that case every log remains a candidate.
   const possible = onHost.length > 0 || hosts.length > 0 ? onHost : logs
   // Skip the `source` check for records without a file name, which Fluent Bit sends by default. Otherwise
   // every line would be dropped.
