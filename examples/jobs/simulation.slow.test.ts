@@ -5,7 +5,7 @@ import { paint } from './painter.ts'
 
 const pictures = Array.from({ length: 20 }, (_, i) => `${i}.jpg`)
 
-test('whatever fails, every picture is drawn, and a corrupt one becomes a dead letter', () =>
+test('under simulated faults, every picture gets a thumbnail, and a corrupt picture goes to the dead letter queue', () =>
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     sim.process('painter', { instances: 2 }, ({ bootstrapServers, instance }) =>
       paint(bootstrapServers, 100 * instance),

@@ -27,7 +27,7 @@ test('problems are collected and found by their words, and other lines are count
   assert.equal(driver.table(search).get('order'), null)
 })
 
-test('lines that arrive an hour out of order, as they do after a pause, still count', () => {
+test('a log line that is an hour older than the previous line is not dropped as late', () => {
   const noon = Date.UTC(2026, 0, 1, 12)
   const driver = testDriver(logs)
   const line: Line = { service: 'shop', level: 'info', message: 'order accepted' }

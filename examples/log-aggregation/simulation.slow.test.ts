@@ -12,7 +12,7 @@ const played = Array.from(
   }),
 )
 
-test('whatever fails, each problem is reported once, and each service is sampled', () =>
+test('under simulated faults, each error line is reported exactly once, and each service has one sampled line', () =>
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     for (const { name } of [lines, problems, samples]) await sim.createTopic(name)
     sim.process('logs', { instances: 2 }, ({ bootstrapServers }) =>

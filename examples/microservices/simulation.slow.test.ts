@@ -17,7 +17,7 @@ function fakeHttp(): Transport {
   }
 }
 
-test('whatever fails, each order that a customer has placed is invoiced, and no other', () =>
+test('under simulated faults, every placed order is invoiced, and no invoice lacks a placed order', () =>
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     const transport = sim.wrap('http', fakeHttp())
     for (const service of [prices, shop, billing])

@@ -25,7 +25,7 @@ test('pages are ranked for each minute, and each user is counted at the last ste
   )
 })
 
-test('clicks that arrive an hour out of order, as they do after a pause, still count', () => {
+test('a click that is an hour older than the previous click is still counted in its own time window', () => {
   const noon = Date.UTC(2026, 0, 1, 12)
   const driver = testDriver(analysis)
   for (const timestampMs of [noon + 3_600_000, noon])

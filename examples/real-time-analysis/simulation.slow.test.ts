@@ -13,7 +13,7 @@ const visits = Array.from({ length: 12 }, (_, user) =>
   steps.slice(0, 1 + (user % steps.length)).map(page => ({ user: `u${user}`, page })),
 ).flat()
 
-test('whatever fails, the funnel counts each user once', () =>
+test('under simulated faults, each page of the funnel counts each user exactly once', () =>
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     for (const { name } of [clicks, results]) await sim.createTopic(name)
     sim.process('analysis', { instances: 2 }, ({ bootstrapServers }) =>

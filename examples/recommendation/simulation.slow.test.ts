@@ -12,7 +12,7 @@ const bought = ['tea', 'cup'].flatMap(item =>
   Array.from({ length: 10 }, (_, i) => ({ customer: `c${i}`, item })),
 )
 
-test('whatever fails, each pair of purchases is counted once', () =>
+test('under simulated faults, each pair of items that a customer bought is counted exactly once', () =>
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     for (const { name } of [purchases, results]) await sim.createTopic(name)
     sim.process('shop', { instances: 2 }, ({ bootstrapServers }) =>

@@ -129,7 +129,7 @@ test('a command, setting or route may be added, but not removed', () => {
   assert.deepEqual(findRemovals(list('up', 'down'), list('up')), ['down is removed from commands.txt'])
 })
 
-test('only the five libraries may get new exports', () => {
+test('the API check allows new exports in the public libraries, but reports them in other packages such as the broker', () => {
   const reportOf = (...lines: string[]) =>
     new Map([['exports.txt', lines.map(line => `@vivarium/${line}\n`).join('')]])
   const current = reportOf(

@@ -181,7 +181,10 @@ async function newPage(parts: AsyncDisposableStack): Promise<Page> {
   return openPage(parts.use(await launchBrowser()), { viewport: { width: 1280, height: 900 } })
 }
 
-test('incidents of Vivarium’s servers', { skip: withoutBrowser, timeout }, async t => {
+test('the dashboard names the cause of each fault that is injected into Vivarium’s servers', {
+  skip: withoutBrowser,
+  timeout,
+}, async t => {
   await using parts = new AsyncDisposableStack()
   const cluster = parts.use(
     await RunningCluster.startWithoutTimingAlerts('--restart-delay', '3600', '--no-registry'),
@@ -262,7 +265,7 @@ function stopped(signal: 'SIGTERM' | 'SIGKILL', members: Watched['brokers']) {
   }
 }
 
-test('incidents of stock Apache Kafka 3.9', {
+test('the dashboard names the cause of each fault that is injected into stock Apache Kafka 3.9', {
   skip: withoutBrowser || without('apache-3.9'),
   timeout,
 }, async t => {
@@ -271,7 +274,7 @@ test('incidents of stock Apache Kafka 3.9', {
   const { brokers, voters, zookeeper } = watched
   const stage = await watch(parts, watched)
   await t.test(
-    'a healthy cluster has no badge, no unexplained empty chart, and no advice that does not apply',
+    'for a healthy cluster, the dashboard shows no alert count, no unexplained empty chart, and no advice meant for Vivarium’s servers',
     async () => {
       const { page, origin } = stage
       for (const [path, text] of Object.entries({
@@ -317,7 +320,10 @@ test('incidents of stock Apache Kafka 3.9', {
   })
 })
 
-test('incidents of Apache Kafka 4.4', { skip: withoutBrowser || without('apache-4.4'), timeout }, async t => {
+test('the dashboard names the cause of each fault that is injected into Apache Kafka 4.4', {
+  skip: withoutBrowser || without('apache-4.4'),
+  timeout,
+}, async t => {
   await using parts = new AsyncDisposableStack()
   const watched = await apacheWithKRaft(parts)
   const { brokers, voters } = watched

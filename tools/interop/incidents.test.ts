@@ -134,12 +134,15 @@ async function setUp(parts: AsyncDisposableStack, { secure = false } = {}) {
   return { site, cluster, kafka, producer, start, investigate, resolved }
 }
 
-test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, async t => {
+test('incidents show impact, cause and evidence on a cluster without TLS or authentication', {
+  skip,
+  timeout: 30 * minuteMs,
+}, async t => {
   await using parts = new AsyncDisposableStack()
   const { site, cluster, producer, start, investigate, resolved } = await setUp(parts)
   const [brokers, servers] = [cluster.all('broker'), cluster.all('zookeeper')]
 
-  await t.test('a slow fsync', async () => {
+  await t.test('a slow fsync in ZooKeeper raises FsyncSlow, and the incident names the host', async () => {
     await using zookeeper = new ZooKeeper({ connect: 'host1:2181' })
     await zookeeper.create('/before', Buffer.alloc(0))
     const release = site.hosts[1]!.hangDisk()
@@ -156,7 +159,7 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
     await resolved(/FsyncSlow/)
   })
 
-  await t.test('two brokers down, then all', async () => {
+  await t.test('incidents report failing partitions, then an outage, as the brokers are killed', async () => {
     await Promise.all(brokers.slice(1).map(broker => broker.kill()))
     const expected = {
       impact: /fail(ed)? on .* partitions/,
@@ -174,7 +177,7 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
     await resolved(/BrokerDown/)
   })
 
-  await t.test('a lost quorum', async () => {
+  await t.test('the incident reports a lost quorum when two ZooKeeper servers are killed', async () => {
     await Promise.all(servers.slice(1).map(server => server.kill()))
     const expected = {
       impact: /ZooKeeper (has no quorum|had no leader)/,
@@ -186,7 +189,7 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
     await resolved(/ServerDown/)
   })
 
-  await t.test('a full disk', async () => {
+  await t.test('a full disk raises BrokerDiskFull, and the incident names the broker', async () => {
     const free = site.hosts[2]!.fillDisk()
     // Its replicas stay in sync until they have used their part of the reserve. Some writes fail before it has handed over.
     for (let n = 0; n < 60; n++)
@@ -205,7 +208,10 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
   })
 })
 
-test('a poison record', { skip, timeout: 20 * minuteMs }, async () => {
+test('a record that makes consumers hang or crash leads to an incident', {
+  skip,
+  timeout: 20 * minuteMs,
+}, async () => {
   await using parts = new AsyncDisposableStack()
   const { kafka, investigate, resolved } = await setUp(parts)
   await new Admin(kafka).createTopics([{ name: 'shop.payments', partitions: 1, replicationFactor: 3 }])
@@ -250,7 +256,10 @@ test('a poison record', { skip, timeout: 20 * minuteMs }, async () => {
   }
 })
 
-test('an expired certificate', { skip, timeout: 20 * minuteMs }, async () => {
+test('the incident of a broker with an expired certificate shows the expiry as evidence', {
+  skip,
+  timeout: 20 * minuteMs,
+}, async () => {
   await using parts = new AsyncDisposableStack()
   const { site, cluster, start, investigate, resolved } = await setUp(parts, { secure: true })
   const { authority, authorityKey, server } = cluster.protection!

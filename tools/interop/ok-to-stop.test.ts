@@ -12,7 +12,7 @@ async function run(name: string, ...args: string[]): Promise<string> {
   return `${stdout}${stderr}exit ${exitCode}`
 }
 
-test('ok-to-stop works with Apache’s servers, but rebalance rejects them', {
+test('on an Apache Kafka cluster, ok-to-stop works, but rebalance fails with an explanation', {
   skip: without('apache-3.9'),
 }, async () => {
   await using ensemble = await Processes.start(3)

@@ -76,7 +76,7 @@ describe('simulate runs and replays', { skip: without('common-packages') }, () =
       )
     })
 
-  test('the report names a shared cache, a shared limiter and a pool of random bytes', async () => {
+  test('a failure report names the lru-cache, p-limit and nanoid state that survives between runs', async () => {
     const setup = `${probes['lru-cache']!.setup}\n${probes['p-limit']!.setup}\n${probes.nanoid!.setup}`
     const work = '(cache.set(id, 1), limit(() => new Promise(() => {})), nanoid())'
     const shared: Exports = await import(writeProbe('shared', { setup, work, result: /./ }))
@@ -90,7 +90,7 @@ describe('simulate runs and replays', { skip: without('common-packages') }, () =
     )
   })
 
-  test('a request that msw passes through is refused', async t => {
+  test('a simulation fails if msw forwards a request to the real network', async t => {
     t.after((await import(write('msw.mjs', httpFakes.msw))).default())
     await assert.rejects(
       runAndReplay(probes['msw with fetch']!, { work: () => fetch(origin) }),

@@ -13,7 +13,9 @@ import { becomeOperator, Site } from './site/site.ts'
 const skip = becomeOperator()
 const disk = '/var/lib/vivarium'
 
-test('hosts share no files, and suffer the faults that a test chooses', { skip }, async () => {
+test('the hosts of a test site have separate files, and a test can inject faults such as a firewall or a freeze', {
+  skip,
+}, async () => {
   await using site = await Site.start({ diskBytes: 2 ** 28 })
   const [one, two, three] = site.hosts as [Host, Host, Host]
   const serve = "require('http').createServer((_, response) => response.end(Buffer.alloc(2e6))).listen(80)"

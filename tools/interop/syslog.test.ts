@@ -37,7 +37,7 @@ const errors = [1, 2, 3, 4, 5]
 const unindented = (stack = '') => stack.split('\n').map(line => line.trim())
 
 for (const [name, peer, start] of daemons)
-  test(`${name}: its default records raise the alert, and each error has its own stack trace`, {
+  test(`${name}: logs shipped in the default format raise an alert, and each error keeps its own stack trace`, {
     skip: without(peer),
   }, async () => {
     await using stack = new AsyncDisposableStack()

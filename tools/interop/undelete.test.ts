@@ -143,7 +143,7 @@ test('a topic with 15,000 consumer groups is undeleted and purged, and ZooKeeper
 
 // The recreated topic has one partition, so with three partitions the consumer also commits for unknown partitions.
 for (const partitions of [1, 3])
-  test(`a Java consumer that has recreated a deleted topic continues at its position after the undelete (partitions: ${partitions})`, {
+  test(`a Java consumer that has auto-created a deleted topic resumes at its old offset once the original is undeleted (partitions: ${partitions})`, {
     skip: without('apache-3.9'),
   }, async () => {
     await using site = await startSite([1], 'startOurs', keeping)

@@ -10,7 +10,10 @@ export interface CommandIo {
    * it asks the cluster on this machine if no address is given.
    */
   readonly isShortName?: boolean
-  /** Lets the process exit when nobody reads `stdout` any more. Without this call, a command runs to its end and keeps its exit code. */
+  /**
+   * Makes the process exit once the pipe on `stdout` is closed, as in `… | head`. A command that does not
+   * call this method runs to completion even then, and returns its usual exit code.
+   */
   endWithReader?(): void
 }
 

@@ -57,7 +57,7 @@ test('declared topics are created and grown, and brokers are removed only after 
   )
 })
 
-test('while the cluster is down, an upgrade continues only if it removes no broker', async () => {
+test('while the cluster is down, a Helm upgrade continues only if it removes no broker', async () => {
   const address = `127.0.0.1:${await freePort()}`
   const unchanged = contextFor(address, 3, { BROKER_COUNT: '3' })
   await prepareResize(unchanged)
@@ -70,7 +70,7 @@ test('while the cluster is down, an upgrade continues only if it removes no brok
     await assert.rejects(prepareResize(context), /cannot be removed now/)
 })
 
-test('before the certificate is issued, an upgrade continues only if it removes no broker', async t => {
+test('before the TLS certificate is issued, a Helm upgrade continues only if it removes no broker', async t => {
   const log = t.mock.method(console, 'log', () => {})
   const error = t.mock.method(console, 'error', () => {})
   const env = {
@@ -91,7 +91,7 @@ test('before the certificate is issued, an upgrade continues only if it removes 
   assert.match(error.mock.calls[0]!.arguments[0], /cannot be removed now/)
 })
 
-test('wrong topics in a declaration are all named, and the other topics are created', async () => {
+test('provisioning creates the valid topics, and fails with an error that lists every invalid topic', async () => {
   await using servers = await InspectableCluster.start(1)
   const topics = [
     { name: 'misspelt', config: { 'retention.mss': 1 } },
@@ -125,7 +125,7 @@ test('a repeated upgrade gives replicas to an empty broker, unless that broker i
   assert.equal(context.lines.at(-1), 'No rebalance is started.')
 })
 
-test('a drained broker gets replicas again only if its pod had been removed', async () => {
+test('a Helm upgrade or rollback undoes the drain of a broker only if a scale-down had removed its pod', async () => {
   await using servers = await InspectableCluster.start(2)
   const bootstrapServers = servers.bootstrap[0]!
   await using cluster = await connectTo({ bootstrapServers })

@@ -219,7 +219,7 @@ function idsIn(env: Env, more: Parameters<typeof containerWith>[1]) {
   }
 }
 
-test('a host name that ends in a number gives no id unless it belongs to the pod of a StatefulSet', () => {
+test('the number at the end of a host name determines the server id only in the pod of a StatefulSet', () => {
   for (const hostname of ['kafka-1', 'ip-10-0-3-17'])
     assert.deepEqual(idsIn({}, { hostname }), { zookeeper: 1, broker: 0 }, hostname)
   for (const hostname of ['ip-10-0-3-17', 'ip-10-0-3-17.internal', 'kafka-7d9f8b6c5-24567'])

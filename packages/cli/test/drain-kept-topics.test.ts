@@ -6,7 +6,7 @@ import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import { runCommand } from './run-command.ts'
 
-test('a drain warns if only the drained broker has a deleted topic that is kept', async () => {
+test('a drain warns if the drained broker has the only copy of a deleted topic that can still be undeleted', async () => {
   await using servers = await startCluster({
     brokers: 2,
     brokerSettings: { 'vivarium.deleted.topic.retention.ms': 86_400_000 },

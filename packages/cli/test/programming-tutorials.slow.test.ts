@@ -69,7 +69,7 @@ test('the streams tutorial shares partitions in a group, and its counts survive 
   reader.assertFinished()
 })
 
-test('the monitoring tutorial follows a log line to its topic, a webhook and an incident', async t => {
+test('in the monitoring tutorial, a log line reaches Kafka, triggers a webhook and opens an incident', async t => {
   const reader = new TutorialReader(t, cluster, 'monitoring.md', webhookPort)
   const webhook = reader.start()
   await reader.sees(webhook)

@@ -191,7 +191,7 @@ test('options that send two processes to one port are refused', async () => {
   )
 })
 
-test('a comma is allowed in the path of the working directory, but rejected in a data directory outside it', async t => {
+test('a data directory may have a comma in its path only if its path relative to the working directory has none', async t => {
   const clone = join(folder, 'Smith, Jones')
   mkdirSync(clone)
   const inside = await startIn(clone, '--data', 'data', '--no-dashboard', '--no-registry')

@@ -8,9 +8,9 @@ export async function pack(folder: string, survey: unknown): Promise<Buffer> {
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
     // The files at the top are settings with paths of this machine, and are rewritten at each start.
     if (!entry.isFile() || entry.parentPath === folder) continue
-    // The ballast file holds 16 MB of random bytes, and a server creates the file again if it is missing.
+    // Skip the file that reserves disk space: it holds 16 MB of random bytes, and a server recreates it.
     if (entry.name === '.disk-reserve') continue
-    // RocksDB's diagnostic log names paths of this machine, and is never read.
+    // Skip RocksDB's diagnostic log: it contains paths of this machine, and no program reads it.
     if (entry.name === 'LOG') continue
     const path = join(entry.parentPath, entry.name)
     files[path.slice(folder.length + 1)] = (await readFile(path)).toString('base64')

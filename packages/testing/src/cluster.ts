@@ -60,8 +60,8 @@ const forgottenAfterMs = 30_000
 function brokerDefaults(brokers: number): Settings {
   return {
     'zookeeper.session.timeout.ms': 2_000,
-    // The session timeout is already short. A test that raises the timeout expects a paused broker to keep
-    // its partitions.
+    // Disable fast failover, so that only the ZooKeeper session timeout above decides when a paused broker
+    // loses its leaderships. A test can then raise that timeout to keep a paused broker as the leader.
     'vivarium.fast.failover.timeout.ms': 0,
     'zookeeper.connection.timeout.ms': readyTimeoutMs,
     'group.initial.rebalance.delay.ms': 0,

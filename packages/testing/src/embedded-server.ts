@@ -22,8 +22,8 @@ const defaults: Settings = {
   syncLimit: 50,
   minSessionTimeout: 400,
   maxSessionTimeout: 3_600_000,
-  // With fast failover, clients ping every second, so `elapse` could not expire their sessions. It would also replace a server that a test
-  // has paused on purpose.
+  // Disable fast failover. It makes clients ping every second, so `cluster.elapse` could not expire their
+  // sessions. Fast failover would also replace a server that a test has paused on purpose.
   'fastFailover.enabled': false,
   maxClientCnxns: 0,
   'fastleader.minNotificationInterval': 10,

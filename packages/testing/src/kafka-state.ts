@@ -153,8 +153,12 @@ export class KafkaState {
   }
 
   /**
-   * Describes what a group still has to do; empty if it has caught up. `isExact` reads the remaining records, because a program that
-   * commits offsets itself never passes the markers and aborted records at the end of a partition.
+   * Describes a group's lag, as in `orders-0 is 3 records behind`. Returns an empty string if the group has
+   * caught up.
+   *
+   * With `isExact`, a partition counts as caught up if only transaction markers and aborted records remain,
+   * which requires fetching them. A program that commits manually never sees such records, so its committed
+   * offset stays below the log end offset.
    */
   async whyBehind(group: string, isExact = false): Promise<string> {
     const behind = await this.#behind(group, isExact)

@@ -3,8 +3,8 @@ import type { Clock, Timer } from '@vivarium/platform'
 /** Interval at which this clock reads the machine's time. */
 const beatMs = 50
 /**
- * The clock advances by at most this much between two readings, so it stands still while the process is
- * suspended.
+ * The clock advances by at most this much between two readings. So a long suspension of the process, for
+ * example at a breakpoint, counts as only this much time.
  */
 const maxBeatMs = 200
 

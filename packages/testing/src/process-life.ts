@@ -18,8 +18,9 @@ export class Activity {
   lastRequestMs: number = performance.now()
 
   /**
-   * Resolves when the members are idle, and wait neither for a disk nor for each other. Counts turns of the event loop, so that a
-   * slow machine gives the members as many turns as a fast machine.
+   * Resolves when the brokers and ZooKeeper servers are idle: no disk operation is pending, and no bytes are
+   * in flight between them. Idleness is measured in turns of the event loop instead of milliseconds, so that
+   * it does not depend on the machine's speed. Also resolves if the servers stay busy for too long.
    */
   async rest(isUnderWay: () => boolean): Promise<void> {
     const deadlineMs = performance.now() + idleTimeoutMs

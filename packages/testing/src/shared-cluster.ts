@@ -15,8 +15,8 @@ const hookTimeoutMs = 60_000
  */
 export function shareCluster(hooks: Hooks, options: ClusterOptions): () => TestCluster {
   /**
-   * Tests use the last cluster. The earlier clusters keep serving the consumers that failed tests have left
-   * behind.
+   * All clusters started so far; tests use the newest. A new cluster is started if the reset fails because a
+   * test has left a consumer running. The old cluster keeps serving that consumer until all tests have ended.
    */
   const clusters: TestCluster[] = []
   hooks.beforeEach(async () => {

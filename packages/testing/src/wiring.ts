@@ -168,7 +168,8 @@ class Port {
   }
 
   async open(onConnection: (connection: Connection) => void, options?: ListenOptions): Promise<void> {
-    // The port was reserved before the server's TLS settings were known.
+    // The port was reserved with a plaintext listener. If the server needs TLS, close that listener and
+    // listen again.
     if (options?.tls !== undefined) await this.close()
     await this.#closing
     if (this.#listener === null) await this.#listen(options)

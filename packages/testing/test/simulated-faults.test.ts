@@ -15,7 +15,7 @@ async function failureOf(simulation: Promise<void>): Promise<Failure> {
   )
 }
 
-test('a failure is explained, and its seed replays it in another process', async () => {
+test('a failure report describes the fault, and its seed reproduces the same timeline in a new Node process', async () => {
   const name = 'a handler is not idempotent'
   const failure = await failureOf(simulate({ faults: ['kill'] }, sim => consumerBugs[name]!.test(sim, false)))
   assert.equal((failure.cause as Error).name, 'AssertionError')
@@ -48,7 +48,7 @@ async function rounds(sim: Simulation, onError: (error: { code: string }) => voi
   await sim.until(() => log.length >= 5)
 }
 
-test('calls of a wrapped object fail, or succeed without a response', async () => {
+test('a call through sim.wrap rejects with ECONNREFUSED for the fault error, and with ETIMEDOUT for dropResponse', async () => {
   for (const [fault, expected] of [
     ['error', 'ECONNREFUSED'],
     ['dropResponse', 'ETIMEDOUT'],

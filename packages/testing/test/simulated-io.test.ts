@@ -119,7 +119,7 @@ test('a request to upgrade the connection to a handler of sim.http is refused wi
     /cannot be simulated.*echo connection.*its own sim.process/,
   ))
 
-test('the timeline explains why an endless event stream does not arrive', () =>
+test('if a request for server-sent events times out, the failure report says that the server began an event stream', () =>
   assert.rejects(
     simulate(calm, () => {
       createServer((_, response) =>
@@ -162,7 +162,7 @@ test('kafkajs and node-zookeeper-client reach the simulated cluster', () => {
   })
 })
 
-test('a loop that awaits only an unwrapped fake is ended and named', () =>
+test('an endless loop that never lets simulated time pass fails the run with its file and line, and suggests sim.wrap', () =>
   assert.rejects(
     simulate(calm, sim => {
       const reports = { write: () => 1 }

@@ -139,7 +139,7 @@ test('simulate finds the bug of a program whose cache is empty after a restart',
   )
 })
 
-test('state that leaks from a function is named, and the program is not accused', () =>
+test('if a module variable that survives between runs causes a failure, the error names the variable instead of reporting a bug', () =>
   assert.rejects(
     simulate({ brokers: 0, faults: [] }, mailing('function')),
     /cannot judge the programs.*:\n {2}sent in .*mailer\.ts\nPass the program's module/s,
@@ -151,7 +151,7 @@ class Cache {
 }
 const cache = new Cache()
 
-test('a simulation that passes warns of state that survives crashes', async t => {
+test('a passing simulation warns about a module variable that a simulated crash would not reset', async t => {
   const warn = t.mock.method(process, 'emitWarning', () => {})
   await simulate(calm, sim => {
     sim.process('app', () => cache.add('a'))
@@ -245,7 +245,7 @@ test('the metadata of decorators can mention enums, classes and types from decla
   assert.deepEqual(await reportsOf(main), [['Object', 'String', 'Number', 'Database']])
 })
 
-test('unsupported syntax and native clients are refused with advice, and the program is not accused', async () => {
+test('unsupported syntax and native clients are reported as limits of the simulation, with a workaround', async () => {
   for (const source of ['namespace Counter { export let count = 0 }', '@logged class Service {}'])
     await assert.rejects(
       reportsOf(project({ 'main.ts': source, 'tsconfig.json': tsconfigOf({}) })),

@@ -74,7 +74,10 @@ export async function openRepository(
   return new Repository(withPrefix(persistent(store, nodeClock), place.prefix))
 }
 
-/** Connects to the ensemble of `--zookeeper`, or of the named or local cluster. The client ignores the chroot. */
+/**
+ * Connects to the ensemble of `--zookeeper`, or else of `--cluster` or the local cluster. A chroot in the
+ * address, as in `zk:2181/kafka`, is returned separately: the client's paths start at the ensemble's root.
+ */
 export async function openEnsemble(
   options: Options<EnsembleOption>,
 ): Promise<{ zk: SnapshotClient; chroot: string }> {

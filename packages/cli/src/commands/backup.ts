@@ -277,7 +277,8 @@ async function pruneOnly(options: Given<typeof spec>, io: CommandIo, out: Output
     return 0
   }
   await using connections = await connect(options, io)
-  // Keep new files private: even pruning can write a file, when it restores a manifest that a reader has leased.
+  // Make new files readable only by their owner. Pruning mostly deletes files, but it writes a backup's
+  // manifest back if it finds that another command is reading that backup.
   process.umask(0o077)
   const pruned = await pruneBackups(connections, isExpired)
   for (const id of pruned) out.result({ id, isDryRun: false }, `Pruned backup ${id}.\n`)

@@ -32,8 +32,8 @@ export const run = tool(spec, async (options, io, out) => {
     const { brokers } = await metadataOf(cluster, [])
     for (const { nodeId, host, port, rack } of brokers.sort((a, b) => a.nodeId - b.nodeId)) {
       const versions = new Map((await cluster.connection(nodeId)).versions)
-      // Hide Vivarium's own APIs, so that the output matches that of Apache's tool, to which brokers do not
-      // announce them.
+      // Hide the APIs that only Vivarium has. Brokers do not announce these APIs to Apache's tool, and our
+      // output must match that tool's output.
       for (const { key } of [describeProducerTraffic, rebalance, skipDamaged]) versions.delete(key)
       const keys = new Set([...apis.keys(), ...versions.keys()])
       const lines = [...keys].sort((a, b) => a - b).map(key => `\t${line(key, versions.get(key))}`)

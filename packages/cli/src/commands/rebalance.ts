@@ -116,7 +116,10 @@ async function execute(
   return waits && status.state === 'cancelled' ? 1 : 0
 }
 
-/** A drain does not move the logs of deleted topics, so the operator could remove their last copies unawares. */
+/**
+ * Warns about deleted topics that can still be undeleted, but have a partition only on the drained brokers. A
+ * drain does not move such partitions, so removing these brokers would lose the data.
+ */
 async function warnOfKeptTopics(cluster: Cluster, drained: readonly number[], io: CommandIo): Promise<void> {
   try {
     for (const { name, partitions } of await listKept(cluster, null)) {

@@ -100,7 +100,8 @@ export function planBroker(container: Container): BrokerPlan {
     }
   }
   const isKraft = config.get('process.roles') !== undefined
-  // Bitnami's brokers generate their ids, so that one service can have several brokers.
+  // Choose an id if none is configured. With Bitnami's variables, the fallback is an id generated through
+  // ZooKeeper, as in Bitnami's image, so that several containers can share one configuration.
   if (config.get('node.id') === undefined && config.get('broker.id') === undefined)
     config.set('broker.id', String(defaultId(container, config, isBitnami && !isKraft)))
   addIdToPorts(config)
@@ -133,13 +134,17 @@ function defaultId(container: Container, config: PropertiesFile, generatesId: bo
   for (const directory of config.get('log.dirs')!.split(',')) {
     const properties = container.read(join(directory.trim(), 'meta.properties')) ?? ''
     const stored = /^broker\.id=(\d+)/m.exec(properties)?.[1]
-    // Ids above 1000 were generated, and cannot be configured. The broker reads such an id by itself.
+    // A stored id above 1000 was generated, and is not allowed as `broker.id`. Return -1 in that case, which
+    // makes the broker read its id from meta.properties.
     if (stored !== undefined) return Number(stored) > 1000 ? generated : Number(stored)
   }
   return ordinalOf(container) ?? (generatesId ? generated : 0)
 }
 
-/** Replaces an advertised port such as `{30094+id}`, with which pods of one template get different node ports. */
+/**
+ * Expands port placeholders in `advertised.listeners`: for broker 2, `{30094+id}` becomes 30096. This lets
+ * pods that share one template advertise different node ports.
+ */
 function addIdToPorts(config: PropertiesFile): void {
   const advertised = config.get('advertised.listeners')
   if (advertised === undefined) return

@@ -63,7 +63,8 @@ async function roleOrRun([command, ...args]: string[]): Promise<string | undefin
 
 /** Writes the configuration, and returns the arguments of the server. */
 async function prepare(): Promise<[main: string, configFile: string]> {
-  // A task writes the key store when it connects.
+  // Write the TLS key store now, except for the command `task`. A task may start before the certificate is
+  // issued, so it writes the key store only when it connects to the cluster.
   if (process.argv[2] !== 'task') followTlsSecret(container)
   const role = roleOf(await roleOrRun(process.argv.slice(2)), container)
   if (role === 'broker' && container.env.VIVARIUM_RACK_NODE_LABEL)

@@ -68,8 +68,9 @@ export function planMonitor(container: Container, access: object = {}): Plan {
     ...(hasOtherBrokers && { otherBrokers }),
     stateDirectory: dataFolder(container),
     alertsFile: ALERTS_FILE,
-    // Not 8080: in a pod, the monitor may share its address with the dashboard. A token that is no secret is enough only where the
-    // servers give their logs to anybody, too.
+    // The port is not 8080, because the dashboard may use that port in the same pod. The token gives access
+    // to the collected logs. Without a configured secret, anybody can compute the token, so it is then set
+    // only if the logs come from servers that serve them without authentication anyway.
     http: { host: '0.0.0.0', port: 9080, ...((isSecret || serverLogs.length > 0) && { token }) },
     ...(MONITOR_PAIR && { pair: { listen: ':9183', addresses: list(container, 'MONITOR_PAIR') } }),
     ...(DASHBOARD_URL && { dashboardUrl: DASHBOARD_URL }),
@@ -101,7 +102,11 @@ export function planDashboard(container: Container, access: object = {}): Plan {
   return planOf(container, 'dashboard', withExtra(container, config))
 }
 
-/** The token with which the dashboard reads logs from the monitor. It may travel without TLS, so it must not reveal the secret. */
+/**
+ * Derives the token with which the dashboard reads logs from the monitor. The token may be sent without TLS,
+ * so it is an HMAC of the monitor's secret rather than the secret itself. If no secret is configured, the
+ * token is a constant and `isSecret` is false.
+ */
 function monitorToken({ env }: Container): { token: string; isSecret: boolean } {
   try {
     const [secret] = readMonitorSecrets(env)
@@ -130,7 +135,7 @@ function withExtra({ env }: Container, config: object): string {
   try {
     if (text.startsWith('{')) return JSON.stringify({ ...config, ...JSON.parse(text) })
   } catch {
-    // The parser's message would quote the text, which may hold a password.
+    // Throw the error below instead: JSON.parse's message quotes its input, which may contain a password.
   }
   throw new EnvironmentError(
     'CONFIG_EXTRA is not a JSON object. Fix: write it as in {"cluster": "production"}',

@@ -36,7 +36,8 @@ export function followTlsSecret(container: Container): void {
 }
 
 function readKeyAndCertificate(container: Container, directory: string): string {
-  // The kubelet renews a Secret by replacing this link. Resolving it once gives two files of the same version.
+  // The kubelet renews a Secret by pointing the symbolic link `..data` at a new directory. Resolve the link
+  // once, so that a renewal between two reads cannot pair the old key with the new certificate.
   const link = join(directory, '..data')
   const version = container.exists(link) ? realpathSync(link) : directory
   const combined = container.read(join(version, 'tls-combined.pem'))

@@ -9,8 +9,8 @@ const withKind = <Q extends Quantity>(quantity: Q) => ({
 })
 
 /**
- * Spread `takesSize` or a similar declaration into an option. The tool then gets the value as a plain number,
- * and the help lists the accepted formats.
+ * Declares that an option takes a size such as `50MB`: write `{ ...takesSize, about: '…' }`. The tool then
+ * gets the value as a number of bytes, and the help lists the accepted formats.
  */
 export const takesSize = withKind({ kind: 'size' })
 export const takesRate = withKind({ kind: 'rate' })

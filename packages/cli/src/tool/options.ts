@@ -18,7 +18,10 @@ export interface OptionSpec {
   yieldsAbbreviations?: boolean
   /** Name of the value in the help, such as `<host:port,…>`. */
   argument?: string
-  /** Set by `takesSize` and its siblings in conventions.ts. The parser replaces the value by a plain number. */
+  /**
+   * Set by `takesSize`, `takesRate`, `takesTime` and `takesDuration` in conventions.ts. The parser then
+   * converts a value such as `50MB` to a plain number.
+   */
   quantity?: Quantity
   /** Whether the option may be given more than once. */
   isRepeatable?: boolean

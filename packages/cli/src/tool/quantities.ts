@@ -72,8 +72,9 @@ export const quantityHelp: Readonly<Record<Quantity['kind'], { argument: string;
 }
 
 /**
- * Returns the value of an option as a number: bytes, bytes per second, milliseconds since 1970, or a duration in its bare unit (in
- * milliseconds if it has none). Throws a UsageError that shows the accepted forms.
+ * Converts the text of an option to a number. A size becomes bytes, a rate bytes per second, and a time
+ * milliseconds since 1970. A duration is returned in `quantity.bareUnit`, or else in milliseconds. If the
+ * text is invalid, throws a UsageError that shows the accepted forms.
  */
 export function readQuantity(option: string, quantity: Quantity, text: string, nowMs: number): number {
   const value = quantityIn(quantity, text, nowMs)

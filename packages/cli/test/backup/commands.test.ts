@@ -252,7 +252,7 @@ test('a topic is deleted, undeleted and purged', async () => {
   assert.match((await undelete('copy')).stderr, /No deleted topic copy is kept/)
 })
 
-test('an undelete waits until another topic with the same name is fully deleted, whether or not that topic is kept', async () => {
+test('an undelete is refused while a newer topic of the same name is still being deleted, even after that topic is purged', async () => {
   await using site = await open()
   const { admin, cluster, servers, undelete } = site
   await using zk = await ZooKeeper.connect(servers.zookeeperConnect)

@@ -13,7 +13,10 @@ import type { Step } from './step.ts'
 /** Node's own global object. Jest gives each test file a copy. */
 export const realGlobal: typeof globalThis = runInThisContext('globalThis')
 
-/** The owner of the running code. The servers of a run have no actor. */
+/**
+ * Identifies the run and the actor (a simulated process, or the test) to which the executing code belongs.
+ * `actor` is undefined in the code of the simulated brokers and ZooKeeper servers.
+ */
 export interface Context {
   readonly run: Run
   readonly actor?: Actor
@@ -39,7 +42,10 @@ const maxClockReads = 100_000
 /** Code with its own timers, connections and random numbers: one process from start to exit, or the test itself. */
 export class Actor implements SimulatedProcess {
   readonly name: string
-  /** The name that all instances share; null for the test, which no fault strikes. */
+  /**
+   * The name that was passed to `sim.process`. Null if this actor is the test, into which no faults are
+   * injected.
+   */
   readonly program: string | null
   readonly pid: number
   readonly run: Run
@@ -53,11 +59,17 @@ export class Actor implements SimulatedProcess {
   readonly disk: InstanceDisk
   /** The globals that the modules of the process have assigned. */
   readonly globals: Record<string | symbol, unknown> = Object.create(null)
-  /** The working directory, environment and arguments of a module. A function uses the values of the test runner. */
+  /**
+   * The working directory, environment and arguments of the process, if `sim.process` was given a module. If
+   * it was given a function, they are undefined, and the process sees the test runner's values.
+   */
   cwd: string | undefined
   env: NodeJS.ProcessEnv | undefined
   argv: string[] | undefined
-  /** Objects that must not be garbage collected while the process runs, because that would change the run. */
+  /**
+   * Keeps objects from being garbage collected, such as the signals of `AbortSignal.timeout`. Collecting such
+   * a signal cancels its timer at an unpredictable moment, so the run could not be replayed.
+   */
   readonly retained: object[] = []
   /** Holds the listeners that the program adds to `process`. */
   readonly events = new EventEmitter()
@@ -73,7 +85,10 @@ export class Actor implements SimulatedProcess {
   exitCode = 0
   /** Whether the program's function has returned. */
   hasReturned = false
-  /** Whether the process listens to an event emitter. The emitter may belong to the test. */
+  /**
+   * Whether the process has registered an event listener or a callback. The test may still call that
+   * listener, so the process does not exit merely because it is idle.
+   */
   isListening = false
   /** Called with the exit code, unless the process was killed. */
   onExit: (code: number) => void = () => {}
@@ -117,8 +132,9 @@ export class Actor implements SimulatedProcess {
   }
 
   /**
-   * Fails the run if another process uses a client that this actor created. Faults of that process would not
-   * affect the client.
+   * Fails the run if the calling process uses a Kafka or ZooKeeper client that belongs to a different actor,
+   * namely this one. Killing or pausing the caller would not stop that client, so faults would be
+   * unrealistic.
    */
   checkUser(): void {
     const user = currentActor()
@@ -160,7 +176,10 @@ export class Actor implements SimulatedProcess {
     return this.run.world.timeline.after(delayMs, () => this.whenRunning(task))
   }
 
-  /** Calls a task now, after a pause, or never if the process has exited. */
+  /**
+   * Calls `task` now if the process is running, or when it resumes if it is paused. Drops `task` if it has
+   * exited.
+   */
   whenRunning(task: () => void): void {
     if (this.isOver) return
     if (this.#held === null) task()
@@ -184,7 +203,10 @@ export class Actor implements SimulatedProcess {
     return context.run(this.#context, task)
   }
 
-  /** Continues with a step, unless the plan has a fault for it. */
+  /**
+   * Called at each point where a fault can be injected, such as just before a request is sent. Injects the
+   * fault that is planned for this point, if any, and otherwise lets the operation proceed.
+   */
   step(step: Step): void {
     if (!this.run.faults.strike(this, step)) step.proceed()
   }
@@ -245,15 +267,16 @@ export class Actor implements SimulatedProcess {
       error = thrown
     }
     this.run.history.add(this, 'life', () => `${this.name} crashed: ${firstLine(error)}`)
-    // A crash fails only the first run. Later runs have badly timed rebalances even without a fault, and a
-    // program may handle them by restarting.
+    // A crash fails the test only in the first run, which has no faults. In later runs, faults or the timing
+    // of a rebalance can cause errors, and crashing and being restarted is a valid way to handle them.
     if (this.run.plan.number === 0) this.run.fail(error)
     this.#end(1)
   }
 
   /** Exits if nothing keeps the process alive. */
   exitIfIdle(): void {
-    // The program may be waiting for a promise or an event of the test, which `handles` does not track.
+    // Stay alive if the program's function has not returned or has added listeners: it may be waiting for a
+    // promise or an event from the test, and `handles` tracks neither.
     if (!this.#isSignalled && this.exitCode === 0 && (!this.hasReturned || this.isListening)) return
     for (const handle of this.handles) if (handle.isAlive()) return
     this.exit(this.exitCode)

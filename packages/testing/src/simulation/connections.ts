@@ -34,7 +34,10 @@ export function networkOf(actor: Actor, network: Network, protocol: Protocol): N
   }
 }
 
-/** Turns each request and each response into a step at which a fault can strike. */
+/**
+ * Wraps a connection, so that a fault can be injected before each request is sent and before each response is
+ * delivered.
+ */
 function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (task: () => void) => void) {
   const operations =
     protocol === 'kafka' ? new KafkaOperations(actor, inner.remote.host) : new ZooKeeperOperations(actor)
@@ -53,7 +56,8 @@ function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (tas
    * the frames behind it.
    */
   const unsent = new Fifo<Buffer | null>()
-  // A step needs an event of its own: a fault in the middle of the program's code could not stop that code.
+  // Send in a separate simulator event, not during the program's call of `write`. Sending may trigger a kill
+  // or a pause, which could not stop program code that is still on the stack.
   const enqueue = (frame: Buffer | null) => {
     unsent.push(frame)
     if (unsent.length === 1) actor.after(0, send)

@@ -20,10 +20,14 @@ interface Strike {
   readonly tell: (text: () => string) => void
 }
 
-/** Each fault continues or ends its step, and resolves when it is over. */
+/**
+ * The implementation of each kind of fault. Each function decides whether and when the interrupted operation
+ * (`step`) proceeds, and resolves when the fault is over.
+ */
 const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = {
   async kill({ run, actor, step, chance, moment, tell }) {
-    // A program that does not await an operation keeps running while the operation is delayed.
+    // Often hold the operation back for a while before the kill. A program that forgot to await the operation
+    // runs ahead meanwhile, and may for example commit the offset of work that never happens.
     if (step.phase === 'before' && step.name !== 'timer' && chance.happens(0.6))
       await run.sleep(chance.between(10, chance.pick([2_500, 8_000])))
     if (actor.isOver) return
@@ -73,7 +77,8 @@ const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = 
     const downMs = chance.between(1_000, 10_000)
     tell(() => `${server.name} failed for ${seconds(downMs)} ${moment().replace('it', actor.name)}`)
     servers.isDegraded = true
-    // The server's last writes reach no replica, so records that were written with acks=1 can be lost.
+    // Isolate the server briefly before killing it. Its last writes then reach no follower, so records that
+    // were written with acks=1 can be lost.
     const healed = run.faults.isolate(server.machine.host, chance.between(1, 500))
     step.proceed()
     await healed
@@ -107,8 +112,8 @@ const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = 
 }
 
 /**
- * Most outages last longer than the session timeout of the process, so that other processes take over its
- * work.
+ * Chooses how long a process stays down, paused or disconnected. Most outages exceed its session timeout, so
+ * that other processes take over its work.
  */
 function outageMs({ sessionMs }: Actor, chance: Chance): number {
   return chance.happens(0.2) ? chance.between(200, 5_000) : sessionMs + chance.between(3_000, 15_000)
@@ -118,11 +123,14 @@ function seconds(ms: number): string {
   return `${(ms / 1_000).toFixed(1)} s`
 }
 
-/** Counts the steps of a run, and injects faults at the steps that the run's plan names. */
+/**
+ * Injects the planned faults of a run. Counts the steps (requests, responses and timers) of each program,
+ * because a plan locates a fault by such a count, as in "before the third OffsetCommit of billing".
+ */
 export class Faults {
   readonly sites = new Map<string, Site>()
   readonly struck: PlannedFault[] = []
-  /** The number of pending operations of the test during which no fault may begin. */
+  /** The number of the test's `withoutFaults` calls in progress. No fault begins while this is above 0. */
   holds = 0
   readonly #run: Run
   readonly #pending: Set<PlannedFault>
@@ -142,13 +150,16 @@ export class Faults {
     return this.#active > 0 ? Infinity : this.#calmAtMs
   }
 
-  /** The plan of the run, without the faults whose steps never came. */
+  /** The plan of the run, reduced to the faults that were actually injected. */
   get struckPlan(): Plan {
     const { number, faults } = this.#run.plan
     return { number, faults: faults.filter(fault => this.struck.includes(fault)) }
   }
 
-  /** Returns whether a fault has taken over the step. */
+  /**
+   * Counts the step, and injects a fault if one is planned for it. Returns true in that case, and the caller
+   * must then leave it to the fault to call `step.proceed`.
+   */
   strike(actor: Actor, step: Step): boolean {
     if (actor.program === null || this.holds > 0) return false
     const key = siteOf(actor.program, step)

@@ -19,7 +19,10 @@ export class InstanceDisk {
     return fs.existsSync(copy) ? copy : null
   }
 
-  /** Returns the path at which the instance reads a file. A real directory hides its copy. */
+  /**
+   * Returns the path to read from: the instance's copy if it has written the file, and otherwise the real
+   * path. For a directory that exists on the real disk, always returns the real path.
+   */
   forReading(path: string): string {
     const copy = this.copyOf(path)
     return copy === null || statOf(path)?.isDirectory() ? path : copy
@@ -34,12 +37,15 @@ export class InstanceDisk {
     if (real === undefined) return copy
     if (real.isDirectory()) fs.mkdirSync(copy)
     else if (real.isFile()) fs.copyFileSync(path, copy)
-    // Devices such as /dev/stdout cannot be copied.
+    // A device such as /dev/stdout cannot be copied, so discard the writes to it.
     else return devNull
     return copy
   }
 
-  /** Whether a file exists outside the simulation. The layer cannot hide such a file. */
+  /**
+   * Whether a file exists on the real disk. A process may not delete such a file, because this class cannot
+   * record deletions.
+   */
   isReal(path: string): boolean {
     return this.#locate(path) !== resolve(path) && fs.existsSync(path)
   }

@@ -3,22 +3,31 @@ import { Chance } from '@vivarium/simulator/internal'
 import { type FaultName, faultNames } from './options.ts'
 import type { Step } from './step.ts'
 
-/** A fault that strikes at the `nth` step of a kind. It names no time, so that it still fits when other faults are removed. */
+/**
+ * A fault and the point at which to inject it, such as "kill billing before its third OffsetCommit". The
+ * point is a count (`nth`) rather than a time, so that it stays valid when a failing run is retried with
+ * fewer faults.
+ */
 export interface PlannedFault {
   readonly name: FaultName
-  /** The result of `siteOf`. */
+  /** A hash of the program, the operation and its phase (before or after), as computed by `siteOf`. */
   readonly site: string
   readonly nth: number
 }
 
-/** Everything that decides a run. Its text is the seed that users see. */
+/**
+ * All the inputs that determine a run. `formatSeed` turns a plan into the seed that a failure report shows.
+ */
 export interface Plan {
   /** The seed of latencies and random numbers. */
   readonly number: number
   readonly faults: readonly PlannedFault[]
 }
 
-/** The steps of one kind in a run. */
+/**
+ * A place where faults can be injected, such as "billing, before OffsetCommit", and how often a run reached
+ * it.
+ */
 export interface Site {
   count: number
   readonly isWork: boolean
@@ -28,7 +37,7 @@ export interface Site {
 
 export type Sites = ReadonlyMap<string, Site>
 
-/** Identifies the steps of a program that have the same name and phase. */
+/** Returns a short hash that identifies a place for faults, such as "billing, before OffsetCommit". */
 export function siteOf(program: string, { name, phase }: Step): string {
   return (crc32(`${program} ${name} ${phase}`) >>> 6).toString(36)
 }
@@ -79,9 +88,12 @@ const weights: Readonly<Record<FaultName, number>> = {
 const workWeight = 30
 const faultCounts = [1, 1, 1, 2, 2, 3]
 
-/** Plans each run from the steps that earlier runs have taken. The first run has no faults. */
+/**
+ * Chooses the faults of each run. The first run has no faults. Each later run gets faults at requests,
+ * responses and timers that occurred in an earlier run.
+ */
 export class Planner {
-  /** The steps of the latest run at each pace. */
+  /** For each entry of `paces`, the places for faults that the latest run with those timings reached. */
   readonly #sites: Sites[] = []
 
   learn({ number }: Plan, sites: Sites): void {
@@ -93,7 +105,8 @@ export class Planner {
     const sites = [...(this.#sites[number % paces.length] ?? this.#sites[0] ?? [])]
     const possible = faultNames.filter(name => sites.some(([, { faults }]) => faults.includes(name)))
     if (possible.length === 0) return { number, faults: [] }
-    // Faults often strike close together, so that a fault interrupts the recovery from the previous fault.
+    // A position in the run, in thousandths, that each fault uses with a probability of 50%. Faults thus
+    // often come close together, so that one interrupts the recovery from another.
     const shared = chance.below(1_000)
     const faults = Array.from({ length: chance.pick(faultCounts) }, () => {
       const name = weighted(chance, possible, one => weights[one])
@@ -115,8 +128,8 @@ function weighted<T>(chance: Chance, items: readonly T[], weightOf: (item: T) =>
 }
 
 /**
- * Lists the plans that have fewer faults than a failed plan, the smallest first. The remaining faults may
- * cause the failure only with a different timing.
+ * Yields the plans to try when simplifying a failure: the proper subsets of its faults, smallest first. Each
+ * non-empty subset comes with three random seeds, because fewer faults may need a different timing to fail.
  */
 export function* simplerPlans({ number, faults }: Plan): Generator<Plan> {
   const subsets = Array.from({ length: 2 ** faults.length - 1 }, (_, bits) =>

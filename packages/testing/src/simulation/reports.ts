@@ -23,7 +23,10 @@ export function randomPackagesNote(names: ReadonlySet<string>): string {
   return `The replay may differ, because these packages keep random numbers or clocks from outside the run: ${[...names].join(', ')}. They follow the seed if you pass the program's module to sim.process.`
 }
 
-/** Reports that the run without faults has passed at first, and has failed when it was repeated. */
+/**
+ * Returns the error for a fault-free first run that passed, but failed when it was repeated as `control`.
+ * This means that state leaks between runs, so a failure does not prove a bug in the programs.
+ */
 export function cannotJudge(control: Run, variables: readonly string[]): Error {
   return errorOf(control, [
     'simulate cannot judge the programs, because state outlives a run: the first run has passed, but the same run fails when it is repeated.',

@@ -16,7 +16,7 @@ import { Losses } from './timeline/losses.ts'
 const idleLimitMs = 15 * 60_000
 const startLimitMs = 60_000
 
-/** One execution of the test, in a world of its own. */
+/** One execution of the test function, with its own simulated cluster, network and clock. */
 export class Run {
   readonly options: CheckedOptions
   readonly plan: Plan
@@ -35,14 +35,21 @@ export class Run {
   readonly actors: Actor[] = []
   /** The actors that have run since the last turn of the real event loop. */
   readonly active = new Set<Actor>()
-  /** The first thing that went wrong. A refusal says that the run could not be simulated, and accuses no program. */
+  /**
+   * The first error of the run. `isRefusal` means that the code did something that cannot be simulated, such
+   * as opening a real socket, so the error is not reported as a bug in the program.
+   */
   failure: { error: unknown; isRefusal: boolean } | null = null
-  /** Whether Node may be reading a file that `realWork` does not know, for which simulated time must stand still. */
+  /**
+   * Whether a file operation that was not intercepted may be pending, such as a read for `import()`.
+   * Simulated time does not advance while this is true.
+   */
   isReadingFiles = false
   /** Whether a program was given as a function, so that its processes share their modules. */
   sharesModules = false
   /**
-   * Number of the test's calls of the simulation that have not returned. These calls have their own timeouts.
+   * The number of pending calls such as `sim.until`. They have their own timeouts, so `idleLimitMs` does not
+   * apply while one is pending.
    */
   waits = 0
   readonly #disks = new Map<string, InstanceDisk>()
@@ -97,7 +104,8 @@ export class Run {
         while (this.realWork.isPending) await this.realWork.finished
       }
       for (const actor of this.actors) actor.kill()
-      // Handlers of closed calls may still reject.
+      // Killing the actors rejects their pending calls. Wait one turn of the event loop, so that Node reports
+      // any unhandled rejections while they are still intercepted.
       await new Promise(resolve => setImmediate(resolve))
     })
     for (const cleanup of this.cleanups) await cleanup()
@@ -143,7 +151,8 @@ export class Run {
       for (const actor of actors) actor.exitIfIdle()
     }
     const isEnough = () => {
-      // `process.exitCode` cannot be intercepted, and must not reach the test runner.
+      // Assignments to `process.exitCode` cannot be intercepted. If the value has changed, give it to the
+      // actors that have just run, and restore the test runner's value.
       if (process.exitCode !== exitCode && this.active.size > 0) {
         for (const actor of this.active) actor.exitCode = Number(process.exitCode ?? 0)
         process.exitCode = exitCode

@@ -8,7 +8,10 @@ import type { CheckedOptions } from './options.ts'
 
 const ports = { kafka: 9092, zookeeper: 2181 }
 const settingsFile = '/settings.properties'
-/** Brokers check their groups' deadlines ten times a second, which would be a quarter of all events. */
+/**
+ * The minimum interval of the brokers' periodic timers. Without it, brokers would check group deadlines ten
+ * times a second, which would be a quarter of all simulated events.
+ */
 const minBrokerTickMs = 500
 
 /** A well-configured cluster. Idle followers fetch rarely, because their requests would be most of the work of a run. */
@@ -140,7 +143,10 @@ export class Servers {
     return this.of(protocol).map(({ machine }) => `${machine.host}:${ports[protocol]}`)
   }
 
-  /** Resolves a foreign address to any server, as a load balancer would. */
+  /**
+   * Maps an address outside the simulated cluster, such as `localhost:9092`, to a random server of that
+   * protocol.
+   */
   resolve(protocol: Protocol, address: Address): Address {
     const hosts = this.of(protocol).map(({ machine }) => machine.host)
     if (hosts.length === 0 || hosts.includes(address.host)) return address

@@ -24,7 +24,10 @@ const maxEntries = 100
 
 /** The properties with which caches, queues and limiters tell how much they hold. */
 const counters = ['size', 'itemCount', 'pending', 'activeCount', 'pendingCount']
-/** Packages that keep a pool of random bytes, a counter, or a reference to a clock from the time of their loading. */
+/**
+ * Matches packages that make runs unrepeatable if they are loaded outside the simulation, because they keep a
+ * pool of random bytes, a counter, or a reference to the real clock.
+ */
 const randomPackage =
   /node_modules[\\/](nanoid|uuid|uuidv7|ulidx?|cuid|@paralleldrive.cuid2|short-?(uu)?id|hyperid|bson|lodash(-es)?)[\\/]/
 /** The variables that CommonJS and Vitest give every module. */
@@ -69,7 +72,8 @@ class Survey {
         if (!isUsersFile(url)) continue
         const inner = scopes()
         const top = inner.pop() ?? {}
-        // The variables of inner scopes are not reported, but they lead to further modules.
+        // Only top-level variables are reported. Still visit the inner scopes, to discover functions of other
+        // modules.
         for (const scope of inner) this.#fingerprint(scope, 0)
         if (!files.has(url)) this.#readModule(top, relative('', pathOf(url)))
         files.add(url)
@@ -105,7 +109,7 @@ class Survey {
     const known = this.#objects.get(target)
     if (known !== undefined) return known
     if (depth > maxDepth || this.#objects.size >= maxObjects) return ''
-    // The placeholder ends cycles.
+    // Store a placeholder first, so that a circular reference to this object does not recurse forever.
     this.#objects.set(target, '')
     const fingerprint = `${crc32(
       this.#partsOf(target)
@@ -130,7 +134,10 @@ class Survey {
   }
 }
 
-/** Reads a property whose getter may throw, as a binding does before its initialization. Such a property has no state. */
+/**
+ * Reads a property, or returns undefined if that throws, as it does for an exported `const` that is not
+ * initialized yet.
+ */
 function read(target: object, key: string): unknown {
   try {
     return Reflect.get(target, key)

@@ -33,7 +33,8 @@ export async function simulate(...args: [Test] | [SimulationOptions, Test]): Pro
   const options = checkOptions(given)
   const execute = async (plan: Plan) => {
     const run = new Run(options, plan)
-    // node:test keeps a map of all promises that descend from a test, which is slow for millions of them.
+    // Detach the run from the test's async context. node:test tracks every promise that a test creates, which
+    // is slow for the millions of promises in a simulation.
     const detached = new AsyncResource('Simulation', { triggerAsyncId: 0 })
     await detached.runInAsyncScope(() => run.execute(actor => test(simulationOf(actor))))
     return run

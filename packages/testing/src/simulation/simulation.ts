@@ -26,7 +26,10 @@ interface WaitOptions {
 
 type ReadOptions = Omit<ConsumeOptions, 'timeoutMs'> & WaitOptions
 
-/** One run of a simulated test. All methods that wait return when the faults so far have ended. */
+/**
+ * Controls one run of a simulated test. Methods that wait, such as `until`, return only after all faults that
+ * have begun are over.
+ */
 export interface Simulation {
   /**
    * Runs a module in simulated processes, into which faults are injected. Each start loads the module and its
@@ -107,7 +110,10 @@ export interface Simulation {
 const maxChunks = 10
 /** The time that the effects of a commit, such as transaction markers, need to reach all brokers. */
 const settleMs = 500
-/** Counting a group's lag exactly is expensive, and rarely needed. */
+/**
+ * After waiting this long, `untilCaughtUp` also checks whether the remaining lag consists only of transaction
+ * markers and aborted records. That check fetches records, so it is expensive, and it is rarely needed.
+ */
 const exactAfterMs = 60_000
 
 function callFaultsOf(method: string, options: { faults?: readonly CallFault[] }): readonly CallFault[] {
@@ -173,7 +179,9 @@ export function simulationOf(test: Actor): Simulation {
       programs.add(name)
       run.http.hosts.add(name.toLowerCase())
       if (typeof program === 'function') run.sharesModules = true
-      // The first snapshot holds the original functions, so that snapshot is restored last.
+      // Packages may wrap Node's functions while they load, so save the functions and restore them after the
+      // run. `unshift` restores in reverse order, because only the first saved set is sure to hold the
+      // originals.
       else run.cleanups.unshift(noteSharedFunctions())
       for (let instance = 1; instance <= instances; instance++)
         void run.supervisor.add(name, `${name}#${instance}`, actor =>
@@ -229,7 +237,8 @@ export function simulationOf(test: Actor): Simulation {
       const exactFromMs = run.world.nowMs + exactAfterMs
       const isCaughtUp = async () => {
         problem = await kafka().whyBehind(group, run.world.nowMs > exactFromMs)
-        // Brokers do not report the topics of a group while it rebalances, so its lag may be incomplete.
+        // A rebalancing group does not count as caught up: brokers do not report its assignments, so the lag
+        // of some partitions may have been missed.
         if (
           problem === '' &&
           /Rebalance$/.test((await new Admin(kafka().cluster).describeConsumerGroups([group]))[0].state)
@@ -254,7 +263,8 @@ export function simulationOf(test: Actor): Simulation {
   const guarded = Object.entries(methods).map(([name, method]) => [
     name,
     (...args: unknown[]) => {
-      // A call from elsewhere would wait on another clock, or end with the process that made it.
+      // Only the test function may call `sim`. A call from outside the run would wait on the wrong clock, and
+      // a call from a simulated process would never finish if that process were killed.
       if (currentActor() !== test || test.isOver)
         throw new Error(
           `sim.${name} is for the test's function while it runs, not for processes or other code`,

@@ -1,6 +1,9 @@
 import type { CallFault } from './options.ts'
 
-/** A request in the user's terms. Its texts are computed only for the timeline of a failure. */
+/**
+ * Describes a Kafka or ZooKeeper request for the timeline in a failure report. The texts are functions, so
+ * that they are formatted only when needed.
+ */
 export interface Operation extends Pick<Step, 'name' | 'isWork' | 'text'> {
   /** Describes the result, as a continuation of `text`. */
   readonly outcome?: () => string
@@ -8,9 +11,15 @@ export interface Operation extends Pick<Step, 'name' | 'isWork' | 'text'> {
   readonly onDelivered?: () => void
 }
 
-/** A moment at which a process waits for something, and at which a fault can strike. */
+/**
+ * A point at which a fault can be injected into a process: just before a request takes effect, a response is
+ * delivered, or a timer fires.
+ */
 export interface Step {
-  /** The request, method or timer, such as `OffsetCommit`. Plans count the steps of each name. */
+  /**
+   * The name of the request or method, such as `OffsetCommit`, or `timer`. A planned fault refers to the nth
+   * step with a given name.
+   */
   readonly name: string
   /**
    * `before`: the operation has had no effect yet. `after`: the operation has taken effect, but the process
@@ -21,7 +30,10 @@ export interface Step {
   readonly isWork: boolean
   /** Describes the operation in the past tense: `committed offset 17 of orders-0`. */
   readonly text: () => string
-  /** The faults that the operation itself can have. */
+  /**
+   * The faults among `delay`, `error` and `dropResponse` that are possible here. Other faults, such as
+   * `kill`, are possible at every step.
+   */
   readonly faults: readonly CallFault[]
   /** The host of the server that gets the request. */
   readonly server?: string

@@ -27,7 +27,8 @@ export class Supervisor {
   }
 
   async add(program: string, name: string, main: (actor: Actor) => unknown): Promise<void> {
-    // The test may be about to create the topics that the program needs.
+    // Delay the start until the test's pending setup calls have finished, because they may create topics that
+    // the program needs.
     do await this.#run.sleep(1)
     while (this.#run.faults.holds > 0)
     this.#start({ program, name, main, current: null }, 'started')

@@ -17,7 +17,10 @@ type Asynchronous<F> = F extends (...args: never[]) => PromiseLike<unknown>
     ? (...args: A) => Promise<R>
     : F
 
-/** Puts an object of the test behind a simulated connection. Its methods run as the test, so that they outlive their callers. */
+/**
+ * Implements `sim.wrap`: makes an object of the test behave like a remote service. Its methods run in the
+ * test's context, so a method that has started finishes even if the calling process is killed.
+ */
 export function wrap(name: string, target: object, faults: readonly CallFault[]): object {
   const remote =
     (label: string, method: Method, self: unknown) =>
@@ -36,7 +39,8 @@ export function wrap(name: string, target: object, faults: readonly CallFault[])
       })
     }
   if (typeof target === 'function') return remote(name, target as Method, undefined)
-  // A proxy of the target itself could not replace the methods of a frozen object.
+  // Proxy an empty object that inherits from the target. If the target is frozen, a direct proxy would not be
+  // allowed to return wrapped methods.
   return new Proxy(Object.create(target), {
     get(_, key) {
       const value = Reflect.get(target, key)
@@ -54,7 +58,7 @@ function signalIn(args: readonly unknown[]): AbortSignal | undefined {
 }
 
 interface RemoteCall<T> {
-  /** The name of the call's steps. */
+  /** The name under which faults are planned for this call, such as `payments.charge`. */
   readonly name: string
   readonly text: string
   readonly faults: readonly CallFault[]
@@ -68,8 +72,9 @@ interface RemoteCall<T> {
 }
 
 /**
- * Sends a call to a fake, and its result back. Each way takes time, and ends in a step. An aborted signal rejects
- * the call at once, but a request that is on its way still takes effect, as it does in a real network.
+ * Simulates a remote call to a fake service. The request and the response each take simulated time, and a
+ * fault can be injected when either arrives. An aborted signal rejects the call at once, but a request that
+ * is on its way still takes effect, as it does in a real network.
  */
 export function callRemote<T>(caller: Actor, call: RemoteCall<T>): Promise<T> {
   const { name, text, faults, signal, invoke, describe = brief, wrapFault = error => error } = call
@@ -145,7 +150,8 @@ function callback(caller: Actor, task: Method): Method {
   return (...args) => {
     const { promise, resolve, reject } = Promise.withResolvers()
     const close = () => {
-      // The object may be a source of events, which ignores the result.
+      // Avoid an unhandled rejection if the wrapped object ignores the callback's result, as an event emitter
+      // does.
       promise.catch(() => {})
       reject(new Error(`${caller.name} has exited`))
     }

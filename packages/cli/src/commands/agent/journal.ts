@@ -55,7 +55,7 @@ export class Journal {
 
   /** Runs journalctl and copies its entries. When journalctl exits, resolves to its final error message. */
   async #follow(signal: AbortSignal): Promise<string> {
-    // With --follow, journalctl reads only the current boot, unless it merges all journals.
+    // --merge is needed because journalctl --follow would otherwise skip the entries of earlier boots.
     const args = [
       `--unit=${this.#unit}`,
       '--follow',

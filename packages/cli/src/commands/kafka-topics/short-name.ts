@@ -8,7 +8,9 @@ import { formatDuration } from '../../tool/quantities.ts'
 
 type Topics = Awaited<ReturnType<typeof listTopics>>
 
-/** Prints the topics for a terminal. With `hidesSystem`, the list is the same as on the dashboard's Topics page. */
+/**
+ * Prints the topics for a terminal. `hidesSystem` omits system topics, as the dashboard's Topics page does.
+ */
 export async function printTopicTable(all: Topics, hidesSystem: boolean, out: Output): Promise<void> {
   // Import this module lazily, so that the actions that do not need it start faster.
   const { isSystemTopic } = await import('@vivarium/monitor/internal/system-topics')

@@ -86,8 +86,9 @@ export function membersIn(config: string, usualPort: number, source?: Reached): 
   const ownId = source.myid ?? (relative.length === 1 ? relative[0]!.myid : null)
   return members.map(member => {
     if (!relative.includes(member)) return member
-    // The source server keeps the port at which it was reached, because a container may map its port. Other
-    // members with a local address run on the source's machine, each at its configured port.
+    // This member is listed as 0.0.0.0 or localhost, so use the host of `source`, the server that gave us the
+    // list. If the member is `source` itself, also use the port at which we reached it, because a container
+    // may publish the configured port under another number.
     return { ...member, host: source.host, port: member.myid === ownId ? source.port : member.port }
   })
 }

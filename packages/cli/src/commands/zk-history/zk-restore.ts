@@ -107,7 +107,9 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
         await zk.setAcl(path, after.acl, aversion)
     }
     const created = changes.flatMap(({ before, after }) => (before === undefined ? [after!] : []))
-    // An interrupted run, or an application, may have recreated a znode without its sequence counter.
+    // Find the existing znodes whose counter for naming sequential children is lower than at the target time,
+    // so that the counter is advanced. An interrupted restore or an application may have recreated such a
+    // znode, which resets the counter.
     const withLowCounter = [...tree.values()].filter(({ path, sequence }) => {
       const znode = live.get(path)
       if (znode === undefined || isEphemeral(znode.stat) || !isRestorable(path, chroots)) return false

@@ -16,10 +16,16 @@ import { ToolError } from '../../tool/tool-error.ts'
 import { type Brokers, describeBrokers } from './brokers.ts'
 import { brokerCountIn, type TaskContext } from './task.ts'
 
-/** Brokers learn of the last reassignment a moment after the controller has completed it. */
+/**
+ * The number of times to check that drained brokers have no replicas. One check is not enough, because the
+ * brokers' metadata shows a reassignment only a moment after the controller has completed it.
+ */
 const metadataAttempts = 30
 const metadataBackoffMs = 1_000
-/** A removed pod stays in DNS while it shuts down, and usually for another 30 s in caches. */
+/**
+ * The number of DNS lookups to make while waiting for a pod's name to disappear. A removed pod stays in DNS
+ * while it shuts down, and usually for another 30 s in caches.
+ */
 const dnsAttempts = 90
 const dnsBackoffMs = 1_000
 
@@ -53,8 +59,9 @@ export async function prepareResize(context: TaskContext): Promise<void> {
 }
 
 /**
- * An id stays drained after its broker was removed, so a broker that is added again would get no replicas.
- * A drained broker that still has a pod was drained by an operator, and stays drained.
+ * Undoes the drain of brokers that a scale-down removed and that are now added again. The cluster remembers
+ * drained ids, so these brokers would otherwise get no replicas. If the pod of a drained broker was never
+ * removed, an operator drained that broker on purpose, and the drain stays in place.
  */
 async function undrainReturning(context: TaskContext, count: number, brokers: Brokers): Promise<void> {
   for (const id of brokers.drained) {
@@ -73,7 +80,10 @@ async function undrainReturning(context: TaskContext, count: number, brokers: Br
   }
 }
 
-/** Returns whether the StatefulSet lacks the pod of a broker. Without PREVIOUS_BROKER_COUNT, only DNS can tell. */
+/**
+ * Returns whether an earlier scale-down has removed this broker's pod. Compares the id with
+ * PREVIOUS_BROKER_COUNT if that variable is set, and otherwise looks the pod up in DNS.
+ */
 async function wasRemoved(context: TaskContext, id: number, brokers: Brokers): Promise<boolean> {
   if (context.env.PREVIOUS_BROKER_COUNT) return id >= brokerCountIn(context, 'PREVIOUS_BROKER_COUNT')
   if (!(await context.hasPod(id))) return !brokers.registered.has(id)

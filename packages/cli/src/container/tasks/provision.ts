@@ -29,7 +29,8 @@ export async function provision(context: TaskContext): Promise<void> {
       )
     return { name, password }
   })
-  // New partitions are spread only over the brokers that are registered.
+  // Wait for all brokers first, because a broker that is not registered yet would get none of the new
+  // partitions.
   await untilRegistered(context, brokerCountIn(context, 'BROKER_COUNT'))
   await using cluster = await context.connect()
   const admin = new Admin(cluster)
@@ -57,7 +58,10 @@ export async function provision(context: TaskContext): Promise<void> {
     )
 }
 
-/** Linux limits a variable to 128 KiB, so a long declaration needs a file. */
+/**
+ * Reads the declared topics and users from the file PROVISION_FILE, or else from the variable PROVISION. Long
+ * declarations need the file, because Linux limits an environment variable to 128 KiB.
+ */
 function readDeclaration({ env }: TaskContext): z.infer<typeof schema> {
   const file = env.PROVISION_FILE
   try {
@@ -95,7 +99,8 @@ async function updateTopic(
   if (wanted > partitions.length) await admin.createPartitions(name, wanted)
   if (Object.keys(config).length > 0) await admin.alterConfigs({ type: 'topic', name }, config)
   context.report(`The topic ${name} has ${wanted} partitions and its declared settings.`)
-  // A partition has additional replicas while it is being reassigned, so a difference is not an error.
+  // Only warn if the number of replicas differs from the declared replication factor, because a partition has
+  // additional replicas while it is being reassigned.
   const { length: replicas } = partitions[0]!.replicas
   if (topic.replicationFactor !== undefined && topic.replicationFactor !== replicas)
     context.report(

@@ -6,7 +6,10 @@ import { brotliDecompressSync, unzipSync, zstdDecompressSync } from 'node:zlib'
 import type { Actor } from '../actor.ts'
 import { MemorySocket } from './memory-socket.ts'
 
-/** Headers that describe one connection or the real time, and are not forwarded. */
+/**
+ * Headers that are not forwarded, because they apply to a single connection or, like Date, contain the real
+ * time.
+ */
 const localHeaders = /^(connection|keep-alive|transfer-encoding|content-length|expect|host|date)$/i
 
 const decompressors = new Map<string | null, (body: ArrayBuffer) => Buffer<ArrayBuffer>>([
@@ -47,10 +50,12 @@ export function socketTo(
       outgoing.statusCode = response.status
       for (const [name, value] of response.headers)
         if (!localHeaders.test(name)) outgoing.appendHeader(name, value)
-      // A pooled connection could be given to another process.
+      // Disable keep-alive, because a shared HTTP agent could hand the connection to another simulated
+      // process.
       outgoing.setHeader('connection', 'close').end(body)
     } catch (error) {
-      // `fetch` wraps the error of a connection, and node:http does not.
+      // Unwrap the error: `fetch` puts a connection error in `cause`, but node:http clients expect the error
+      // itself.
       clientSide.destroy(Object(error).cause ?? error)
     }
   })

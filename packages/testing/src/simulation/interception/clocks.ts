@@ -12,7 +12,7 @@ export function interceptClocks(patches: Patches): void {
     actor => new RealDate(actor.clock.wallMs()).toString(),
     (actor, args, original) => (args.length === 0 ? original(actor.clock.wallMs()) : original(...args)),
   )
-  // Libraries compare the constructor of a date with the global.
+  // Keep `date.constructor === Date` true now that `Date` is a proxy, because libraries rely on that check.
   patches.define(RealDate.prototype, 'constructor', { value: Date, writable: true })
   interceptCalendars(patches)
   for (const target of new Set([performance, nodePerformance])) {
@@ -31,7 +31,10 @@ export function interceptClocks(patches: Patches): void {
   }
 }
 
-/** Metrics libraries measure the real event loop and garbage collector. In a process, they get no samples. */
+/**
+ * Disables the monitoring of event loop delay and garbage collection in simulated processes. Metrics
+ * libraries use both, and the real measurements would differ between a run and its replay.
+ */
 export function interceptMonitors(patches: Patches): void {
   patches.replace(perfHooks, 'monitorEventLoopDelay', () =>
     Object.assign(perfHooks.createHistogram(), { enable: () => true, disable: () => true }),
@@ -47,7 +50,10 @@ export function interceptMonitors(patches: Patches): void {
   )
 }
 
-/** `Temporal.Now` and formats without a date read the clock inside the engine. */
+/**
+ * Makes `Temporal.Now`, and `Intl.DateTimeFormat` when called without a date, use simulated time. Both read
+ * the clock inside V8, so replacing `Date` does not affect them.
+ */
 function interceptCalendars(patches: Patches): void {
   const { prototype } = Intl.DateTimeFormat
   patches.replace(prototype, 'formatToParts', (actor, [date = actor.clock.wallMs()], original) =>
@@ -84,9 +90,9 @@ export function interceptRandom(patches: Patches): void {
 }
 
 /**
- * CommonJS modules keep these functions in constants, so they are replaced as early as possible, and never
- * restored. Jest loads this module
- * once for each test file.
+ * Makes the random functions of node:crypto follow the seed. CommonJS modules save them while loading, as in
+ * `const { randomUUID } = require('crypto')`, so they are replaced as early as possible and never restored.
+ * Repeated calls do nothing, because Jest loads this module again for each test file.
  */
 export function interceptCrypto(): void {
   const done = Symbol.for('vivarium.simulationCrypto')

@@ -31,7 +31,10 @@ export function watchForEndlessLoops(): () => void {
   }) as () => void
 }
 
-/** The loop is on the stack only while it creates a promise, and not between two microtasks. */
+/**
+ * Fails the run when the endless loop next creates a promise. The loop's code is on the stack at that moment,
+ * so the error can name its file and line.
+ */
 function reportAtNextPromise(actor: Actor): void {
   const stop = v8.promiseHooks.onInit(() => {
     stop()
@@ -50,6 +53,7 @@ function terminateMicrotasks(): void {
   // This turn of the event loop also runs the `nextTick` callbacks that the termination has left behind.
   context.run(undefined, () => setImmediate(() => session.disconnect()))
   session.post('Runtime.terminateExecution')
-  // V8 terminates at the next loop iteration. That must happen here, where Node's stack of async ids is balanced.
+  // Spin until V8 acts on the termination request, which it checks for in loops. Terminating later, inside
+  // another callback, would leave Node's stack of async ids corrupt.
   for (let iteration = 0; iteration < 1e9; iteration++);
 }

@@ -19,7 +19,10 @@ const accesses: readonly (readonly [RegExp, readonly Access[]])[] = [
   [/^(readv?|writev?|close|f(stat|sync|datasync|truncate|chmod|chown|utimes))$/, []],
 ]
 
-/** Streams call the functions of the table, and `glob` only reads. */
+/**
+ * The exports of node:fs that need no replacement. File streams call the functions in `accesses`, which are
+ * replaced, and `glob` only reads.
+ */
 const unchanged = /^(create(Read|Write)Stream|glob|unwatchFile|promises|constants)$/
 const writeFlags = fs.constants.O_WRONLY | fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_TRUNC
 
@@ -48,20 +51,24 @@ export function interceptFiles(patches: Patches): void {
     }
 }
 
-/** Loggers such as pino write to the descriptors of the standard streams instead of `process.stdout`. */
+/**
+ * Redirects a write on file descriptor 1 or 2 to `process.stdout` or `process.stderr`, where the simulation
+ * captures output. Loggers such as pino write to these descriptors directly.
+ */
 function writeOutput(name: string, args: unknown[]): number {
   const [descriptor, data, offset, length] = args
   let bytes = Buffer.concat([data as string].flat().map(chunk => Buffer.from(chunk)))
   if (name === 'write' && typeof data !== 'string' && typeof offset === 'number')
     bytes = bytes.subarray(offset, typeof length === 'number' ? offset + length : undefined)
   process[descriptor === 1 ? 'stdout' : 'stderr'].write(bytes)
-  // No fault may come before the callback, or a logger that processes share would wait for it forever.
+  // Call back in the next tick, before any fault can kill the process. Otherwise, a logger that several
+  // processes share could wait for the callback forever.
   const callback = args.at(-1)
   if (typeof callback === 'function') process.nextTick(callback, null, bytes.length, data)
   return bytes.length
 }
 
-/** One call of a function of node:fs, in any of its three styles. */
+/** One call of a node:fs function, whether it is synchronous, takes a callback or returns a promise. */
 class FileOperation {
   readonly #actor: Actor
   readonly #name: string
@@ -109,7 +116,10 @@ class FileOperation {
     return this.#actor.run.realWork.perform(this.#actor, work)
   }
 
-  /** Returns null for a file descriptor, and for the test, which uses the real file system. */
+  /**
+   * Returns the path in the argument at `index`. Returns null if the argument needs no redirection: it is not
+   * a path, or the caller is the test, which uses the real file system.
+   */
   #pathAt(index: number): string | null {
     const path = this.#args[index]
     if (this.#actor.program === null || index >= this.#access.length) return null
@@ -119,7 +129,10 @@ class FileOperation {
     return cwd === undefined || path === '' ? `${path}` : resolvePath(cwd, `${path}`)
   }
 
-  /** Returns the arguments, with their paths on the disk of the instance. */
+  /**
+   * Returns the call's arguments, with each path redirected to the instance's copy-on-write disk where
+   * needed.
+   */
   #prepare(): unknown[] {
     const { disk } = this.#actor
     if (this.#name === 'close') descriptors.get(this.#actor)?.delete(this.#args[0] as number)
@@ -130,7 +143,10 @@ class FileOperation {
     })
   }
 
-  /** Returns the result as the program must see it. */
+  /**
+   * Hides the copy-on-write directory in a result: translates returned paths back, and adds the instance's
+   * own files to directory listings. Also tracks opened files, to close them after the run.
+   */
   #complete(result: unknown): unknown {
     const name = this.#name
     if (name === 'readdir') return this.#withOwnEntries(result as (string | fs.Dirent)[])

@@ -4,13 +4,14 @@ import { MemorySocket } from '../http/memory-socket.ts'
 import type { Patches } from './patches.ts'
 import { callers } from './real-io.ts'
 
-/** Matches the stack frames of the clients of other projects that can reach the simulated cluster. */
+/** Matches a stack frame of one of the third-party clients that the simulation supports. */
 const clientPackage = /node_modules[\\/](node-zookeeper-client|kafkajs)[\\/]/
 const connectTimeoutMs = 10_000
 
 /**
- * Connects the sockets of those clients to the simulated network. The calling package tells the protocol, so that
- * any address reaches the cluster, as it does for Vivarium's own clients.
+ * Connects the sockets of kafkajs and node-zookeeper-client to the simulated cluster, whatever address they
+ * ask for. The stack trace shows which package is calling, and so whether it needs a broker or a ZooKeeper
+ * server.
  */
 export function interceptForeignClients(patches: Patches): void {
   patches.replace(net, 'connect', (actor, args, original) => {

@@ -13,7 +13,8 @@ export function interceptGlobals(patches: Patches): void {
  * belong to that process, and end with it. All other properties come from the real global object.
  */
 export function globalObjectOf(actor: Actor): object {
-  // Node's `fetch` keeps its connection pool in a global, which the package undici would share.
+  // Hide the global symbols under which Node's `fetch` keeps its connection pool. Otherwise, a process that
+  // loads the package undici would share that pool instead of creating its own.
   const isInherited = (key: string | symbol) =>
     typeof key === 'string' || !key.description?.startsWith('undici.')
   return new Proxy(actor.globals, {

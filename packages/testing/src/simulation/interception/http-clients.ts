@@ -15,12 +15,16 @@ import { areSocketsFaked, refuse, useFake } from './real-io.ts'
 type Fetch = typeof fetch
 
 /**
- * Turns each HTTP request into a remote call, with the latency and the faults of a wrapped object. A request goes to
- * a service of the simulation, or else to the `fetch` that a stub, msw or nock has installed before the simulation.
+ * Intercepts HTTP requests, and gives them the same latency and faults as calls through `sim.wrap`. A request
+ * goes to the matching `sim.http` handler or simulated server. If there is none, it goes to the fake `fetch`
+ * that the test, msw or nock installed before the simulation.
  */
 export function interceptHttpClients(patches: Patches): void {
   const stub = /internal\/deps\/undici|lazyUndici/.test(`${fetch}`) ? null : fetch
-  /** Throws while the program's code is still on the stack, so that the refusal can name the place. */
+  /**
+   * Finds the service that answers a URL, or fails the run. Call this synchronously from the program's
+   * request, so that the error can name the program's file and line.
+   */
   const serviceFor = (actor: Actor, url: URL, client: string) => {
     const service = actor.run.http.find(actor, url) ?? stub
     if (service !== null) return service
@@ -64,7 +68,7 @@ export function interceptHttpClients(patches: Patches): void {
     request.onSocket(connect(actor, url, 'an HTTP request'))
   })
 
-  // The package undici opens its sockets itself.
+  // Also intercept `net.connect` and `tls.connect`, because the package undici bypasses `http.Agent`.
   for (const [module, protocol, event] of [
     [net, 'http:', 'connect'],
     [tls, 'https:', 'secureConnect'],
@@ -89,7 +93,7 @@ async function send(caller: Actor, service: HttpService | Fetch, args: Parameter
   const given = input instanceof Request ? input : undefined
   const method = (init?.method ?? given?.method ?? 'GET').toUpperCase()
   const signal = init?.signal ?? given?.signal
-  // A remote service does not see the signal of its caller, and handles a request that the caller has given up.
+  // Do not pass the AbortSignal on: a real server also keeps handling a request that its client has aborted.
   const remoteArgs: Parameters<Fetch> = signal === undefined ? args : [input, { ...init, signal: null }]
   const isStub = typeof service === 'function'
   const request = isStub ? null : new Request(...remoteArgs)
@@ -127,8 +131,9 @@ async function askService({ run }: Actor, { handler }: HttpService, request: Req
 
 async function askStub(stub: Fetch, args: Parameters<Fetch>): Promise<Response> {
   if (!areSocketsFaked()) return stub(...args)
-  // Fakes that replace sockets call Node's own `fetch`. Its connection pool and its timers would outlive the run,
-  // so the request gets an agent without either. Node creates its global agent when it loads the class Request.
+  // An HTTP mock that works at the socket level still uses Node's real `fetch`, whose connection pool and
+  // timers would outlive the run. So use a new agent without keep-alive or timeouts. Its class is taken from
+  // Node's global agent, which exists only after `Request` has first been used.
   const request = new Request(...args)
   const globalAgent =
     Reflect.get(realGlobal, Symbol.for('undici.globalDispatcher.2')) ??

@@ -27,7 +27,7 @@ function listen(actor: Actor, server: Server, requestedPort: number): void {
   const highestPort = Math.max(firstEphemeralPort, ...[...listeners].map(({ port }) => port))
   const listener = { actor, server, port: requestedPort || highestPort + 1 }
   let hasRef = !Reflect.get(server, '_unref')
-  // The methods `close`, `address`, `ref` and `unref` of a server all use its native handle.
+  // Fake the server's native handle, so that Node's own `close`, `address`, `ref` and `unref` keep working.
   const handle = {
     isAlive: () => hasRef,
     ref() {
@@ -45,7 +45,8 @@ function listen(actor: Actor, server: Server, requestedPort: number): void {
     },
   }
   Reflect.set(server, '_handle', handle)
-  // Node caches the Date header for a second of real time, with a timer that all servers share.
+  // Omit the Date header. Node caches its value with a timer that all servers share, which would carry state
+  // from one process or run to the next.
   server.prependListener('request', (_, response) => {
     response.sendDate = false
   })

@@ -7,8 +7,7 @@
  *
  * Each simulated process, and the test's function, is an `Actor`. An AsyncLocalStorage says which actor owns the
  * running code. Two mechanisms use that knowledge. `Patches` replaces functions with proxies that ask for the current
- * actor. An async hook adopts Node's timers and thread pool jobs as Node creates them, which also works if a module
- * has taken its reference to a function before the simulation began.
+ * actor. An async hook adopts Node's timers and thread pool jobs as Node creates them.
  *
  *     treatment    applies to                                      files
  *     simulated    timers, clocks, random numbers                  timers.ts, clocks.ts
@@ -29,8 +28,22 @@
  * - A refusal ends the run even if the program catches the error. Otherwise, a retry loop would hide the refusal.
  * - All patches are undone when the last simulation ends, except for the random functions of node:crypto.
  *
- * Native addons bypass both mechanisms. So does a reference to a patched function, such as `Date.now`, that a module
- * took before the simulation. A failed run is therefore repeated, and its report says if the two runs differ.
+ * A module that was loaded before the simulation may already hold a reference to one of Node's functions. The async
+ * hook works however a function is reached, but a patch cannot change a variable that holds the original function:
+ *
+ *     reference taken before the simulation        simulated?
+ *     const wait = setTimeout                      yes: the hook sees each new timer
+ *     const { gzip } = require('zlib')             yes: the hook sees each new job
+ *     const fs = require('fs')                     yes: `fs.readFile(…)` looks up the patched property
+ *     import { readFile } from 'node:fs'           yes: `syncImports` updates the imports of ES modules
+ *     const { randomUUID } = require('crypto')     only if this file, which patches it on loading, was loaded first
+ *     const { now } = Date                         no: it returns the real time
+ *     const { readFileSync } = require('fs')       no: it reads the real disk
+ *
+ * A module whose URL is passed to `sim.process` is loaded inside the simulation, so all these forms work there.
+ *
+ * Native addons bypass both mechanisms. An addon or a saved original function can make a run unrepeatable, so a failed
+ * run is repeated, and its report says if the two runs differ.
  */
 import assert from 'node:assert/strict'
 import { createHook } from 'node:async_hooks'
@@ -80,7 +93,10 @@ const callbacks = {
 }
 const hook = createHook(callbacks)
 
-/** Makes the code of actors follow their simulation, until the returned function is called. Simulations may overlap. */
+/**
+ * Starts intercepting Node's functions for simulated code, and returns a function that ends the interception.
+ * If several simulations run at once, the interception lasts until the last one has ended.
+ */
 export function intercept(): () => void {
   if (context.getStore() !== undefined) throw new Error('simulate cannot be called inside a simulation')
   if (!hasRealTimers())
@@ -102,7 +118,8 @@ export function intercept(): () => void {
       interceptFiles,
       interceptWebCrypto,
       interceptIo,
-      // These parts make exceptions to the refusals of `interceptIo`, so they must come after it.
+      // The next three allow some of the network calls that `interceptIo` refuses. The patch that is
+      // installed last sees a call first, so they must come after `interceptIo`.
       interceptServers,
       interceptHttpClients,
       interceptForeignClients,

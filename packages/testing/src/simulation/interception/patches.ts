@@ -25,7 +25,10 @@ export class Patches {
     )
   }
 
-  /** A proxy keeps the properties of the function, such as its form for `promisify`. */
+  /**
+   * Replaces the function `target[key]`, so that calls from simulated code go to `handler`, or to `onNew`
+   * with `new`. The replacement is a proxy, which preserves properties such as `util.promisify.custom`.
+   */
   replace(target: object, key: string, handler: Handler, onNew?: Handler): void {
     const real = Reflect.get(target, key)
     if (typeof real !== 'function') return
@@ -51,7 +54,10 @@ export class Patches {
   }
 }
 
-/** Updates the bindings of `import { name } from 'node:…'`. */
+/**
+ * Makes named imports, such as `import { readFile } from 'node:fs'`, see functions that were just replaced or
+ * restored.
+ */
 export function syncImports(): void {
   realGlobal.process.getBuiltinModule('node:module').syncBuiltinESMExports()
 }

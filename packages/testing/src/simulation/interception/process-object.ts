@@ -30,7 +30,8 @@ export function interceptProcess(patches: Patches): void {
       return true
     })
   }
-  // Node reports an error in the context of the code that caused it. The test runner's listeners must not see it.
+  // Deliver an uncaught error to the simulated process that caused it, instead of to the test runner. Node
+  // emits the error in the async context of the failing code, so `actor` is that process.
   patches.replace(realGlobal.process, 'emit', (actor, [event, ...args], original) => {
     if (event === 'uncaughtException' || event === 'unhandledRejection') actor.crash(args[0], event, args[1])
     else if (event === 'uncaughtExceptionMonitor') return false
@@ -62,7 +63,10 @@ function interceptEnvironment(patches: Patches, target: NodeJS.Process): void {
   })
 }
 
-/** Keeps listeners of `process` in the simulated process, and ties the listeners of other emitters to it. */
+/**
+ * Gives each simulated process its own listeners for `process.on(…)`. A listener that a process adds to any
+ * other emitter runs as part of that process, and is removed when the process exits.
+ */
 function interceptListeners(patches: Patches): void {
   const { prototype } = EventEmitter
   const { removeListener } = prototype
@@ -100,8 +104,9 @@ function bind(actor: Actor, listener: Listener): Listener {
 }
 
 /**
- * Hundreds of runs would flood the terminal, so only a replay has output. The test runner's output handlers
- * must run outside the simulation.
+ * Captures the output of simulated processes, and prints it only when a seed is replayed, because hundreds of
+ * runs would flood the terminal. Printing happens outside the simulation, so that the test runner's output
+ * handlers are not intercepted.
  */
 export function interceptOutput(patches: Patches): void {
   const print = (actor: Actor, text: () => string, write: (prefix: string) => unknown) => {

@@ -66,7 +66,8 @@ export function interceptIo(patches: Patches): void {
   const { prototype } = process.getBuiltinModule('node:net').Socket
   hasFakeSockets = !`${prototype.connect}`.includes('lookupAndConnect')
   patches.replace(prototype, 'connect', (actor, args, original) => {
-    // HTTP fakes run as the test. If a fake passes a request through, `guardResource` stops the connection.
+    // Let HTTP mocks such as msw connect their fake sockets; their code belongs to the test's actor. If a
+    // mock forwards a request to the real network, `guardResource` stops the connection.
     if (hasFakeSockets && actor.program === null) return original(...args)
     throw refuse(actor, 'a real socket', networkFix)
   })
@@ -75,7 +76,8 @@ export function interceptIo(patches: Patches): void {
 /** Finds the I/O that bypasses the replaced functions, by the type of the asynchronous resource that Node creates. */
 export function guardResource(type: string, resource: object, { run, actor }: Context): void {
   if (/^(FSREQ|FILEHANDLE)/.test(type)) {
-    // Before Node 25, `import()` reads files asynchronously.
+    // Stop simulated time until this file operation ends. It may come from Node itself: before Node 25,
+    // `import()` reads files asynchronously.
     run.isReadingFiles = true
     if (actor === undefined || actor.program === null) return
     const frames = callers().filter(frame => !frame.includes('at async '))

@@ -3,8 +3,10 @@ import timers from 'node:timers'
 import type { Actor } from '../actor.ts'
 import type { Patches } from './patches.ts'
 
-// Every way to wait in Node ends in a Timeout or an Immediate: the globals, node:timers/promises, AbortSignal.timeout, and references
-// that modules took long ago. So the simulation takes over those objects as they are created, instead of replacing the functions.
+// Moves timers to simulated time. The global timer functions, node:timers/promises and AbortSignal.timeout
+// all create a Timeout or an Immediate object, and the simulation takes over each such object as Node creates
+// it. Unlike replacing `setTimeout`, this also works if a module saved the function in a variable before the
+// simulation began.
 
 type Callback = (...args: unknown[]) => void
 
@@ -23,14 +25,17 @@ export interface NodeImmediate extends NodeJS.Immediate {
 
 const { clearTimeout } = timers
 const neverMs = 2 ** 31 - 1
-/** Time must pass, or a loop that yields with `setImmediate` would wait forever. */
+/**
+ * The simulated delay of `setImmediate`. With no delay, a loop that polls with `setImmediate` would keep
+ * simulated time from advancing, and so would never end.
+ */
 const immediateMs = 0.25
 
 const cancellations = new WeakMap<object, () => void>()
 
 /**
- * Calls the program after a delay, in a step at which a fault can strike. Returns a function that cancels the
- * call.
+ * Runs a timer's `task` after a simulated delay. A fault can be injected just before the task runs. Returns a
+ * function that cancels the call.
  */
 function wake(actor: Actor, delayMs: number, scope: AsyncResource, isDue: () => boolean, task: () => void) {
   const proceed = () => isDue() && scope.runInAsyncScope(() => actor.enter(task))
@@ -40,7 +45,10 @@ function wake(actor: Actor, delayMs: number, scope: AsyncResource, isDue: () => 
   })
 }
 
-/** Moves a timer to simulated time. Node has not inserted it into its own lists yet. */
+/**
+ * Moves a new timer to simulated time. This runs before Node schedules the timer, so setting its real delay
+ * to the maximum keeps Node from firing it.
+ */
 export function adoptTimeout(actor: Actor, timer: NodeTimeout): void {
   const delayMs = Math.trunc(timer._idleTimeout)
   timer._idleTimeout = neverMs
@@ -86,7 +94,10 @@ export function adoptImmediate(actor: Actor, immediate: NodeImmediate): void {
   wake(actor, immediateMs, new AsyncResource('SimulatedTimer'), () => actor.handles.has(handle), fire)
 }
 
-/** Node clears the timer of an unused signal in a garbage collection, which would remove a step at a random moment. */
+/**
+ * Keeps the signals of `AbortSignal.timeout` from being garbage collected. Node cancels the timer of a
+ * collected signal at an unpredictable moment, so a replay could fire different timers than the original run.
+ */
 export function interceptTimeoutSignals(patches: Patches): void {
   patches.replace(AbortSignal, 'timeout', (actor, args, original) => {
     const signal = original(...args)
@@ -95,7 +106,10 @@ export function interceptTimeoutSignals(patches: Patches): void {
   })
 }
 
-/** Node forgets an Immediate in its next real turn, so it cannot say whether the program has cleared it. */
+/**
+ * Makes `clearImmediate` cancel the simulated callback too. The Immediate object cannot show whether it was
+ * cleared, because Node marks it as finished in the next real turn of the event loop in either case.
+ */
 export function interceptClearImmediate(patches: Patches): void {
   for (const target of [globalThis, timers])
     patches.replace(target, 'clearImmediate', (_, [immediate], original) => {

@@ -45,7 +45,8 @@ export function classFields(assignsFields: boolean): Plugin {
     const typeOnly = new Set<Node>()
     const noteField = ({ node }: { node: Node }) => {
       if (node.declare || (assignsFields && !node.value)) typeOnly.add(node)
-      // Babel gives each decorated field an initializer, and then rejects these two modifiers.
+      // Remove `declare` and `!` from a decorated field. Babel gives each decorated field an initializer, and
+      // would then reject these modifiers.
       if (node.decorators?.length) {
         node.declare = false
         node.definite = false

@@ -122,7 +122,8 @@ export class Compiler {
     const async = kind === 'import'
     const settings = ts ? settingsOf(path, isNativeEsm) : null
     const code = this.#jiti.transform({
-      // jiti's cache notices only changes of the source, so the settings become a part of the source.
+      // Append the settings as a comment, so that changing them invalidates jiti's cache, which compares only
+      // the source.
       source: `${source}\n// ${JSON.stringify(settings)}`,
       filename: path,
       ts,

@@ -41,7 +41,10 @@ export const typeMetadata: Plugin = ({ template }) => ({
   },
 })
 
-/** jiti would call a standard decorator with the arguments of an experimental decorator. */
+/**
+ * A Babel plugin that rejects all decorators, for projects without `experimentalDecorators`. Such projects
+ * use standard decorators, which jiti would call with the wrong arguments.
+ */
 export const refuseDecorators: Plugin = () => ({
   pre({ path }) {
     path.traverse({

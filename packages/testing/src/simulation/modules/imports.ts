@@ -1,6 +1,9 @@
 import type { Node, Path, Plugin } from './babel.ts'
 
-/** Precedes the specifier of a module that may exist only as type declarations. */
+/**
+ * Marks an import that is used only for types, as in `types-of:./order`. The module may be only a .d.ts file,
+ * so the loader treats it as empty if it cannot be found.
+ */
 export const typeImportPrefix = 'types-of:'
 
 /** The priority with which Babel hoists imports and exports. */
@@ -44,7 +47,7 @@ export const importsInSourceOrder: Plugin = () => {
         // An export from another module is an import, too.
         if (!statement.source) return [statement]
         const position = positionOf(statement)
-        // A module that uses a name above its import was written for a compiler that hoists imports.
+        // Leave the import hoisted if the module uses an imported name above the import statement.
         if (
           isImport(statement) &&
           referencesTo(statement, path).some(({ node }) => positionOf(node) < position)
@@ -59,7 +62,8 @@ export const importsInSourceOrder: Plugin = () => {
       const others: Node[] = []
       let destination = others
       for (const statement of program.body) {
-        // A hoisted statement without a position initializes the names of the import that precedes it.
+        // Babel may compile one import into several hoisted statements, of which only the first has a source
+        // position. The statements without a position therefore keep the previous `destination`.
         if (statement._blockHoist !== hoistedImport) destination = others
         else if (statement.loc)
           destination = compiledImports.get(markers.get(positionOf(statement))!) ?? others

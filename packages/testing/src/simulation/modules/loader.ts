@@ -65,7 +65,10 @@ export class Loader {
     return entry.exports
   }
 
-  /** Returns the path of a module that this process must evaluate, or the exports of any other module. */
+  /**
+   * Resolves an import. Returns a file path if this process must load its own copy of the module. Returns the
+   * exports directly if the module is mocked, built into Node, or shared by all processes.
+   */
   #find(specifier: string, from: string, kind: LoadKind, parent: Module): string | { exports: unknown } {
     if (specifier.startsWith(typeImportPrefix)) {
       try {
@@ -82,7 +85,8 @@ export class Loader {
     if (substitutes.has(name)) return { exports: substitutes.get(name) }
     if (name === 'module') return { exports: this.#nodeModuleFor(parent) }
     if (isShared(specifier)) return { exports: loadShared(specifier, from) }
-    // In production, the imports of a file that is compiled to CommonJS are calls of `require`.
+    // Unless the importing file is a native ES module, resolve as `require` does, because its imports are
+    // compiled to `require` calls in production.
     const path = this.#compiler.resolve(specifier, from, parent.isNativeEsm ? kind : 'require')
     if (mocks.has(path)) return { exports: mocks.get(path) }
     if (nativeClients.has(name) && path.includes('node_modules'))
@@ -155,7 +159,8 @@ export class Loader {
     const found = this.#find(specifier, parent.filename, 'import', parent)
     if (typeof found !== 'string')
       return 'default' in Object(found.exports) ? found.exports : withDefault(found.exports)
-    // In an import cycle, the module that closes the cycle continues with bindings that are initialized later.
+    // Wait for the imported module, unless it is itself waiting for the importer: that import cycle would
+    // deadlock. In a cycle, the importer continues at once, and the imported names get their values later.
     if (!this.#isWaitingFor(found, parent.filename)) {
       parent.awaited.add(found)
       try {
@@ -165,7 +170,8 @@ export class Loader {
       }
     }
     const module = this.#load(found, 'import', parent)
-    // TypeScript's CommonJS output honours the mark `__esModule`, and Node's ES modules do not.
+    // Choose the default import of a CommonJS module. An importer that TypeScript compiles to CommonJS gets
+    // `exports.default` if `__esModule` is set. A native ES module always gets the whole `exports` object.
     const exports = Object(module.exports)
     const hasOwnDefault = exports.__esModule && 'default' in exports && !parent.isNativeEsm
     return module.hasEsExports || hasOwnDefault ? exports : withDefault(module.exports)
@@ -211,13 +217,13 @@ export class Loader {
 /** Returns the namespace with which an ES module imports a CommonJS module: its properties, and itself as `default`. */
 function withDefault(exports: unknown): unknown {
   const target = Object(exports)
-  // A proxy may not replace a frozen property.
+  // A proxy cannot return a different value for a frozen `default` property, so copy the exports instead.
   if (Object.getOwnPropertyDescriptor(target, 'default')?.writable === false)
     return { ...target, default: exports }
   return new Proxy(target, {
     get(_, key) {
       if (key === 'default') return exports
-      // A module that exports a promise must not be awaited by the import itself.
+      // Hide `then`. Otherwise, if the module exports a promise, `await import(…)` would unwrap that promise.
       return key === 'then' ? undefined : target[key]
     },
   })

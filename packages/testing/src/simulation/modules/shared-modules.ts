@@ -4,7 +4,10 @@ import { getOrInsert } from '@vivarium/platform/internal/base'
 import { context } from '../actor.ts'
 import { ownLocation } from './compiler.ts'
 
-/** Vivarium's libraries keep their state in their clients, and the test must see the same classes as the programs. */
+/**
+ * Vivarium's libraries, which are loaded only once, so that the test and all processes see the same classes.
+ * Sharing them is safe because their state is in client objects, not in module variables.
+ */
 const ownLibraries = /^(@?vivarium\/|kafkajs$)/
 /** These packages extend objects of the runtime. Each further copy would wrap the previous copy, and never be freed. */
 const polyfills = /^(reflect-metadata|source-map-support|core-js)(\/|$)/

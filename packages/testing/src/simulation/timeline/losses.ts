@@ -23,7 +23,10 @@ export class Losses {
     this.#sessionOwners.set(BigInt.asUintN(64, sessionId), actor)
   }
 
-  /** A process that is paused or cut off learns of an expiry much later, so the time is taken from the server. */
+  /**
+   * Adds a session expiry to the timeline when a ZooKeeper server logs it. The client cannot supply the time,
+   * because a paused or disconnected process learns of the expiry much later.
+   */
   readServerLog(message: string): void {
     const [, sessionId] = /^Expiring session (0x[\da-f]+)/.exec(message) ?? []
     const actor = sessionId === undefined ? undefined : this.#sessionOwners.get(BigInt(sessionId))

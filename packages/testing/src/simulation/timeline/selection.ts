@@ -1,10 +1,14 @@
 /**
  * Chooses the events that explain a failure, out of the thousands that a run may have.
  *
- * Idle polls are folded first. If the remaining events fit on a screen, all of them are shown. Otherwise, the lines
- * are given out in this order: faults; notices and restarts; operations on the values in which the failed assertion's
- * actual and expected results differ; operations next to a fault; other operations on the same values, which shows
- * work that was repeated; and the end of the run.
+ * First, repeated polls with the same result are collapsed into one row. If the remaining rows fit on a
+ * screen, all are shown. Otherwise, rows are chosen in this order of priority:
+ * - faults;
+ * - their consequences, such as expired sessions and restarts;
+ * - operations that mention a value, such as `order-17`, in which the failed assertion's two sides differ;
+ * - operations just before and after a fault;
+ * - other operations on the values that were being handled near a fault, which reveals repeated work;
+ * - the last events of the run.
  */
 import { inspect } from 'node:util'
 import { getOrInsert } from '@vivarium/platform/internal/base'
@@ -18,7 +22,10 @@ interface Row extends TimelineEvent {
 const maxRows = 45
 /** The number of different operations that one round of a polling loop may have. */
 const maxPollLength = 3
-/** A word that occurs in more rows does not identify a record. */
+/**
+ * A word that occurs in more rows than this is too common to identify a record, so it is not used to select
+ * rows.
+ */
 const maxRowsPerWord = 12
 
 export function fullTimeline(events: readonly TimelineEvent[]): string[] {
@@ -51,11 +58,13 @@ function foldPolls(events: readonly TimelineEvent[]): Row[] {
   const rows: Row[] = []
   const loops = new Map<number, Row[]>()
   for (const event of events) {
-    // The first repetition after a fault or a restart may be the bug.
+    // Do not collapse repetitions across a fault or a restart: an operation that is repeated then may be the
+    // bug.
     if (event.kind !== 'work') loops.clear()
     const loop = getOrInsert(loops, event.pid, () => [])
     const equal = loop.find(({ line }) => line === event.line)
-    // A loop repeats its operations in the same order, so the operation must already have occurred twice.
+    // Collapse this event only if it looks like polling: it equals the previous row of its process (A A), or
+    // two recent rows (A B A B A).
     const second = loop.findLast(({ line }) => line === event.line)
     const target = second !== equal || second === loop.at(-1) ? second : undefined
     if (target !== undefined) {
@@ -103,7 +112,7 @@ function select(rows: readonly Row[], error: unknown): Set<Row> {
   const nearFaults = faults.flatMap(fault => [
     ...ofProcess(before(fault), fault).slice(-3),
     ...ofProcess(after(fault), fault).slice(0, 3),
-    // The last commit determines where the next owner of a partition continues.
+    // Also show the last commit before the fault, because the partition's next owner resumes from there.
     ...ofProcess(before(fault), fault)
       .filter(({ line }) => line.includes(' committed '))
       .slice(-1),
@@ -121,7 +130,8 @@ function select(rows: readonly Row[], error: unknown): Set<Row> {
     restarts.flatMap(row => ofProcess(after(row), row).slice(0, 3)),
     9,
   )
-  // Another process may take over the work, or change the state that the struck process relies on.
+  // Show what other processes did right after each fault or its consequences. They may have taken over the
+  // affected process's work, or changed state that it relies on.
   show(
     [...notices, ...faults].flatMap(row =>
       after(row)
