@@ -49,7 +49,7 @@ test(
 )
 
 test(
-  'a dead letter that can never be written is reported as dropped, and does not stop its group',
+  'a dead letter that is too large for the dead-letter topic is reported as dropped, and the share group continues',
   simulated(async scene => {
     await createLetters(scene, { 'max.message.bytes': '100' })
     await scene.admin.alterConfigs(group, keepLetters)

@@ -22,7 +22,7 @@ import {
 import { simulated } from './simulated.ts'
 
 test(
-  'a program that uses the functions of earlier releases still works',
+  'the deprecated admin functions, such as changeConfigs and moveReplicas, still work',
   simulated(async ({ admin, cluster }) => {
     const partition = { topic: 'a', partition: 0 }
     await createTopics(cluster, [{ name: 'a', partitions: 1 }])

@@ -20,7 +20,7 @@ const steps = {
 for (const version of [0, 2])
   for (const [name, step] of Object.entries(steps))
     test(
-      `a producer that sends ${name} after its transactional id has expired gets an error with the fix (transaction.version ${version})`,
+      `a producer that sends ${name} after its transactional id has expired gets an error that says how to recover (transaction.version ${version})`,
       simulated(
         async scene => {
           await scene.topicWith(topic, 0)

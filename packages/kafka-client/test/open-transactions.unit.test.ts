@@ -8,7 +8,7 @@ const topic = 'orders'
 
 for (const how of ['isReadCommitted', 'exactlyOnce'])
   test(
-    `with ${how}, a group that starts at the end gets the records of an open transaction`,
+    `with ${how}, a group that starts at "latest" during an open transaction gets all records of that transaction after the commit`,
     simulated(async scene => {
       await scene.topicWith(topic, 2)
       const producer = new TransactionalProducer(scene.cluster, { transactionalId: 't' })
@@ -34,7 +34,7 @@ for (const how of ['isReadCommitted', 'exactlyOnce'])
   )
 
 test(
-  'a read_committed reader that is out of range continues at the last stable offset',
+  'a read_committed reader that resets an out-of-range offset to "latest" continues at the last stable offset',
   simulated(async scene => {
     await scene.topicWith(topic, 2)
     await new TransactionalProducer(scene.cluster, { transactionalId: 't' }).send([{ topic, value: 'open' }])

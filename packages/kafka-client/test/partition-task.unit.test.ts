@@ -59,7 +59,7 @@ test('a failing batch is split, so that only the bad record becomes a dead lette
   ])
 })
 
-test('a revoked partition is released at its first unprocessed offset, also during a backoff', () => {
+test('when a partition is revoked, even during a retry backoff, its task stops and returns the unprocessed records', () => {
   assert.deepEqual(stepsOf({ revokedAfter: 0 }), ['release 9'])
   assert.deepEqual(stepsOf({ revokedAfter: 3, error: new Error('down') }).slice(2), [
     'wait 100',
@@ -72,6 +72,6 @@ test('the failure of the final retry is reported even if a rebalance has revoked
   assert.match(stepsOf({ revokedAfter: 2, error }).at(-1)!, /offset 11 has failed: invalid/)
 })
 
-test('a handler that stops early releases the rest of its batch', () => {
+test('if a handler stops in the middle of a batch, the remaining records are returned as unprocessed', () => {
   assert.deepEqual(stepsOf({ isSingle: false, stopAt: 11 }), ['run 10,11,13 → 15', 'release 11'])
 })

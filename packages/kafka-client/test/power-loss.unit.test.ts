@@ -26,7 +26,7 @@ async function commit(scene: Scene, offset: number): Promise<void> {
 // With one replica, two of the brokers that hold the coordinators' state have no partition of the topic.
 for (const replicationFactor of [3, 1])
   test(
-    `commits to a synced topic survive a power loss of all brokers (replication factor ${replicationFactor})`,
+    `transactions committed to a topic with flush.messages=1 survive a power loss of all brokers (replication factor ${replicationFactor})`,
     simulated(
       async scene => {
         await scene.admin.createTopics([{ name: topic, partitions: 1, replicationFactor, configs }])

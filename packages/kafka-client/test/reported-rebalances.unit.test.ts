@@ -27,7 +27,7 @@ for (const protocol of ['classic', 'consumer'] as const)
   )
 
 test(
-  'a commit waits out a long rebalance, and the consumer goes on (librdkafka#2933, fs2-kafka#1312, reactor-kafka#394)',
+  'a commit made during a long rebalance succeeds afterwards, and the consumer keeps receiving records (librdkafka#2933, fs2-kafka#1312, reactor-kafka#394)',
   simulated(async scene => {
     await scene.topicWith('t', 2)
     await scene.topicWith('other', 0)

@@ -66,7 +66,7 @@ for (const [what, silence] of Object.entries(silences)) {
 }
 
 test(
-  'a producer stops dialling a former leader that has restarted at an address which it cannot reach',
+  'a producer quickly switches to the new leader if the old leader restarts at an unreachable address',
   simulated(async scene => {
     const leader = await leaderOfOrders(scene)
     const producer = new Producer(scene.cluster)
@@ -96,7 +96,7 @@ test(
 )
 
 test(
-  'a transaction is committed when its coordinator loses power',
+  'a transaction commits quickly even if its coordinator loses power just before the commit',
   simulated(async scene => {
     await leaderOfOrders(scene)
     const producer = new TransactionalProducer(scene.cluster, { transactionalId: 'payments' })
@@ -135,7 +135,7 @@ async function returnAtAnotherAddress(scene: Scene, broker: SimulatedBroker): Pr
 }
 
 test(
-  'a producer leaves its dead connection to a former leader that is back at another IP address',
+  'a producer does not hang on its dead connection to a former leader that has restarted at another IP address',
   simulated(async scene => {
     const leader = await leaderOfOrders(scene)
     const producer = new Producer(scene.cluster)
@@ -146,7 +146,7 @@ test(
 )
 
 test(
-  'a client leaves its dead connection to a former coordinator that is back at another IP address',
+  'a client does not hang on its dead connection to a former coordinator that has restarted at another IP address',
   simulated(async scene => {
     await leaderOfOrders(scene)
     await scene.committed('billing')
@@ -198,7 +198,7 @@ test(
   }, threeBrokers),
 )
 
-test('a producer retries often while a failover may be under way, and backs off afterwards', () => {
+test('a producer retries at short intervals for the first 1.8 s, in which a new leader is likely to appear, and backs off later', () => {
   const outbox = new Outbox('orders', 0)
   const { random } = new World(1).machine('10.0.9.1').start()
   let nowMs = 0

@@ -30,7 +30,7 @@ for (const [name, other] of Object.entries({
   TOPIC_AUTHORIZATION_FAILED,
 }))
   test(
-    `if one partition fails with OPERATION_NOT_ATTEMPTED, the error ${name} of the other partition decides whether to retry`,
+    `if adding two partitions to a transaction fails with OPERATION_NOT_ATTEMPTED and ${name}, the second error decides whether to retry`,
     simulated(async scene => {
       await scene.admin.createTopics([{ name: topic, partitions: 2 }])
       const cluster = scene.connect()

@@ -47,7 +47,7 @@ test('autoCommitThreshold and autoCommitInterval commit within a batch', async t
     }
 })
 
-test('resolveOffset can rewind or skip ahead during a batch, but can only skip ahead after the batch', async t => {
+test('resolveOffset can move the offset in either direction inside eachBatch, but only forward after eachBatch has returned', async t => {
   const { topic, producer, subscribe, committed } = await scene(t)
   await producer.send({ topic, messages: numbered(3) })
   const consumer = await subscribe()
@@ -191,7 +191,7 @@ test('a consumer emits heartbeat, fetch and rebalance events, and emits fetch ev
   assert.deepEqual([rebalances[0], others[0].isLeader, unsubscribed], [member, false, []])
 })
 
-test('a consumer reports and does not read an assigned topic to which it has not subscribed', async t => {
+test('a consumer that is assigned a topic outside its subscription ignores the topic and emits RECEIVED_UNSUBSCRIBED_TOPICS', async t => {
   const { topic, subscribe } = await scene(t)
   const assignment = { [topic]: [0], other: [0] }
   const memberAssignment = AssignerProtocol.MemberAssignment.encode({

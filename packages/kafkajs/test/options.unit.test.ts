@@ -259,7 +259,7 @@ test('connect retries with backoff until it gives up, and disconnect cancels the
   await assert.rejects(again, /disconnected while it was connecting/)
 })
 
-test('a registered codec replaces the built-in one', async t => {
+test('a codec registered in CompressionCodecs replaces the built-in codec of the same compression type', async t => {
   const builtIn = { ...CompressionCodecs }
   t.after(() => Object.assign(CompressionCodecs, builtIn))
   const buffer = Buffer.from('x')

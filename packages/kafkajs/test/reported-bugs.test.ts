@@ -7,7 +7,7 @@ import { cluster, numbered, scene, waitFor } from './scene.ts'
 
 const valuesOf = (count: number) => numbered(count).map(({ value }) => value)
 
-test('a partition without a committed offset is read after a pause (kafkajs#1599)', async t => {
+test('messages produced while a consumer is paused arrive after resume(), even if the group has no committed offset (kafkajs#1599)', async t => {
   const { topic, producer, subscribe } = await scene(t, 2)
   const consumer = await subscribe({}, false)
   const seen: string[] = []
@@ -101,7 +101,7 @@ test('pausing repeatedly inside eachBatch loses no prefetched message (confluent
   assert.deepEqual(seen, valuesOf(40))
 })
 
-test('partitions that are assigned back to a consumer start at their committed offsets, and a final pause does not rewind them (platformatic#223, confluent#404)', async t => {
+test('no message is redelivered when a consumer pauses and disconnects, and its partition returns to the previous owner (platformatic#223, confluent#404)', async t => {
   const { topic, producer, subscribe, committed } = await scene(t, 2)
   const seen: string[] = []
   const write = async (offset: number) => {

@@ -23,7 +23,9 @@ import type { Log } from './log.ts'
 import { sleep } from './retry.ts'
 
 export const defaultReserveBytes = 256 * 1024 * 1024
-/** The maximum size of the reserve, as a fraction of the disk size. */
+/**
+ * The reserve, which is the free space kept for essential writes, is at most this fraction of the disk size.
+ */
 const maxShare = 0.1
 const maxBallastBytes = 16 * 1024 * 1024
 /**
@@ -52,8 +54,8 @@ interface ReserveOptions {
   path: string
   reserveBytes: number
   /**
-   * Whether a write waits for space or fails if the disk is still full after the ballast file has been
-   * deleted.
+   * When a write finds the disk full, the server deletes a placeholder file (the ballast) to free space, and
+   * retries. If the disk is still full, this option decides whether the write waits for space or fails.
    */
   whenExhausted: 'wait' | 'fail'
 }
@@ -78,7 +80,10 @@ export class DiskReserve {
   #reserveBytes = 0
   #ballastBytes = 0
   #hasBallast = false
-  /** The part of the reserve that may still be consumed; null while the disk is not full. */
+  /**
+   * How many more bytes may be written into the reserved space before `isCritical` becomes true; null while
+   * the disk is not full.
+   */
   #allowanceBytes: number | null = null
   #mayWait: boolean
   #waiting = 0

@@ -36,7 +36,7 @@ test('while DNS responds normally, every lookup returns the current address rath
   assert.deepEqual(outcomes, ['10.0.0.1', '10.0.0.2'])
 })
 
-test('a slow lookup is not repeated, and its callers get the previous address', async () => {
+test('while a DNS lookup is slow, callers get the cached address, and no second query is sent for the same name', async () => {
   const { ask, answer, becomeSlow, outcomes, queries } = nameService()
   ask()
   answer('10.0.0.1')

@@ -37,7 +37,7 @@ test('the readiness notification is sent five times if its receipt cannot be che
   assert.equal(await countNotifications(() => null), 5)
 })
 
-test('a unit gets exit code 78 only for errors that a restart cannot fix', () => {
+test('with VIVARIUM_SYSEXITS, the exit code is 78 (EX_CONFIG) for errors that a restart cannot fix, and 1 for other errors', () => {
   const wrongSetting = new ConfigError({ key: 'tickTime', problem: 'is not a number', fix: 'correct it' })
   const errors = [wrongSetting, diskError('EROFS'), diskError('ENOSPC'), new TypeError('a bug')]
   assert.deepEqual(

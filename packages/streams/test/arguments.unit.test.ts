@@ -71,7 +71,7 @@ test('the error for a missing or misplaced argument names that argument', () => 
     assert.throws(() => Reflect.get(target, operation).apply(target, given), message)
 })
 
-test('JavaScript calls that omit unused arguments still work and produce the same state', () => {
+test('harmless JavaScript calls that violate the TypeScript types are accepted, and their state stores keep their names', () => {
   const call = (target: object, operation: string, ...given: unknown[]) =>
     Reflect.get(target, operation).apply(target, given)
   const shop = app('shop')

@@ -57,8 +57,9 @@ export interface ElectionEffects {
 
 const none = -(2n ** 63n)
 /**
- * A server that defers to other candidates still votes for itself if no suitable candidate appears within
- * `maxYieldFactor` × `finalizeMs`.
+ * A server that the others cannot connect to would be a useless leader, so it waits for another candidate
+ * ("yields"). If no suitable candidate appears within `maxYieldFactor` × `finalizeMs`, the server votes for
+ * itself after all.
  */
 const maxYieldFactor = 5
 
@@ -84,8 +85,8 @@ export class Election {
   #initial: { zxid: bigint; peerEpoch: bigint } = { zxid: 0n, peerEpoch: 0n }
   #round = 0n
   /**
-   * An election round in which this server missed a vote. The next election skips this round, so that the
-   * sender repeats its vote (see `missed`).
+   * The round of a vote that arrived between two elections, and was therefore not counted. The next election
+   * skips this round, which makes the vote's sender repeat the vote (see `missed`).
    */
   #missedRound: bigint | null = null
   readonly #votes = new Map<Sid, Notification>()
@@ -268,12 +269,15 @@ export class Election {
     const isAwaited = (sid: Sid) =>
       sid !== this.#options.myId && !this.#votes.has(sid) && !this.#absent.has(sid)
     if (![...this.#rule.voters].some(isAwaited)) return this.#stand(nowMs)
-    // The other voters wait only `finalizeMs` for a better candidate, so this server must propose itself
-    // before then.
+    // The other candidate has an older history than this server. Its voters wait only `finalizeMs` for a
+    // better candidate before they elect it, so propose this server within half that time.
     this.#standAtMs = Math.min(this.#standAtMs, nowMs + this.#options.finalizeMs / 2)
   }
 
-  /** Stops yielding and votes for this server, because every other candidate has an older history. */
+  /**
+   * Stops waiting for another candidate and votes for this server, because no candidate with an equally
+   * recent history has appeared.
+   */
   #stand(nowMs: number): void {
     this.#yields = false
     this.#voteFor(this.#ownCandidacy(), nowMs)

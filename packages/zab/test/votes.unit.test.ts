@@ -220,7 +220,7 @@ function yielding() {
   return one
 }
 
-test('a yielding server abstains, and then votes for a candidate with an equal history, even from an older round', () => {
+test('a server that prefers not to lead abstains, and then votes for a candidate with an equal history, even from an older round', () => {
   for (const round of [1n, 2n, 3n]) {
     const one = yielding()
     assert.ok(one.vote() < 0n)
@@ -228,7 +228,7 @@ test('a yielding server abstains, and then votes for a candidate with an equal h
   }
 })
 
-test('a yielding server votes for itself in time if the other candidate has an older history', () => {
+test('a server that prefers not to lead votes for itself before a candidate with an older history can be elected', () => {
   const one = yielding()
   assert.equal(one.hear(2n, 2n, { round: 2n, zxid: 4n }), '')
   assert.ok(one.election.nextDeadlineMs < 200)
@@ -236,19 +236,19 @@ test('a yielding server votes for itself in time if the other candidate has an o
   assert.equal(one.vote(), 1n)
 })
 
-test('a server that yields proposes itself at once if all other voters have an older history or are down', () => {
+test('a server that prefers not to lead votes for itself at once if all other voters have an older history or are down', () => {
   const one = yielding()
   one.election.reachable(3n, false, 0)
   assert.equal(one.hear(2n, 2n, { round: 2n, zxid: 4n }), '2: 1, 3: 1')
 })
 
-test('a server that yields eventually proposes itself if no other candidate appears', () => {
+test('a server that prefers not to lead eventually votes for itself if no other candidate appears', () => {
   const { election, vote } = yielding()
   while (vote() !== 1n && election.nextDeadlineMs <= 1_000) election.elapse(election.nextDeadlineMs)
   assert.equal(vote(), 1n)
 })
 
-test('a follower abandons its elected leader if that server reports that it is a follower', () => {
+test('a follower abandons the leader that it elected if that leader reports the state FOLLOWING', () => {
   const one = candidate()
   one.hear(2n, 2n)
   one.election.elapse(200)

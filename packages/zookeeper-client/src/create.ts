@@ -53,8 +53,9 @@ export function creation(
   const isSequential = mode.endsWith('sequential')
   checkPath(path, { isSequential })
   checkAcl(acl, path)
-  // A sequential create of `/` must keep its trailing slash when the chroot is prepended. Otherwise the new
-  // znode would be a sibling of the chroot instead of its child.
+  // With the chroot `/app`, a sequential create of `/` must send `/app/`, to get `/app/0000000001` rather
+  // than `/app0000000001`. `full` would drop that slash, so append a dummy character and remove it
+  // afterwards.
   const fullPath = isSequential ? full(`${path}1`).slice(0, -1) : full(path)
   const request = { path: fullPath, data: bytesOf(data, path), acl: [...acl] }
   if (ttlMs !== undefined) {

@@ -11,7 +11,7 @@ export interface Source<T> {
    * function.
    */
   read(changed: () => void): Promise<T>
-  /** Drops the watches. Called only after the last read has ended. */
+  /** Removes the watches that `read` has set for `changed`. Never called while a read is in progress. */
   forget(changed: () => void): void
 }
 
@@ -53,7 +53,10 @@ export async function* follow<T>(
   }
 }
 
-/** Follows one znode with `read`, which sets a watch. Yields null while the znode does not exist. */
+/**
+ * Yields the result of `read` now and after each change to the znode, or null while the znode does not exist.
+ * `read` must set a watch with the callback that it receives.
+ */
 export function followZnode<T>(
   zk: ZooKeeper,
   path: string,

@@ -103,7 +103,7 @@ const nextHostDelayMs = { minMs: 0, maxMs: 100 }
 /** Delay after losing a server, so that its clients do not all reconnect at the same moment. */
 const reconnectJitterMs = { minMs: 0, maxMs: 500 }
 const maxPingIntervalMs = 10_000
-/** A server that has not responded to a roll call (see `server-watch.ts`) is skipped for this long. */
+/** How long connection attempts skip a server that has not responded to a probe (see `server-watch.ts`). */
 const avoidMs = 3_000
 /** If a timer fires this late, the process was suspended, and replies may be waiting to be read. */
 const lateTickMs = 200

@@ -58,7 +58,10 @@ export function isOver(zk: Pick<ZooKeeper, 'state'>): boolean {
   return zk.state !== 'connecting' && zk.state !== 'connected'
 }
 
-/** Whether the client is connected to a server with a quorum. A read-only server does not keep the session alive. */
+/**
+ * Whether the client is connected to a server that is part of a quorum. A read-only server does not count,
+ * because the session can expire while the client is connected to such a server.
+ */
 export function hasQuorum(zk: ZooKeeper): boolean {
   return zk.state === 'connected' && !zk.isReadOnly
 }

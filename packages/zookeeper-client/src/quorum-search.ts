@@ -15,7 +15,8 @@ export function searchQuorum(
 ): () => void {
   const stopping = new AbortController()
   const { signal } = stopping
-  // The next round retries a server that does not respond.
+  // A server answers `isro` with `rw` if it accepts writes. Ignore errors, because the loop below asks every
+  // server again.
   const ask = (host: Address) => fourLetterWord(host, 'isro', { network, clock, timeoutMs }).catch(() => '')
   const search = async () => {
     for (let round = 0; ; round++) {

@@ -52,9 +52,9 @@ const rollCallWord = Buffer.from('isro', 'latin1')
  */
 const askedServers = 2
 /**
- * How long the client waits before asking again whether its server has failed, in multiples of the ensemble's
- * failover timeout. The wait is shorter if the client can ask different servers next, because the servers
- * that did not answer may be unreachable or have no leader.
+ * How long the client waits for other servers to confirm that its own server has failed, before it asks
+ * again. The unit is the ensemble's failover timeout. The shorter wait, `furtherServers`, applies if there
+ * are different servers to ask next, because the servers just asked may be unreachable or have no leader.
  */
 const questionTimeouts = { sameServers: 2, furtherServers: 1 }
 /**
@@ -140,7 +140,7 @@ export class ServerWatch {
       this.#attemptTimeoutMs *= 2
       this.#effects.abandon('this server does not respond, although another server does')
     }
-    // Repeat the roll call if no server replies: the other servers, or this process, may have been paused.
+    // If no server replies, probe all servers again: the servers, or this process, may just have been paused.
     const callRoll = () => this.#callRoll(onSilent, callRoll)
     this.#attemptTimer = this.#options.clock.after(timeoutMs, callRoll)
   }
@@ -257,8 +257,9 @@ export class ServerWatch {
     const terms = this.#terms
     if (terms === null || this.#awaitedSinceMs === null) return
     const { clock } = this.#options
-    // Query the other servers after half the failover timeout. The ensemble needs the whole timeout to
-    // declare a server failed, so the query is already pending and can be answered immediately.
+    // After half the failover timeout without a reply, ask other servers whether the current server has
+    // failed. They hold the query until the ensemble declares the failure, so asking early gets the answer
+    // without delay.
     const leftMs = this.#awaitedSinceMs + terms.timeoutMs / 2 - clock.monotonicMs()
     if (leftMs >= 1) this.#overdueTimer = clock.after(leftMs, () => this.#checkOverdue())
     else this.#ask(terms)

@@ -382,8 +382,8 @@ export class Session {
         this.#events.watch(watcherEvent.read(reader), zxid)
         break
       case specialXid.ping:
-        // Apache's servers answer every ping with the standard ping xid, which means that they do not support
-        // fast failover.
+        // The ping was sent with `failoverXid`. A reply with the standard ping xid, as Apache's servers send
+        // it, shows that the server does not support fast failover.
         this.#lifecycle.pace = this.#serverWatch.pinged(noBody)
         break
       case failoverXid:

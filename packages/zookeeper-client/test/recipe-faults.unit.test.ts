@@ -127,7 +127,7 @@ test('a counter applies an increment once although its reply is lost', () =>
     assert.equal(await readCounter(zk, '/counter'), 5n)
   }))
 
-test('a queue reports an unknown outcome if the session has expired or an ACL forbids receipts', () =>
+test('after a lost reply, takeFromQueue reports an unknown outcome if the session has expired or an ACL forbids the znode that would prove the write', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     const reported = { codeName: 'CONNECTIONLOSS', item: Buffer.from('hello') }

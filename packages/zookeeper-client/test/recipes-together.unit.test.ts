@@ -113,7 +113,7 @@ test('a process that takes over many group members at once needs only one transa
     assert.deepEqual([(await zk.getEphemerals()).length, writes.mock.callCount()], [many.length, many.length])
   }))
 
-test('with payloadClass null, an array payload is stored in the format that the first release can read', () =>
+test('with payloadClass null, an array payload of a service instance is stored as plain JSON, which the first Vivarium release can read', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
     const services = new ServiceDirectory(zk, '/services', { payloadClass: null })

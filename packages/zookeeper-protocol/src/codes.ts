@@ -35,7 +35,10 @@ export const opCode = {
   error: -1,
 } as const
 
-/** Requests that Apache's servers do not support. Ours need the setting `extensions.enabled` (docs/reference/extensions.md). */
+/**
+ * The opcodes of requests that Apache's servers do not support. Vivarium's servers accept these requests only
+ * if `extensions.enabled` is set (docs/reference/extensions.md).
+ */
 export const extensionOpCode = {
   /** Contains another read request. Its result is at least as new as the moment at which this request was sent. */
   linearizableRead: 10_001,

@@ -1,31 +1,36 @@
 import { type Infer, int, long, record } from './jute.ts'
 
-// The messages with which our client learns that the ensemble has replaced its server. They are designed so
-// that Apache's servers and clients notice nothing.
+// The messages with which Vivarium's client learns that the ensemble has declared the client's server failed,
+// so that the client can reconnect early. Apache's servers and clients are not affected by these messages.
 //
 // 1. The client sends its pings with `failoverXid`. Any server answers them as pings. A member of an ensemble
-//    with fast failover adds its `failoverTerms` to the reply.
-// 2. If such a server falls silent, the client opens connections to other servers, and sends a question in
-//    place of a connect request. They answer once their leader suspects that server, and otherwise say
-//    nothing.
+//    with fast failover adds its id, failure timeout and ping interval (`failoverTerms`) to the reply.
+// 2. If that member stops responding, the client opens connections to other servers. In place of a connect
+//    request, it sends the question whether the member has failed. The other servers reply only once their
+//    leader considers the member failed.
 
 /** The xid of a ping that asks for the server's `failoverTerms`. */
 export const failoverXid = -86
 
 export const failoverTerms = record('FailoverTerms', {
   serverId: long,
-  /** The silence after which the ensemble suspects a server. */
+  /** How long a server may miss heartbeats before the other servers suspect that it has failed. */
   timeoutMs: int,
-  /** How often an idle client should ping. It grows with the number of the server's clients. */
+  /**
+   * The interval at which an idle client should ping. A server with many clients asks for a longer interval.
+   */
   pingIntervalMs: int,
 })
 export type FailoverTerms = Infer<typeof failoverTerms>
 
-/** Marks a frame as a failover question. It takes the place of the protocol version of a connect request. */
+/**
+ * Marks a connection's first frame as a question whether another server has failed. The marker is at the
+ * position where a connect request has its protocol version.
+ */
 const questionMark = -66003
 const questionBytes = 12
 
-/** Returns a frame that asks whether the ensemble has replaced a server. */
+/** Returns a frame that asks whether the ensemble has declared the server `serverId` failed. */
 export function encodeFailoverQuestion(serverId: bigint): Buffer {
   const frame = Buffer.alloc(4 + questionBytes)
   frame.writeInt32BE(questionBytes, 0)
@@ -35,12 +40,16 @@ export function encodeFailoverQuestion(serverId: bigint): Buffer {
 }
 
 /**
- * Returns the server that a connection's first frame asks about; null if the frame is not such a question.
+ * If a connection's first frame asks whether a server has failed, returns the id of that server. Returns null
+ * for any other frame.
  */
 export function readFailoverQuestion(frame: Buffer): bigint | null {
   const isQuestion = frame.length === questionBytes && frame.readInt32BE(0) === questionMark
   return isQuestion ? frame.readBigInt64BE(4) : null
 }
 
-/** The answer that the server has been replaced. The connection ends after it. */
+/**
+ * The reply which confirms that the server in question has been declared failed. The connection is closed
+ * after this reply.
+ */
 export const failoverAnswer = 'replaced'

@@ -14,8 +14,9 @@ export function askAll<T>(cluster: Cluster, ask: (broker: number) => Promise<T>)
 }
 
 /**
- * Lists the deleted topics that brokers still keep, oldest first. Each partition's `isr` lists the formerly
- * in-sync replicas that are on a live broker and have the highest log end offset.
+ * Lists the deleted topics whose data the brokers still keep, oldest first. For each partition, `formerIsr`
+ * is the ISR at the time of the deletion. `isr` is the part of `formerIsr` from which the partition can be
+ * restored: among the live brokers that still have the log, the brokers with the highest log end offset.
  */
 export async function listKept(cluster: Cluster, name: string | null) {
   const answers = await askAll(cluster, async broker => {
@@ -39,9 +40,9 @@ export async function listKept(cluster: Cluster, name: string | null) {
         isr: complete.filter(replica => replica.logEndOffset === endOffset).map(({ broker }) => broker),
       }
     })
-    // Coordinators may still be saving offsets, so brokers can report different numbers of offsets for a
-    // group. Use the most complete report: a coordinator responds only after saving the offsets of its own
-    // groups.
+    // When a topic is deleted, the coordinators save its committed offsets for an undelete. That may still be
+    // in progress, so brokers can report different numbers of offsets for a group. Use the report with the
+    // most offsets: a coordinator responds only after saving the offsets of its own groups.
     const groupViews = views.flatMap(view => view.groups).sort((a, b) => a.offsets.length - b.offsets.length)
     const groups = [...new Map(groupViews.map(group => [group.groupId, group])).values()]
     return {

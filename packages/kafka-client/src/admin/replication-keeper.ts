@@ -31,8 +31,8 @@ export interface KeptTopics {
   /** The name of the setting that configures the replication factor. Used in messages. */
   setting: string
   /**
-   * Whether a topic's configuration shows that an earlier release created the topic. Earlier releases did not
-   * record the number of replicas.
+   * Whether a topic's configuration shows that an earlier Vivarium release created the topic, rather than an
+   * operator. If so, replicas may be added even though the configuration has no recorded replica count.
    */
   isFromEarlierRelease?(name: string, configs: ReadonlyMap<string, string | null>): boolean
 }
@@ -51,7 +51,8 @@ export interface Shortfall {
 }
 
 /**
- * Returns the topic configuration entry that records how many replicas the service gave a topic. If
+ * Returns the topic configuration entry in which a Vivarium service, such as the schema registry, records how
+ * many replicas it gave its topic. For example, 2 replicas are stored as `file.delete.delay.ms=60002`. If
  * `replicas` is 0, the service will never add replicas to the topic.
  */
 export function replicationRecord(replicas: number): Record<string, string> {

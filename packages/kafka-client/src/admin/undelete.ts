@@ -26,9 +26,15 @@ import { brokersWith, checked, commitRestored } from './own-requests.ts'
 /** How long an undelete waits for the brokers to finish deleting a topic that was deleted just before. */
 const deletionTimeoutMs = 3_000
 const reservationMs = 30_000
-/** A group with the consumer protocol (KIP-848) notices a deletion with its next heartbeat, by default within 5 s. */
+/**
+ * How long to wait for a group with the consumer protocol (KIP-848), even if the group reports `Stable`. Such
+ * a group notices that a topic was deleted only at its next heartbeat, by default within 5 s.
+ */
 const heartbeatMs = 6_000
-/** The topic returns after this time, even if some of its consumer groups are still rebalancing. */
+/**
+ * How long an undelete waits for the topic's consumer groups to rebalance. After this time, the topic is
+ * restored anyway.
+ */
 const rebalanceTimeoutMs = 20_000
 const rebalancePollMs = 250
 const statesWithMembers = ['Stable', 'PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling']
@@ -82,13 +88,22 @@ export function undelete(cluster: Cluster, kept: KeptTopic): Promise<UndeletedTo
 class Undelete {
   readonly #cluster: Cluster
   readonly #notices: string[] = []
-  /** The topic as the brokers have last described it. */
+  /** The deleted topic to restore, as the brokers most recently described it. */
   #kept: KeptTopic
-  /** When the name was last reserved; null before the first reservation. */
+  /**
+   * When this undelete last reserved the topic name, which stops clients from auto-creating the topic; null
+   * before the first reservation.
+   */
   #reservedMs: number | null = null
-  /** The empty topic that this undelete deletes. */
+  /**
+   * The id of a newer, empty topic with the same name (a "namesake"), which this undelete deletes to free the
+   * name; ZERO_UUID if there is no such topic.
+   */
   #namesakeId = ZERO_UUID
-  /** The last topic that has had the name, if the operator or an interrupted undelete has already deleted it. */
+  /**
+   * The id of a newer topic with the same name that the operator or an interrupted undelete has already
+   * deleted; ZERO_UUID if there is no such topic.
+   */
   #deletedNamesakeId = ZERO_UUID
   /**
    * Whether the request to recreate the topic has been sent. If so, the topic may already exist, even if the
@@ -101,7 +116,10 @@ class Undelete {
     this.#kept = kept
   }
 
-  /** The other topic of the same name in which consumers may have a position; ZERO_UUID if there is none. */
+  /**
+   * The id of the newer topic that took the name after the deletion; ZERO_UUID if there is no such topic.
+   * Running consumers may have positions in that topic, and must not use them in the restored topic.
+   */
   get #replacedTopicId(): string {
     return this.#namesakeId === ZERO_UUID ? this.#deletedNamesakeId : this.#namesakeId
   }
@@ -186,7 +204,9 @@ class Undelete {
     if (this.#cluster.clock.monotonicMs() > this.#reservedMs! + reservationMs / 3) await this.#reserve()
   }
 
-  /** Ends the reservation. On a broker that cannot be reached, the reservation expires by itself. */
+  /**
+   * Releases the reservation of the topic name. Errors are ignored, because a reservation expires by itself.
+   */
   async #release(): Promise<void> {
     const request = { name: this.#kept.name, replacedTopicId: ZERO_UUID, durationMs: 0 }
     await Promise.allSettled(
@@ -213,7 +233,11 @@ class Undelete {
     await this.#untilForgotten(topicId)
   }
 
-  /** Waits until every coordinator has dropped the offsets of the namesake, so that it cannot drop restored offsets later. */
+  /**
+   * Waits until every broker has learned that the empty topic with the same name is deleted. A coordinator
+   * drops a topic's committed offsets when it learns of the deletion, so a late coordinator would drop the
+   * offsets that the undelete is about to restore.
+   */
   async #untilForgotten(namesakeId: string): Promise<void> {
     const request = { topics: [{ name: this.#kept.name }], allowAutoTopicCreation: false }
     await askAll(this.#cluster, async id => {
@@ -227,21 +251,28 @@ class Undelete {
   async #restoreGroups(): Promise<void> {
     const { groups } = this.#kept
     if (groups.length === 0 || this.#replacedTopicId === ZERO_UUID) return this.#commitOffsets(groups)
-    // The idle groups come last, so that an interruption of the wait leaves none of their offsets behind.
+    // Restore the offsets of groups without members last, after the running groups have rebalanced. If the
+    // undelete is interrupted during the rebalance, the groups without members are then not left with offsets
+    // for a topic that does not exist.
     const running = new Set((await this.#runningGroups()).map(({ groupId }) => groupId))
     await this.#commitOffsets(groups.filter(({ groupId }) => running.has(groupId)))
     if (running.size > 0) await this.#untilRebalanced()
     await this.#commitOffsets(groups.filter(({ groupId }) => !running.has(groupId)))
   }
 
-  /** The groups that have members, and have committed offsets for the kept topic. */
+  /**
+   * Returns the groups that have members now, and had committed offsets for the topic when it was deleted.
+   */
   async #runningGroups(): Promise<ListedGroup[]> {
     const groupIds = new Set(this.#kept.groups.map(({ groupId }) => groupId))
     const running = await findGroups(this.#cluster, { states: statesWithMembers, mayBePartial: true })
     return running.filter(({ groupId }) => groupIds.has(groupId))
   }
 
-  /** Waits for the rebalances that the coordinators have started when they got the restored offsets. */
+  /**
+   * Waits until the topic's running groups have rebalanced, for at most `rebalanceTimeoutMs`. A coordinator
+   * starts such a rebalance when it receives a group's restored offsets.
+   */
   async #untilRebalanced(): Promise<void> {
     const { clock } = this.#cluster
     const startMs = clock.monotonicMs()

@@ -14,7 +14,10 @@ import type { Dialer, KnownAddress } from './dialer.ts'
 import { firstResult } from './hedging.ts'
 import { lateMs, type SilentBrokers } from './silent-brokers.ts'
 
-/** Requests that may be sent to a second broker while the first has not answered. */
+/**
+ * The API keys of the requests that are hedged: if a broker is slow to respond, the client sends the same
+ * request to a second broker, and uses the first response.
+ */
 const hedgedKeys: ReadonlySet<number> = new Set([metadata.key, findCoordinator.key])
 
 interface SearchParts {

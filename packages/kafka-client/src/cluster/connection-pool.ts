@@ -25,7 +25,10 @@ export class ConnectionPool {
   readonly #verifier: Verifier
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #opened = new WeakMap<Promise<BrokerConnection>, BrokerConnection>()
-  /** For each address and lane, the controller that aborts the current connection or connection attempt. */
+  /**
+   * The AbortController of each connection or connection attempt, by broker address and lane. A lane is a
+   * kind of traffic, such as 'fetch' or 'produce', that has its own connection.
+   */
   readonly #aborters = new Map<string, AbortController>()
   /** Lanes that belong to one reader or member and were not closed yet. */
   readonly #ownedLanes = new Set<Lane>()

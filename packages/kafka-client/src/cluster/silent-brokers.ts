@@ -68,7 +68,8 @@ interface Wait extends Duty {
   readonly address: Address
   readonly lane: Lane
   /**
-   * The expected delay: the time that the broker may wait for records, plus the client's quota throttling.
+   * How long even a healthy broker may take to respond: the fetch wait time, plus any quota throttling. This
+   * time does not count as lateness.
    */
   readonly allowedMs?: number | undefined
 }
@@ -88,8 +89,8 @@ interface ClusterParts {
 interface Watched extends Wait {
   readonly lateFromMs: number
   /**
-   * The ids of the other brokers that currently report the target broker as down, or as no longer the
-   * coordinator.
+   * The ids of the other brokers that currently report that this request's broker is down, or is no longer
+   * the coordinator.
    */
   accusers?: Set<number>
 }
@@ -98,8 +99,9 @@ export class SilentBrokers {
   readonly #cluster: ClusterParts
   readonly #waits = new Set<Watched>()
   /**
-   * The ids of the brokers that have a query about late requests in flight. They are not queried again until
-   * they respond.
+   * When a broker is late to respond, the client asks other brokers ("witnesses") whether that broker has
+   * failed. This set holds the ids of the witnesses that have not responded yet, so that they are not asked
+   * twice.
    */
   readonly #witnessesInFlight = new Set<number>()
   #rounds = 0

@@ -10,8 +10,8 @@ const missingTopicMs = 2_000
 /** Interval at which the member that assigns the partitions of a group looks for new ones. */
 const assigningMs = 3_000
 /**
- * After a topic or the whole cluster was recreated, the client expects missing topics to reappear within this
- * time.
+ * After a topic or the whole cluster was recreated, the client refreshes its metadata more often for this
+ * long, because missing topics are likely to reappear soon.
  */
 const recreationMs = 60_000
 

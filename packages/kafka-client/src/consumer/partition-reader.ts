@@ -80,8 +80,8 @@ export class PartitionReader {
   /** Starts to read a partition at an offset. If it is being read already, moves to that offset. `epochs` are those of the records before it. */
   add({ topic, partition }: TopicPartition, offset: number, epochs = new LeaderEpochs()): void {
     this.remove({ topic, partition })
-    // Remember which log the leader epochs belong to, because the caller may pass the same epochs again after
-    // the topic has been recreated.
+    // Tag the leader epochs with the topic's current id. If the caller passes the same epochs again after the
+    // topic has been recreated, the id shows that they belong to the deleted topic.
     epochs.logId ??= logIdOf(this.#cluster, topic)
     const start = { topic, partition, position: offset, epochs: epochs.before(offset) }
     this.#reading.set(`${topic} ${partition}`, newReading(start, this.#cluster.clock.monotonicMs()))

@@ -137,8 +137,9 @@ async function* readBytes(
     while (signal?.aborted !== true && !cluster.isClosed && (!untilEnd || open.size > 0)) {
       if (hasMore) {
         hasMore = false
-        // Start new partitions at offset 0 without looking up their start offsets. If their topic has been
-        // deleted again, that lookup would block the reading of all other partitions.
+        // Start new partitions at offset 0 without looking up their start offsets. If the topic has been
+        // deleted since the partitions were discovered, that lookup would block the reading of all other
+        // partitions.
         for (const added of addedPartitions(known, await watch.counts())) reader.add(added, 0)
       }
       const fetched = await reader.poll(1_000)

@@ -76,7 +76,10 @@ export function logIdOf(cluster: Cluster, topic: string): string | null {
   return topicId === ZERO_UUID ? withoutTopicId + cluster.clusterId : topicId
 }
 
-/** Extracts the topic id from a log id. Returns null if the log id is null, or contains only a cluster id. */
+/**
+ * Extracts the topic id from a result of `logIdOf`. Returns null if `logId` is null, or contains only a
+ * cluster id.
+ */
 export function topicIdIn(logId: string | null): string | null {
   return logId?.startsWith(withoutTopicId) ? null : logId
 }

@@ -7,8 +7,9 @@ import type { Identity } from './identity.ts'
 const fullBatchBytes = 512 * 1024
 const retryBackoff = { initialMs: 50, maxMs: 1_000 }
 /**
- * The backoff for the first `failoverRetries` retries, which together cover the duration of a fast failover.
- * The normal backoff could prolong the outage by up to a second.
+ * A short backoff for the first `failoverRetries` retries, which last about as long as Vivarium takes to
+ * replace a failed leader. With the normal backoff, the producer could find the new leader up to a second
+ * late.
  */
 const failoverBackoff = { initialMs: 50, maxMs: 200 }
 const failoverRetries = 15

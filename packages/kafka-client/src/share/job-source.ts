@@ -56,8 +56,8 @@ const leaveTimeoutMs = 10_000
 export class JobSource {
   readonly quarantine = new Quarantine()
   /**
-   * The dead letter queue is told about each job as soon as it is fetched, because the worker may crash
-   * before the job starts.
+   * The dead letter queue, if one is configured. It is told about each job as soon as the job is fetched, so
+   * that a job on its final delivery gets a dead letter even if the worker crashes before starting that job.
    */
   deadLetters: DeadLetterQueue | null = null
   readonly #cluster: Cluster
@@ -349,8 +349,8 @@ export class JobSource {
     report: Report,
     portion: Portion = { count: 0, waitMs: 0 },
   ): Promise<KafkaError | null> {
-    // After an empty response, fetch only one job. The next jobs may be redeliveries from a crashed worker,
-    // and could crash this worker too.
+    // After an empty response, fetch only one job. The next jobs may be redeliveries from a crashed worker.
+    // If one of them crashes this worker too, every job fetched with it loses a delivery attempt.
     const count = leader.emptyAnswers > 0 ? Math.min(1, portion.count) : portion.count
     leader.asked = count
     leader.lastTurn = ++this.#turn

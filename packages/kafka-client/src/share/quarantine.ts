@@ -41,13 +41,13 @@ export class Quarantine {
   readonly #waiting: HeldJob[] = []
   #running: HeldJob | null = null
   /**
-   * The deadline of the current wait, which is either for the running suspected job to finish, or for the
-   * brokers to confirm acknowledgements.
+   * When to stop waiting and start the next suspected poison job anyway. The worker waits either for the
+   * previous suspected job to finish, or for the brokers to confirm acknowledgements.
    */
   #untilMs = Number.POSITIVE_INFINITY
   /**
-   * The number of partitions that must still be probed with a single-job fetch before normal batch fetching
-   * resumes.
+   * The number of partitions that must still be checked for redelivered jobs, which may have crashed another
+   * worker. While this number is positive, the worker fetches only one job at a time.
    */
   #probesLeft = 0
 
@@ -118,7 +118,10 @@ export class Quarantine {
     return job
   }
 
-  /** Time at which `next` must be called again. */
+  /**
+   * The time at which the caller must call `next` again, because a suspected poison job may then start;
+   * Infinity if there is no deadline.
+   */
   get dueMs(): number {
     return this.#untilMs
   }

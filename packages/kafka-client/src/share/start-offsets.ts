@@ -46,7 +46,7 @@ export class StartOffsets {
     try {
       const fresh = await this.#withoutStart(partitions)
       if (fresh.length === 0) return
-      // Set the group's start offset configuration again, because it is lost if the cluster has been
+      // Set the group's `share.auto.offset.reset` again, because the setting is lost if the cluster has been
       // recreated.
       if (this.#startAt === 'earliest') return await this.configure('earliest')
       if (this.#pending !== null) {

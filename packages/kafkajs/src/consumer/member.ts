@@ -146,8 +146,8 @@ export class Member implements Host {
       topics.get(partition.topic) === 'latest' &&
       !hasOffset.has(partitionKey(partition)) &&
       !seeks.has(partitionKey(partition))
-    // Do not commit the start offsets if the group was reset to the earliest offset, because the commit would
-    // overwrite that reset.
+    // `admin.resetOffsets` stores "earliest" as the committed offset −2. If any partition has that marker, do
+    // not commit the offsets at which this consumer starts, because the commit would overwrite the marker.
     const isReset = committed.some(({ offset }) => offset === earliest)
     if (!isReset && partitions.some(startsAtEnd)) this.commits.commitStarts()
     this.steer()

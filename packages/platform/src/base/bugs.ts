@@ -3,8 +3,9 @@ import { AssertionError } from '../assert.ts'
 const bugTypes = [AssertionError, TypeError, RangeError, ReferenceError]
 
 /**
- * Whether an error is a programming error, as opposed to a failure of a disk, the network or a peer. The error's
- * cause is ignored, because code that wraps an error has expected it.
+ * Whether an error is a programming error, as opposed to a failure of a disk, the network or a peer.
+ * `error.cause` is not examined: an error that some code has caught and wrapped was anticipated, and so is
+ * not a bug.
  */
 export function isBug(error: unknown): boolean {
   return bugTypes.some(type => error instanceof type)

@@ -56,7 +56,10 @@ export class HelperThread<Answer> {
     return this.#pending.length
   }
 
-  /** Registers a request that is sent to the thread, and resolves to its answer. */
+  /**
+   * Returns a promise for the thread's answer to one request. The caller sends the request itself, and must
+   * call this method once per request, in the same order.
+   */
   expect(): Promise<Answer> {
     const waiter = Promise.withResolvers<Answer>()
     this.#pending.push(waiter)

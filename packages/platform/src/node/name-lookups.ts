@@ -63,8 +63,9 @@ export function withPreviousAnswers(lookUp: LookupFunction, clock: Pick<Clock, '
       return
     }
     const lookup: Lookup = { waiting: [callback], isSlow: false }
-    // Register the pending lookup only after this call, because `lookUp` throws for an invalid name. The
-    // order is safe, because `lookUp` never invokes its callback synchronously.
+    // Call `lookUp` before adding the entry to `lookups`: `lookUp` throws for an invalid name, which would
+    // leave the entry there forever. The callback never runs synchronously, so the entry exists by the time
+    // it runs.
     lookUp(host, options, (error, address, family) => {
       timer.cancel()
       lookups.delete(key)

@@ -35,8 +35,9 @@ interface Ring {
   submitted: Int32Array
   completed: Int32Array
   /**
-   * `values` holds five numbers: socket, file, position, length, and the length of `head`. The thread
-   * overwrites the fifth number with the number of bytes sent.
+   * One entry per send request. `head` holds the bytes to send before the file data. `values` holds five
+   * numbers: socket descriptor, file descriptor, file position, data length, and the length of `head`. The
+   * thread overwrites the fifth number with the number of bytes sent.
    */
   slots: { values: Float64Array; head: Uint8Array }[]
 }
@@ -47,7 +48,10 @@ export class SendThread extends HelperThread<number> {
   #submitted = 0
   #collected = 0
 
-  /** `koffi` is the path of the koffi package, and `flags` are the send(2) flags for sending `head`. */
+  /**
+   * `koffi` is the path of the koffi package, with which the thread calls C functions. `flags` are the
+   * send(2) flags for the header bytes that precede the file data.
+   */
   constructor(koffi: string, flags: number) {
     const ring: Ring = {
       submitted: new Int32Array(new SharedArrayBuffer(4)),

@@ -34,9 +34,9 @@ export class SchemaLog {
     const found = await this.#cluster.topics([this.#topic])
     if (found.length === 0) {
       const replicas = Math.min(replicationFactor, this.#cluster.brokers.size)
-      // Store the replica count in the topic's configuration only if replicas must be added later. This
-      // avoids errors on hosted clusters, which reject most configuration keys but always have enough
-      // brokers.
+      // If there are too few brokers, record the replica count in the topic's configuration, which allows the
+      // registry to add replicas later. Otherwise omit the entry, because hosted Kafka services, which always
+      // have enough brokers, reject most configuration keys.
       const configs = {
         'cleanup.policy': 'compact',
         ...(replicas < replicationFactor && replicationRecord(replicas)),

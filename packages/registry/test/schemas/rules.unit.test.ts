@@ -17,7 +17,7 @@ function check(name: string, type: SchemaType, changes: readonly Change[], isLen
         : JSON.stringify(draft ? { ...draft, ...(schema as object) } : schema)
     return parseLeniently(type, text, new Map())
   }
-  test(`compatibility of ${name}`, t => {
+  test(`${name}: each schema change gets the expected backward and forward compatibility errors`, t => {
     const lines = new Set<string>()
     const verdictOf = (writer: unknown, reader: unknown) => {
       const found = parse(reader).whyUnreadable(parse(writer), isLenient)

@@ -20,8 +20,8 @@ export class Caller {
   readonly #breaker: CircuitBreaker | null
   readonly #stop = new AbortController()
   /**
-   * Limits the number of concurrent calls. After a pause, more calls may be due at once than `concurrency`
-   * allows.
+   * Limits the number of concurrent calls. The circuit breaker holds calls back during an outage, so more
+   * calls than `concurrency` allows may be ready when the outage ends.
    */
   readonly #slots: Semaphore
 

@@ -34,8 +34,8 @@ const aFunction: Kind = { words: 'a function', fits: value => typeof value === '
 const ifNeeded: Kind = { ...aFunction, fits: value => value === undefined || aFunction.fits(value) }
 
 /**
- * Extends an argument check to accept the `substitute` kind as well. The TypeScript types forbid such
- * arguments, but existing JavaScript applications pass them.
+ * Extends an argument check to accept a second kind of value, for example a global table in place of a table.
+ * The TypeScript types forbid such arguments, but existing JavaScript applications pass them.
  */
 function orSubstitute(kind: Kind, substitute: Kind): Kind {
   return { ...kind, fits: value => kind.fits(value) || substitute.fits(value) }

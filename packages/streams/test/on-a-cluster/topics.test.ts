@@ -224,7 +224,7 @@ test('a result goes to the partition that it chooses', async () => {
   assert.deepEqual(found.sort(), ['0 in 0', '1 in 1', '2 in 2', '3 in 0'])
 })
 
-test('with exactly-once, `latest` starts before the records of a transaction that is still open', async () => {
+test('with exactly-once, startAt "latest" does not skip the records of a transaction that is open at startup', async () => {
   const [input, output] = [
     topic('payments', { value: text, startAt: 'latest' }),
     topic('receipts', { value: text }),

@@ -2,7 +2,10 @@ import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { follow, type Source } from '../follow.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 
-/** Follows a source in the background, for the recipes that keep a local copy of znodes. */
+/**
+ * Reads a value from ZooKeeper in the background, and again after each change. Used by the recipes that keep
+ * a local copy of znodes.
+ */
 export class BackgroundReader<T> {
   readonly #zk: ZooKeeper
   readonly #path: string

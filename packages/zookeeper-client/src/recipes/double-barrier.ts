@@ -58,8 +58,8 @@ export async function enterDoubleBarrier(
   checkNumber(typeof count === 'string' ? Number(count) : count, 0, 'the count of members')
   await waitAtBarrier(zk, 'enterDoubleBarrier', path, options, async signal => {
     const entry = new Entry(zk, path, String(name), count)
-    // As in Curator, a member enters even if its wait is already aborted or timed out, so that it is always
-    // counted.
+    // Create this member's znode without checking `signal`. As in Curator, the member then counts towards
+    // opening the barrier even if its own call has been aborted or has timed out.
     let step: Step = 'read again'
     while (step === 'read again')
       step = await entry.step(
@@ -69,7 +69,10 @@ export async function enterDoubleBarrier(
   })
 }
 
-/** Runs `entry.step` each time the members change, until it returns something other than 'wait'. */
+/**
+ * Watches the barrier's children, and passes each new list to `entry.step`. Returns when this member may pass
+ * the barrier, or must read the children again.
+ */
 async function watchAndStep(
   zk: ZooKeeper,
   path: string,
@@ -93,7 +96,10 @@ class Entry {
   readonly #path: string
   readonly #name: string
   readonly #count: number
-  /** The barrier's stat and this member's session id when the member last saw the barrier closed. */
+  /**
+   * The stat of the barrier's znode and this member's session id, from the last time that the member saw the
+   * barrier still waiting for members. `#mayHaveMissedRound` compares them with the current values.
+   */
   #lastClosed: { stat: Stat; sessionId: bigint } | null = null
 
   constructor(zk: ZooKeeper, path: string, name: string, count: number) {
@@ -104,8 +110,9 @@ class Entry {
   }
 
   /**
-   * Decides this member's next step from the barrier's current children. If the step writes to ZooKeeper, the
-   * caller must read the children again, whether or not the write succeeded.
+   * Decides from the barrier's current children whether this member may 'pass' or must 'wait'. If a write is
+   * needed first, such as creating the member's znode or opening the barrier, attempts the write and returns
+   * 'read again'.
    */
   async step(view: View): Promise<Step> {
     const own = childPath(this.#path, this.#name)
@@ -143,9 +150,9 @@ class Entry {
   }
 
   /**
-   * Whether a whole round may have passed while this member's session was expired. A complete round deletes
-   * every member's znode and the `ready` znode, so a smaller number of deletions proves that no round has
-   * ended.
+   * Whether the other members may have entered and left the barrier (a "round") while this member's session
+   * was expired. A round deletes `count` member znodes and the `ready` znode, so fewer deletions prove that
+   * no round has ended.
    */
   #mayHaveMissedRound(view: View): boolean {
     const before = this.#lastClosed
@@ -167,7 +174,10 @@ class Entry {
   }
 }
 
-/** `cversion` counts both the creations and the deletions of children. */
+/**
+ * Returns how many children of a znode have ever been deleted. `cversion` is creations plus deletions, and
+ * `numChildren` is creations minus deletions.
+ */
 function deletionsBelow({ cversion, numChildren }: Stat): number {
   return (cversion - numChildren) / 2
 }

@@ -70,8 +70,8 @@ export class Held implements AsyncDisposable {
   #stateChanged(state: State): void {
     if (state !== 'connected' && state !== 'connecting') return this.#lose('the ZooKeeper session has ended')
     if (hasQuorum(this.#zk)) return this.#cancelLossTimer()
-    // The client can take two thirds of the session timeout to notice an unresponsive server, so the session
-    // may expire after the remaining third.
+    // Report the lock, lease or leadership as lost unless the client reconnects within a third of the session
+    // timeout. Noticing an unresponsive server may already have taken the other two thirds.
     this.#lossTimer ??= this.#zk.runtime.clock.after(this.#zk.sessionTimeoutMs / 3, () =>
       this.#lose('no ZooKeeper server is reachable, so the session may have ended'),
     )

@@ -55,7 +55,7 @@ export async function* leadershipOf(
 export async function candidatesOf(zk: ZooKeeper, path: string): Promise<string[]> {
   const candidates = await Promise.all(
     inOrder(await namesBelow(zk, path), kind).map(name =>
-      // A candidate may have left since the list was read.
+      // Skip a candidate whose znode has been deleted since the children were listed.
       persist(zk, () => zk.getData(childPath(path, name))).catch(ignore(errorCode.NONODE)),
     ),
   )

@@ -42,11 +42,15 @@ export class Presence implements AsyncDisposable {
   /** Whether the current data may not have been written to this session's znode yet. */
   #isUnwritten = true
   /**
-   * True until the first write. A process that is just starting counts as newer than the znode's current
-   * owner, and may replace the znode.
+   * Whether this process may replace a znode that another process owns. True only until this process first
+   * writes the znode, so that in a rolling update the new process replaces the old process, and not the
+   * reverse.
    */
   #isNewest = true
-  /** The czxid of the existing znode that this process most recently tried to replace. */
+  /**
+   * The czxid of the znode that this process most recently tried to replace. After a lost connection, a retry
+   * may still replace that znode, but not a znode that another process has created since.
+   */
   #predecessor: bigint | null = null
   /** The id of the session that was used for the most recent write to the znode. */
   #sessionId: bigint | null = null
@@ -199,8 +203,9 @@ export class Presence implements AsyncDisposable {
   }
 
   /**
-   * Applies the operations only if the parent znode's version is unchanged since it was read. The action
-   * 'raise' also increments the parent's version.
+   * Applies the operations only if the parent znode's version is unchanged since it was read. A process that
+   * replaces another process's znode passes 'raise', which increments that version, so that pending writes of
+   * the previous owner fail.
    */
   async #fenced(
     action: 'check' | 'raise',

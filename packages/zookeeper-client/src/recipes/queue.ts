@@ -86,10 +86,11 @@ async function take(
   for (;;) {
     const found = await abortable(zk, persist(zk, read), signal)
     if (found === undefined || signal?.aborted) return null
-    // Read the item again, pipelined with the deletion. Curator creates queues as container znodes, in which
-    // item names can be reused. If this process was paused after the first read, the deletion may therefore
-    // remove a newer item with the same name. The second read returns that newer item, unless the server lags
-    // by as long as the pause. If the second read fails, the data from the first read is used.
+    // Read the item again, pipelined with the deletion, to get the data of the znode that is really deleted.
+    // If Curator created the queue, it is a container znode, whose item names restart after it has been
+    // empty. So if this process was paused after the first read, `path` may now be a newer item. The second
+    // read sees the newer item, unless this client's server has not yet applied its creation. If the second
+    // read fails, use the data from the first read.
     const latest = read().catch(() => undefined)
     const dataOfItem = async () => ((await latest) ?? found).data ?? Buffer.alloc(0)
     try {

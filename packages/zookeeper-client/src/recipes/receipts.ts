@@ -43,12 +43,18 @@ export class UnknownOutcomeError extends ZooKeeperError {
   }
 }
 
-/** Whether this is the name or the path of a receipt. */
+/**
+ * Whether this is the name or the path of a receipt, such as `mails.receipt-<uuid>`. A receipt is a temporary
+ * znode that is created together with a write, to prove that the write was applied.
+ */
 export function isReceipt(name: string): boolean {
   return /\.receipt-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(name)
 }
 
-/** For each client, the parent znodes whose ACL lets the client create receipts, but not delete them. */
+/**
+ * For each client, the parent znodes whose ACL lets the client create receipt znodes, but not delete them.
+ * The client creates no further receipts there, because they would pile up.
+ */
 const parentsThatKeepReceipts = new WeakMap<ZooKeeper, Set<string>>()
 
 interface Write {

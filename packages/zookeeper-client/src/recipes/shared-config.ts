@@ -241,7 +241,8 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
       try {
         if (await this.#commit(operations)) return
       } catch (error) {
-        // The caller relies on the values being written, so the write is repeated if its outcome is unknown.
+        // If it is unknown whether the write was applied, write again, because `set` must not resolve before
+        // the values are stored.
         if (!(error instanceof UnknownOutcomeError)) throw error
       }
       exists = await persist(zk, () => Promise.all(paths.map(async path => (await zk.exists(path)) !== null)))

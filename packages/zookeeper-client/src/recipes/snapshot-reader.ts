@@ -60,8 +60,9 @@ export class SnapshotReader implements Source<Snapshot> {
     for (let round = 1; this.#stale.size > 0; round++) {
       await this.#readStale()
       if (this.#stale.size === 0 || round % roundsBeforeMultiRead !== 0) continue
-      // An atomic read sets no watches, so the stale znodes stay marked as stale. Their watch events have
-      // already scheduled another read, which will set the watches again.
+      // The znodes keep changing between separate reads, so read them all in one request. That request sets
+      // no watches, so leave the changed znodes in `#stale`: the next read, which their watch events have
+      // already scheduled, then sets their watches again.
       const snapshot = await this.#readAtomically()
       if (snapshot !== null) return snapshot
     }

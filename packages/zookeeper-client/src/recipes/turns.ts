@@ -1,6 +1,6 @@
 import type { ZooKeeper } from '../zookeeper.ts'
 
-/** Runs steps one after another, in the order of their calls. */
+/** Runs async functions ("steps") one at a time, in the order in which they were passed to `take`. */
 export class Turns {
   #last: Promise<unknown> = Promise.resolve()
   #unfinished = 0

@@ -62,7 +62,10 @@ export async function catchUp(zk: ZooKeeper): Promise<void> {
   await persist(zk, () => zk.sync()).catch(ignore(errorCode.NOTREADONLY))
 }
 
-/** Returns a random UUID. Curator recognises a protected znode by the length of the UUID in its name. */
+/**
+ * Returns a random UUID in the standard 36-character form. Curator relies on that length when it parses znode
+ * names such as `_c_<uuid>-lock-0000000001`.
+ */
 export function uniqueId(zk: ZooKeeper): string {
   const bytes = Buffer.from(zk.runtime.random.bytes(16))
   // These bits mark version 4 and the variant of RFC 9562.

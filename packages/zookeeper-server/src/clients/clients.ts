@@ -118,8 +118,8 @@ export class Clients implements ConnectionHost {
     this.#role = null
     this.#world.log.named('ZooKeeperServer').info(`shutting down: ${reason}`)
     role.stop()
-    // Keep connections with a pending failover query open, so that the server can answer the query after the
-    // election.
+    // Keep a connection open if its client is waiting to hear whether another server has failed, so that this
+    // server can answer after the election.
     for (const connection of this.connections)
       if (!this.failover.isAsking(connection)) connection.closeAfterFlush()
     this.outstanding = 0

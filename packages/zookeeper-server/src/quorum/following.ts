@@ -76,9 +76,9 @@ export class Following implements Upstream, LogListener {
     this.#epochs = epochs
     this.#guard = guard
     this.#leader = leader
-    // After rejecting or doubting a leader's history, request a full snapshot. The leader may since have
-    // reached the same zxid as this server, and would then send an empty DIFF, which would hide that the
-    // histories differ.
+    // Request a full snapshot if this server refused the last leader, or could not apply this leader's
+    // transactions. Otherwise a leader with a different history that has reached the same zxid would send an
+    // empty DIFF, and the difference would go unnoticed.
     this.#wantsSnapshot = guard.doubted === leader || guard.refusal !== null
     this.isObserver = context.own.isObserver
     const { database, clients } = context

@@ -6,8 +6,9 @@ export function adler32(bytes: Uint8Array, seed = 1): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, length)
   let at = 0
   while (at + 4 <= length) {
-    // Process four bytes at a time, accumulating each byte position and its running sum in a separate 16-bit
-    // lane. A lane could overflow after 22 words, so each pass is limited to that many.
+    // Process one 32-bit word at a time. Each variable below packs two 16-bit sums ("lanes"): `even` sums
+    // bytes 0 and 2 of the words, `odd` sums bytes 1 and 3, and `evenSums` and `oddSums` add up those running
+    // sums. A lane could overflow after 22 words, so each pass is limited to that many.
     const words = Math.min(22, (length - at) >> 2)
     let even = 0
     let odd = 0

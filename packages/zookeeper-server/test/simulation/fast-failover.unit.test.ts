@@ -79,7 +79,7 @@ test('clients stay connected to paused followers, because a leader without a quo
   assert.deepEqual(states, [])
 })
 
-test('a new client does not wait for a silent server', async () => {
+test('a new client connects and writes quickly even if one of its servers has lost power or is frozen', async () => {
   for (const [fault, limitMs] of [
     ['loses power', 600],
     ['freezes', 2_800],
@@ -90,7 +90,7 @@ test('a new client does not wait for a silent server', async () => {
   }
 })
 
-test('a client abandons a dead server even if the other servers missed the timeout of its first probe', async () => {
+test('a new client stops trying a dead server even if the live servers were paused when the client first probed them', async () => {
   const site = await Site.start(2)
   const dead = site.followers[0]!
   dead.losePower()
@@ -108,7 +108,7 @@ test('an observer disconnects from an unresponsive leader even without heartbeat
   await site.world.until('it has left', failoverBudgetMs, () => !observer.isServing)
 })
 
-test('five servers replace a silent leader while another server is down', async () => {
+test('an ensemble of five quickly replaces a leader that loses power, even if a follower is already down', async () => {
   const site = await Site.start(3, { voters: 5 })
   const { leader } = site
   site.followers[0]!.losePower()
@@ -173,7 +173,7 @@ test('after a pause, a server still suspects the peers that it suspected before 
   assert.equal(leader.log.match(/misses heartbeats/g)!.length, 1)
 })
 
-test('a leader survives pauses that are shorter than the timeout, again and again', async () => {
+test('repeated pauses of the leader cause no election if each pause is shorter than the failure timeout', async () => {
   const site = await Site.start(6)
   await assertNoElection(site, async () => {
     for (let count = 0; count < 30; count++) {
@@ -234,7 +234,7 @@ test('a server that was wrongly suspected temporarily gets a longer failure time
   await site.replaced(leader, failoverBudgetMs)
 })
 
-test('syncLimit applies to the whole ensemble until the last member without fast failover is upgraded', async () => {
+test('fast failover stays off in the whole ensemble until the last member has enabled it', async () => {
   const configure = (member: Member, isEnabled: boolean) => {
     const settings = { ...shippedTimeouts, 'fastFailover.enabled': String(isEnabled) }
     member.configure(configFor(member.id, [1, 2, 3, 4, 5].map(serverLine), settings))
@@ -311,7 +311,7 @@ async function restartUnreachable(site: Site, member: Member): Promise<void> {
   await site.world.pass(1_500)
 }
 
-test('a candidate that its voters cannot reach loses the election', async () => {
+test('a server that the other servers cannot connect to is not elected leader, even though it has the highest id', async () => {
   for (const seed of seeds) {
     const site = await Site.start(seed)
     const [first, second, third] = site.members as [Member, Member, Member]

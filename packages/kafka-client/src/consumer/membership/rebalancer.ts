@@ -113,9 +113,9 @@ export class Rebalancer {
   /** Drops all partitions, which may already have other owners. */
   lose(): void {
     const { options, positions } = this.#context
-    // With manual commits, the application can no longer commit the records that it has received from these
-    // partitions. Redeliver the records if the partitions are assigned again; otherwise their offsets would
-    // never be committed.
+    // With manual commits, the application may hold records from these partitions whose offsets it can no
+    // longer commit. If a partition is assigned to this consumer again, deliver its uncommitted records
+    // again, so that the application gets another chance to commit.
     if (options.commits === false) positions.repeat(positions.held)
     this.#drop(positions.held)
   }

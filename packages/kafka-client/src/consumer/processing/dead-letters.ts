@@ -57,8 +57,8 @@ export class DeadLetters {
       if (isOversized || !isTooLarge(problem)) throw problem
       this.#oversized.add(name)
       if (!this.#isShared) return this.add(record, error, attempts)
-      // The rejected write aborts the current transaction. Throw a retriable error, so that the next
-      // transaction writes a shortened dead letter.
+      // The broker rejected the dead letter as too large, so the current transaction must be aborted. Throw a
+      // retriable error, so that the next transaction writes a shortened dead letter.
       throw new KafkaError(`the dead letter of ${name} is too large`, { isRetriable: true, cause: problem })
     }
     this.#oversized.delete(name)

@@ -17,7 +17,9 @@ export type Step =
   | { type: 'retry'; backoffMs: number }
   /** Stop processing, and return the unprocessed records, starting at `offset`, to the fetcher. */
   | { type: 'release'; offset: number }
-  /** End the loop: a record has exhausted its retries, and there is no dead letter queue. */
+  /**
+   * Stop consuming and report `error`: a record has exhausted its retries, and there is no dead letter queue.
+   */
   | { type: 'fail'; error: Error }
 
 export interface TaskPolicy {
@@ -83,8 +85,8 @@ export class PartitionTask {
   }
 
   /**
-   * Reports that an attempt has processed its records up to `offset`. If the handler stopped early, `offset`
-   * is lower than the step's `nextOffset`.
+   * Reports that the handler has processed the records before `offset`. If the handler stopped in the middle
+   * of its batch, `offset` is lower than `nextOffset`, and this task processes no further records.
    */
   succeeded({ records, nextOffset }: AttemptStep, offset: number): void {
     this.#offset = offset

@@ -22,8 +22,8 @@ const pollMs = 1_000
 const schemaRetryMs = 1_000
 
 /**
- * Passes a consumer's records to the application's handler. Creates a `PartitionTask` for each fetched batch,
- * and performs the steps that the task returns.
+ * Passes a consumer's records to the application's handler. For each fetched batch, a `PartitionTask` decides
+ * what to do next, such as calling the handler, backing off or writing a dead letter, and this class does it.
  */
 export class RecordLoop {
   readonly #context: ConsumerContext
@@ -233,8 +233,9 @@ export class RecordLoop {
   }
 
   /**
-   * Whether to ignore the outcome of an attempt, because the loop was abandoned or the attempt was aborted.
-   * With transactions, an aborted attempt is treated as a failure instead.
+   * Whether a handler call counts as neither a success nor a failure. That is the case if the consumer has
+   * stopped waiting for its handlers (see `abandon`), or if the call's signal was aborted. With transactions,
+   * an aborted call counts as a failure instead.
    */
   #isDiscarded(attempt: RunningAttempt): boolean {
     return this.#isAbandoned || (this.#transactions === null && attempt.isAborted)

@@ -13,7 +13,10 @@ export interface Position extends TopicPartition {
   done: number
   /** The group's committed offset as far as this consumer knows; null if there is none. */
   committed: number | null
-  /** The offset at which this consumer first began to read. */
+  /**
+   * The offset at which this consumer began to read the partition. If records must be redelivered and the
+   * group has no committed offset, reading restarts here.
+   */
   readonly first: number
   /** The leader epochs of the records that were received. */
   epochs: LeaderEpochs

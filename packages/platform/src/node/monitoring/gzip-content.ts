@@ -29,7 +29,7 @@ export function gunzipHead(compressed: Buffer): Buffer | null {
   try {
     return gunzipSync(compressed, { finishFlush: constants.Z_SYNC_FLUSH })
   } catch {
-    // The caller reports the file as unreadable.
+    // The bytes are not valid gzip data. Return null, so that the caller reports the file as unreadable.
     return null
   }
 }

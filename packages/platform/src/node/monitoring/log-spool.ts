@@ -67,7 +67,8 @@ export async function openLogSpool(
     }
     if (file.reservedBytes - file.sizeBytes < reserveBytes / 2) {
       file.reservedBytes = file.sizeBytes + reserveBytes
-      // If no more space can be reserved, the lines are written into the space that was reserved earlier.
+      // Preallocate more disk space. A failure is ignored: on a full disk, lines still fit into the rest of
+      // the space that was preallocated earlier.
       systemCalls()?.reserve(file.descriptor, file.sizeBytes, reserveBytes)
     }
     const bytes = Buffer.from(isTorn ? `\n${text}` : text)

@@ -28,8 +28,8 @@ export interface Generation {
 }
 
 /**
- * The tolerance for comparing file times. An appender closes a file before it creates the next, but some file
- * systems record times only coarsely.
+ * The tolerance for comparing file times. A logger finishes one file before it creates the next file, but
+ * coarse file system timestamps can make the two appear to overlap.
  */
 const timeToleranceMs = 2_000
 
@@ -57,8 +57,9 @@ export function generationsOf(candidates: readonly Candidate[], current: Candida
       ({ modifiedMs }) =>
         modifiedMs >= file.modifiedMs && (next === undefined || modifiedMs < next.modifiedMs),
     )
-    // If this file has been deleted, assume that the next unreadable file is its compressed copy. Skipping
-    // that copy loses no lines.
+    // If `file` has been deleted, it was probably compressed, for example from `server.log.1` to
+    // `server.log.1.xz`. Assume that the first unreadable file is that copy, and do not report its lines as
+    // missing.
     const skipped = file.isNamed ? between : between.slice(1)
     if (skipped.length > 0) {
       const more = skipped.length > 1 ? ` and ${skipped.length - 1} more files` : ''
@@ -67,8 +68,8 @@ export function generationsOf(candidates: readonly Candidate[], current: Candida
         gapAfter: `${basename(skipped[0]!.path)}${more} cannot be read. Fix: compress with gzip, and check the permissions`,
       }
     }
-    // Rotation deletes the oldest file first. So if this file or a copy of it is still in the directory, no
-    // later file has been deleted.
+    // Rotation deletes the oldest file first. If `file` or a copy of it is still in the directory, no newer
+    // file has been deleted, so there is no gap to report.
     const isKept = file.isNamed || between.length > 0 || copies.some(copy => isCopy(copy, file))
     const following = next ?? current
     const isContinued = isKept || following === null || file.successor === following.inode
@@ -102,8 +103,9 @@ function isCopy(copy: Candidate, original: Candidate): boolean {
 }
 
 /**
- * Whether a file with an ambiguous name belongs to a different log. The files of one log are written one
- * after another, so a file whose write period overlaps theirs cannot be part of that log.
+ * Whether a file such as `server-2.log` is a separate log rather than a rotated `server.log`. The files of
+ * one log are written one after another, so a file that was written at the same time as `server.log` is a
+ * separate log.
  */
 function isOtherLog(file: Candidate, all: readonly Candidate[], current: Candidate | null): boolean {
   if (!file.isAmbiguous || file.wasCurrent || file.format !== 'plain' || file.bornMs === 0) return false

@@ -71,7 +71,9 @@ const readAt = promisify(read)
 interface OpenFile {
   descriptor: number
   inode: string
-  /** The number of `LogFile`s that are open on the descriptor. */
+  /**
+   * The number of readers that share this file descriptor. The descriptor is not closed while it has readers.
+   */
   readers: number
   usedMs: number
   wasCurrent: boolean
@@ -209,7 +211,8 @@ export class RotationTracker implements TrackedLog {
     const idle = [...this.#open.values()].filter(
       file => file.readers === 0 && (this.#isClosed || file !== this.#latest),
     )
-    // Prefer to close the files that a directory search found, because they can be reopened by name.
+    // If too many files are open, first close the files that were already rotated when the tracker found
+    // them. They were found by name in the directory, so they can be opened again.
     idle.sort((a, b) => Number(b.wasCurrent) - Number(a.wasCurrent) || b.usedMs - a.usedMs)
     for (const [index, file] of idle.entries()) {
       if (!this.#isClosed && index < maxHeld && nowMs - file.usedMs < holdMs) continue

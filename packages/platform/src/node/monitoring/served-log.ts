@@ -18,8 +18,8 @@ const spoolVariable = 'VIVARIUM_LOG_SPOOL'
  */
 const lastLinesMs = 500
 /**
- * A process that fails within this time of its start waits longer before it exits, because no monitor may
- * have connected yet.
+ * If a process fails within this time of its start, no monitor may have connected yet. The process then
+ * delays its exit by up to `startupLastLinesMs`, so that a monitor can connect and read the error.
  */
 const startupMs = 15_000
 const startupLastLinesMs = 3_000
@@ -105,7 +105,8 @@ export class ServedLog {
   }
 
   /**
-   * If no monitoring secret is set, the log is served only when the server itself requires no authentication.
+   * Call when the server has read its configuration. If no monitoring secret is set, this method starts
+   * serving the log, unless the server has security enabled (`isSecured`), in which case it logs an error.
    */
   onConfigured({ isSecured }: { isSecured: boolean }): void {
     this.#serveWithoutSecret?.(isSecured)

@@ -43,7 +43,11 @@ export interface DetectorOptions {
   readonly intervalMs: number
   /** `syncLimit` in milliseconds: how long an Apache follower waits for an unresponsive leader. */
   readonly syncLimitMs: number
-  /** The longest time that Apache's ensemble takes to replace a silent leader. */
+  /**
+   * The longest time that Apache ZooKeeper takes to replace an unresponsive leader. After a fast failover,
+   * client sessions are extended by up to this time, so that they expire no earlier than with Apache
+   * ZooKeeper.
+   */
   readonly graceMs: number
 }
 
@@ -63,8 +67,9 @@ interface Watched {
   /** Whether a heartbeat in the current interval has confirmed that the member can hear this server. */
   isHeard: boolean
   /**
-   * If this member was deposed as leader and is still silent: the time at which `syncLimit` would have
-   * expired. A heartbeat before that time shows that the suspicion was false.
+   * Set when this server stops following the member because of missed heartbeats. Holds the time until which
+   * an Apache follower would have kept waiting (`syncLimit`). A heartbeat before that time shows that the
+   * member was only slow, and earns the member a longer failure timeout.
    */
   deposedUntilMs: number | null
   /**
@@ -166,8 +171,9 @@ export class FailureDetector {
     for (const [sid, watched] of this.#watched) {
       watched.age++
       watched.looking = this.fresh(sid)?.state === peerState.LOOKING ? watched.looking + 1 : 0
-      // After a pause of this server, reset the missed heartbeats only for members that were not already
-      // suspected. Otherwise an overloaded server would keep waiting for voters that are down.
+      // If this server's own process was paused, the missed heartbeats are not the member's fault, so reset
+      // the count. But keep suspecting a member that was already suspected. Otherwise a server that is paused
+      // often would keep waiting for voters that are down.
       const isExcused = isReset && !this.isSilent(sid)
       watched.missed = watched.isHeard || isExcused ? 0 : watched.missed + 1
       watched.isHeard = false
@@ -183,8 +189,9 @@ export class FailureDetector {
   }
 
   /**
-   * Starts the grace period for client sessions. Call it when fast failover makes this server stop leading or
-   * following before `syncLimit` has expired.
+   * Starts a grace period of `graceMs`, whose remainder the next leader adds to the timeouts of client
+   * sessions. Call it when fast failover makes this server stop leading or following before `syncLimit` has
+   * expired.
    */
   leftEarly(nowMs: number): void {
     this.#graceUntilMs = nowMs + this.#options.graceMs
@@ -193,8 +200,9 @@ export class FailureDetector {
   // ---- verdicts -------------------------------------------------------------------------------------------
 
   /**
-   * Returns how many of this server's intervals a peer needs to send the given number of heartbeats. The peer
-   * may be configured with a longer heartbeat interval.
+   * Converts a number of a peer's heartbeats to this server's heartbeat intervals. For example, 5 heartbeats
+   * take 10 intervals if the peer's interval is twice as long. The result is multiplied by the peer's
+   * `tolerance`.
    */
   #intervalsOf({ last, tolerance }: Watched, heartbeats: number): number {
     return Math.ceil(heartbeats * tolerance * Math.max(1, last.intervalMs / this.#options.intervalMs))
@@ -245,9 +253,9 @@ export class FailureDetector {
   }
 
   /**
-   * Returns the members that have been LOOKING for a whole failure timeout. They count as suspecting the
-   * leader, because a member that started after the leader failed has never heard from it, and so cannot
-   * report it as suspected.
+   * Returns the members that have been LOOKING for a leader for a whole failure timeout. These members count
+   * towards the quorum that declares the leader failed. They cannot always say so themselves: a member that
+   * started after the leader failed has never had a heartbeat from the leader, and so never suspects it.
    */
   #leaderless(): Sid[] {
     return [...this.#watched].filter(([, { looking }]) => looking >= maxMissed).map(([sid]) => sid)

@@ -328,7 +328,10 @@ export class FastFailover implements Greeter {
     return `the elected server ${leader} does not lead`
   }
 
-  /** Call when this server begins to lead or to follow. */
+  /**
+   * Resets the count of disagreements about who is leader. Call it when this server begins to lead or to
+   * follow.
+   */
   roleBegan(): void {
     this.#disagreements = 0
   }
@@ -392,8 +395,9 @@ export class FastFailover implements Greeter {
   }
 
   /**
-   * Returns the members that have never connected to this server, although they are running or their state is
-   * still unknown.
+   * Returns the members that may be unable to reach this server: they have never connected to it, although
+   * they are running. A member is assumed to be running while this server's first attempt to connect to it is
+   * pending.
    */
   #cutOff(): Sid[] {
     const isCutOff = ([sid, link]: [Sid, PeerLink]) =>

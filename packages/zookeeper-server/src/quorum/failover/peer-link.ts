@@ -132,8 +132,9 @@ export class PeerLink {
     if (channel.incarnation === null) {
       channel.incarnation = heartbeat.incarnation
       if (channel === this.#outgoing) this.#attempts = 0
-      // If the peer has restarted, close the other connection to its old process. After a power loss, that
-      // connection would still appear to be open.
+      // There are two connections to the peer, one opened by each side. If they report different process ids
+      // (`incarnation`), the peer has restarted, so close the connection to its old process. After a power
+      // loss, that connection would still appear to be open.
       const other = channel === this.#outgoing ? this.#incoming : this.#outgoing
       if ((other?.incarnation ?? heartbeat.incarnation) !== heartbeat.incarnation) this.#drop(other)
       this.maintain()

@@ -34,8 +34,8 @@ export class CommittedZnodes {
   }
 
   /**
-   * Describes a committed transaction that is newer than `zxid`. Returns null if the sample contains no such
-   * transaction.
+   * Describes, for an error message, a committed transaction that a leader lacks if its history ends at
+   * `zxid`. Returns null if none of the sampled znodes was changed after `zxid`.
    */
   missingAfter(zxid: bigint): string | null {
     const newest = this.#newest
@@ -52,8 +52,9 @@ export class CommittedZnodes {
     for (const { path, identity, children } of this.#parents) {
       const parent = tree.nodes.get(path)
       if (parent === undefined || identityOf(parent) !== identity) continue
-      // The stored cversion counts every child that was ever created. If the present and missing children
-      // together exceed that count, some missing children never existed in this tree.
+      // The stored cversion counts every child that was ever created. For example, with cversion 5 and 4
+      // children present, only 1 child was deleted. If 2 of the sampled children are missing, at least one
+      // never existed in `tree`.
       const present = childrenOf(tree, path, tree.lastProcessedZxid)
       const missing = children.difference(present).size
       if (missing > 0 && present.size + missing > parent.cversion >>> 0)
