@@ -128,9 +128,8 @@ describe('the Helm chart', { skip }, () => {
 
   test('a rollback drains brokers even if upgrades do not', async () => {
     const resources = await resourcesOf({ broker: { drainOnScaleDown: false, rebalanceOnScaleUp: false } })
-    const hooks = [...resources.values()].flatMap(
-      ({ metadata }) => metadata.annotations?.['helm.sh/hook'] ?? [],
-    )
+    const jobs = [...resources.values()].filter(({ kind }) => kind === 'Job')
+    const hooks = jobs.map(({ metadata }) => metadata.annotations['helm.sh/hook'])
     assert.deepEqual(hooks, ['pre-rollback'])
   })
 

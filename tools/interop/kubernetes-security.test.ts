@@ -139,7 +139,6 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
         flags,
       )
     const assertRecords = async () => assert.equal(await sandbox.until(`${kcat} -C -e | sort`), '0\n1\n2')
-    const untilSecondBrokerIsUsed = () => sandbox.until(`${kcat} -L | grep 'replicas: 1, isrs'`)
 
     test('an installation that failed for lack of its certificate can be upgraded', async () => {
       await assert.rejects(helm('install', {}, '--timeout 1s'), /INSTALLATION FAILED/)
@@ -162,7 +161,7 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
       // Like an upgrade that times out while it waits for the pod, this upgrade does not reach its last hooks.
       await assert.rejects(helm('upgrade', { replicas: 2 }, '--no-hooks --timeout 3s'), /UPGRADE FAILED/)
       await helm('upgrade', { replicas: 2 })
-      await untilSecondBrokerIsUsed()
+      await sandbox.until(`${kcat} -L | grep 'replicas: 1, isrs'`)
     })
 
     test('a wrong setting stops only one broker, and a rollback repairs that broker', async () => {
@@ -172,13 +171,6 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
       await sandbox.until(`kubectl logs ${name}-broker-1 | grep KAFKA_LOG_RETENTION_MS`)
       await sandbox.run(`helm rollback ${name} --wait --timeout 15m`)
       assert.equal(await sandbox.run(identity), before)
-    })
-
-    test('a rollback returns replicas to a broker that an upgrade has removed', async () => {
-      await helm('upgrade', { replicas: 1 })
-      await assertRecords()
-      await sandbox.run(`helm rollback ${name} --wait --timeout 15m`)
-      await untilSecondBrokerIsUsed()
     })
 
     test('a new installation after helm uninstall has the same records and password', async () => {

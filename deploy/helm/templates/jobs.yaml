@@ -66,7 +66,8 @@ volumes: [{ name: declaration, configMap: { name: {{ include "vivarium.name" (li
 A rollback runs the Jobs that Helm rendered for the earlier revision. The number of brokers from that time would mislead
 these Jobs, so only the Jobs of an upgrade get it.
 */}}
-{{- $upgrade := set (pick . "Values" "Release" "Chart") "previousBrokerCount" (include "vivarium.currentBrokers" . | int) }}
+{{- $currentCount := include "vivarium.currentBrokers" . | int }}
+{{- $upgrade := set (pick . "Values" "Release" "Chart") "previousBrokerCount" $currentCount }}
 {{- if .Values.broker.drainOnScaleDown }}
 ---
 {{ include "vivarium.hook" (list $upgrade "resize" "resize" "pre-upgrade" 0) }}
@@ -75,11 +76,26 @@ these Jobs, so only the Jobs of an upgrade get it.
 ---
 {{ include "vivarium.hook" (list . "resize" "rollback-resize" "pre-rollback" 0) }}
 {{- if .Values.broker.rebalanceOnScaleUp }}
+{{- $record := lookup "v1" "ConfigMap" .Release.Namespace (include "vivarium.name" (list . "completed-size")) }}
+{{- $_ := set $upgrade "previousBrokerCount" ($record | dig "data" "brokers" $currentCount | min $currentCount) }}
 ---
 {{ include "vivarium.hook" (list $upgrade "rebalance" "rebalance" "post-upgrade" 0) }}
 ---
 {{ include "vivarium.hook" (list . "rebalance" "rollback-rebalance" "post-rollback" 0) }}
 {{- end }}
+---
+# Helm writes this number after the rebalance Job. If an upgrade adds brokers and times out before that Job, the
+# number stays behind the StatefulSet, and the next upgrade starts the rebalance.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "vivarium.metadata" (list . "rebalance" "completed-size") | nindent 2 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade,post-rollback
+    helm.sh/hook-weight: "1"
+    helm.sh/hook-delete-policy: before-hook-creation
+data:
+  brokers: {{ quote .Values.broker.replicas }}
 {{- if or .Values.topics .Values.sasl.users }}
 {{- $users := list }}
 {{- range $index, $user := .Values.sasl.users }}
@@ -93,6 +109,6 @@ data:
   provision.json: {{ dict "topics" (.Values.topics | default list) "users" $users | toJson | quote }}
 {{- /* This Job runs last, because new topics would give replicas to the empty brokers that the rebalance Job looks for. */}}
 ---
-{{ include "vivarium.hook" (list . "provision" "provision" "post-install,post-upgrade" 1) }}
+{{ include "vivarium.hook" (list . "provision" "provision" "post-install,post-upgrade" 2) }}
 {{- end }}
 {{- end }}

@@ -2,9 +2,8 @@
  * Starts a rebalance after brokers were added to a StatefulSet of BROKER_COUNT brokers.
  *
  * Helm runs this task after every upgrade and rollback. PREVIOUS_BROKER_COUNT alone cannot tell which brokers are
- * new: a rollback and `helm template` do not know that number, and an upgrade that is repeated after a timeout
- * finds the StatefulSet at its new size already. So a broker without any replica also counts as new, unless an
- * operator has drained that broker.
+ * new, because a rollback and `helm template` do not know that number. So a broker without any replica also
+ * counts as new, unless an operator has drained that broker.
  */
 import { KafkaError } from '@vivarium/kafka-client'
 import { ToolError } from '../../tool/tool-error.ts'
