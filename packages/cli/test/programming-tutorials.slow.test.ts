@@ -66,6 +66,9 @@ test('the streams tutorial shares partitions in a group, and its counts survive 
   await reader.sees(restarted)
   assert.doesNotMatch(restarted.output, /cart/, 'the application has counted old records again')
   await restarted.interrupt()
+
+  assert.match((await reader.run()).output, /visit-counter-visits-per-minute-changelog/)
+  assert.match((await reader.run()).output, /Deleted topic visits/)
   reader.assertFinished()
 })
 

@@ -59,6 +59,7 @@ export class TutorialReader {
       .replace('npm run example --', 'exec "$NODE" --conditions=source examples/run.ts')
       .replace('vivarium zk', '$& -server "$ZOOKEEPER"')
       .replace(/vivarium (kill|alerts) .*/, '$& --data "$DATA"')
+      .replace('127.0.0.1:9092', '"$KAFKA"')
       .replace(' data/', ' "$DATA"/')
     const env = {
       ...process.env,
