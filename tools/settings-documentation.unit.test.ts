@@ -95,7 +95,7 @@ function section(title: string, file: string, keys: Keys): string {
   const idle = all.filter(([, { unsupported }]) => unsupported !== undefined)
   const byReason = Map.groupBy(idle, ([, { unsupported }]) => unsupported!)
   const reasons = [...byReason].map(
-    ([reason, entries]) => `- ${reason}: ${entries.map(([name]) => `\`${name}\``).join(', ')}`,
+    ([reason, entries]) => `- ${entries.map(([name]) => `\`${name}\``).join(', ')}: ${reason}`,
   )
   return `## ${title}
 
