@@ -9,7 +9,9 @@ import { join, resolve } from 'node:path'
 export function commitFolder(folder: string, repository: string, branch: string, message: string): string {
   const git = (args: readonly string[], env: NodeJS.ProcessEnv = {}) =>
     execFileSync('git', args, {
-      ...{ cwd: repository, encoding: 'utf8', env: { ...process.env, ...env } },
+      cwd: repository,
+      encoding: 'utf8',
+      env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     }).trim()
   const index = join(resolve(repository, git(['rev-parse', '--git-dir'])), 'release-index')

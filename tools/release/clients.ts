@@ -38,7 +38,13 @@ function manifestOf({ manifest, entries }: Published, parts: readonly Published[
   const { name, version, description, peerDependencies, peerDependenciesMeta } = manifest
   const { license, type, engines } = readManifest('.') as Manifest & Record<string, unknown>
   return {
-    ...{ name, version, description, license, type, engines, files: ['lib'] },
+    name,
+    version,
+    description,
+    license,
+    type,
+    engines,
+    files: ['lib'],
     ...dualManifest(entries.map(entry => [entry.name, `./lib/${fileOf(entry.name)}`])),
     ...nativeDependencies(parts),
     ...(peerDependencies && { peerDependencies, peerDependenciesMeta }),

@@ -50,7 +50,10 @@ export async function buildKafkajs(types: Types, folder: string): Promise<Manife
     description: `The API of kafkajs on the Kafka client of Vivarium ${own.version}. Not made by the authors of kafkajs.`,
     // The name belongs to another project, so this must never be published.
     private: true,
-    ...{ license: own.license, type: 'commonjs', main: 'index.js', types: 'types/index.d.ts' },
+    license: own.license,
+    type: 'commonjs',
+    main: 'index.js',
+    types: 'types/index.d.ts',
     engines: { node: '>=22.15' },
     ...natives,
   }

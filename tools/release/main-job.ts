@@ -28,14 +28,19 @@ export async function runMainJob(
   const [zookeeper, kafka, dashboard] = [base, base + 10, base + 20]
   const run = (args: readonly string[], input = '') =>
     execFileSync(program, [...first, ...args], {
-      ...{ cwd: folder, env, input, encoding: 'utf8', timeout: commandTimeoutMs },
+      cwd: folder,
+      env,
+      input,
+      encoding: 'utf8',
+      timeout: commandTimeoutMs,
       stdio: 'pipe',
     })
   const ports = ['--zookeeper-port', zookeeper, '--kafka-port', kafka, '--dashboard-port', dashboard].map(
     String,
   )
   const cluster = spawn(program, [...first, 'up', '--servers', '1', '--brokers', '1', ...ports], {
-    ...{ cwd: folder, env },
+    cwd: folder,
+    env,
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const ended = once(cluster, 'exit')

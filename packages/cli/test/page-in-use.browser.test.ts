@@ -423,10 +423,18 @@ test('the alert of last night leads to its moment in the log, and every page sho
   await write('kafka-logs', 'b', { ...entry, ts: nightMs, message: 'No space left on device' }, nightMs)
   await write('kafka-logs', 'b', { ...entry, ts: Date.now(), message: 'All is well again' })
   const alert = {
-    ...{ id: 'night', fingerprint: 'n', rule: 'BrokerDown', state: 'firing', severity: 'critical', value: 1 },
+    id: 'night',
+    fingerprint: 'n',
+    rule: 'BrokerDown',
+    state: 'firing',
+    severity: 'critical',
+    value: 1,
     labels: { broker: 'broker-7' },
     annotations: { summary, advice: '', runbook: '' },
-    ...{ ts: nightMs + 5_000, startsAt: nightMs, firedAt: nightMs + 5_000, endsAt: null },
+    ts: nightMs + 5_000,
+    startsAt: nightMs,
+    firedAt: nightMs + 5_000,
+    endsAt: null,
   }
   await write('alerts-history', 'n', alert, nightMs + 5_000)
   for (const width of [1280, 400])
@@ -588,8 +596,16 @@ test('the page of a queue shows its jobs by attempt, and where those go that alw
 test('before a broker leaves, its partitions move to others, after a look at the plan', { skip }, async t => {
   const leaving = (await client.refresh(['orders']))[0]!.partitions[0]!.leader
   const brokers = [...client.brokers].map(([id, { host, port }]) => ({
-    ...{ id, address: `${host}:${port}`, isUp: true, isController: false, leads: 1, holds: 1 },
-    ...{ disk: null, produceMs: null, lostLogs: 0, offlineLogDirs: 0 },
+    id,
+    address: `${host}:${port}`,
+    isUp: true,
+    isController: false,
+    leads: 1,
+    holds: 1,
+    disk: null,
+    produceMs: null,
+    lostLogs: 0,
+    offlineLogDirs: 0,
   }))
   const none = { count: 0, names: [] }
   const troubles = { offline: none, underReplicated: none, underMinIsr: none, notPreferred: 0 }

@@ -60,7 +60,12 @@ before(async () => {
   await topicWith('orders', orders, 3)
   dashboard = new Dashboard(
     {
-      ...{ cluster: 'vivarium', host: '127.0.0.1', port: 0, publicUrl, readOnly: false, bootstrapServers },
+      cluster: 'vivarium',
+      host: '127.0.0.1',
+      port: 0,
+      publicUrl,
+      readOnly: false,
+      bootstrapServers,
       servers: [{ name: 'server-1', address: cluster.zookeeperConnect }],
     },
     { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, random: nodeRandom, log: silentLog },

@@ -14,7 +14,9 @@ test(
       const follower = scene.brokers.find(({ id }) => id !== leader && id !== controllerId)!
       const read: string[] = []
       const consumer = new GroupConsumer(scene.connect(), {
-        ...{ groupId: 'g', topics: ['orders'], startAt: 'earliest' },
+        groupId: 'g',
+        topics: ['orders'],
+        startAt: 'earliest',
         rackId: `rack-${follower.id}`,
       })
       void consumer.eachRecord(({ value }) => read.push(`${value}`))

@@ -128,8 +128,12 @@ test('a group with the consumer protocol is described like a classic one', async
     () => 'a broker does not know the topic',
   )
   const join = {
-    ...{ groupId: 'modern', memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: 10_000 },
-    ...{ subscribedTopicNames: ['letters'], topicPartitions: [] },
+    groupId: 'modern',
+    memberId: 'm',
+    memberEpoch: 0,
+    rebalanceTimeoutMs: 10_000,
+    subscribedTopicNames: ['letters'],
+    topicPartitions: [],
   }
   const joined = await cluster.coordinator('group', 'modern', consumerGroupHeartbeat, join, a => a.errorCode)
   assert.equal(joined.errorCode, 0, joined.errorMessage ?? '')

@@ -142,7 +142,10 @@ test('a consumer reads from the replica in its own rack, and from the leader whe
   const write = () => producer.send([0, 1, 2, 3].map(partition => ({ topic: 'orders', partition, value })))
   await write()
   const consumer = new GroupConsumer(cluster, {
-    ...{ groupId: 'east', topics: ['orders'], startAt: 'earliest', rackId: 'east' },
+    groupId: 'east',
+    topics: ['orders'],
+    startAt: 'earliest',
+    rackId: 'east',
   } as const)
   const read = async (count: number) => {
     for (let seen = 0; seen < count; ) seen += (await consumer.poll(1_000)).length

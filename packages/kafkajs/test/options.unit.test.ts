@@ -157,14 +157,19 @@ test('a consumer uses the kafkajs defaults unless its options override them', ()
   const optionsOf = (config: object) =>
     groupOptionsOf(setUp().connection.context, { groupId: 'g', ...config })
   assert.deepEqual(optionsOf({}), {
-    ...{ groupId: 'g', sessionTimeoutMs: 30_000, heartbeatMs: 3_000, rebalanceTimeoutMs: 60_000 },
+    groupId: 'g',
+    sessionTimeoutMs: 30_000,
+    heartbeatMs: 3_000,
+    rebalanceTimeoutMs: 60_000,
     ...{
       fetchMinBytes: 1,
       fetchMaxWaitMs: 500,
       fetchMaxBytes: 10_485_760,
       maxPartitionFetchBytes: 1_048_576,
     },
-    ...{ maxPollIntervalMs: 300_000, isReadCommitted: true, commits: false },
+    maxPollIntervalMs: 300_000,
+    isReadCommitted: true,
+    commits: false,
   })
   assert.partialDeepStrictEqual(optionsOf({ minBytes: 2, rackId: 'east', readUncommitted: true }), {
     fetchMinBytes: 2,

@@ -160,8 +160,13 @@ test('a snapshot keeps what the next batch is compared with, and a damaged one i
   restored.decode(state.encode())
   assert.deepEqual(restored.active(), state.active())
   assert.deepEqual(restored.active()[2], {
-    ...{ id: 2, epoch: 0, lastOffset: -1, lastSequence: -1, lastTimestampMs: 1 },
-    ...{ coordinatorEpoch: 6, transactionStart: -1 },
+    id: 2,
+    epoch: 0,
+    lastOffset: -1,
+    lastSequence: -1,
+    lastTimestampMs: 1,
+    coordinatorEpoch: 6,
+    transactionStart: -1,
   })
   const repeated = batch({ id: 0, sequence: 2 ** 31 - 1, count: 2, epoch: 4 })
   assert.deepEqual(answer(restored, repeated), { firstOffset: 9, timestampMs: 5 })

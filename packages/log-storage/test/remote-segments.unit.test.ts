@@ -200,8 +200,10 @@ test('an object is stored again after a transient error, but not when its source
   let failures = 2
   let isDown = false
   const unreliable: ObjectStore = {
-    ...{ address: store.address, get: store.get.bind(store) },
-    ...{ remove: store.remove.bind(store), list: store.list.bind(store) },
+    address: store.address,
+    get: store.get.bind(store),
+    remove: store.remove.bind(store),
+    list: store.list.bind(store),
     put: async (name, content) => {
       await store.put(name, content)
       if (isDown || failures-- > 0) throw new Error('slow down')

@@ -65,15 +65,22 @@ for (const batchBytes of [2 * kb, 50 * kb])
           startOffset: 0,
           endOffset: count - 1,
         },
-        ...{ sizeBytes: batches.length, maxTimestampMs: 1, epochs: [], brokerId: 1, createdMs: 1 },
+        sizeBytes: batches.length,
+        maxTimestampMs: 1,
+        epochs: [],
+        brokerId: 1,
+        createdMs: 1,
       }
       await run(storeSegment(store, segment, { batches: contentOf(batches), indexes }, 1))
       positions.set(segment, 0)
     }
     // The defaults of broker and consumer, at an eighth of their size.
     const reader = new RemoteReader(store, clock, {
-      ...{ rangeBytes: 512 * kb, cacheBytes: 16 * 1024 * kb, indexCacheBytes: kb * kb },
-      ...{ requestsAtOnce: 10, bytesPerSecond: Number.MAX_SAFE_INTEGER },
+      rangeBytes: 512 * kb,
+      cacheBytes: 16 * 1024 * kb,
+      indexCacheBytes: kb * kb,
+      requestsAtOnce: 10,
+      bytesPerSecond: Number.MAX_SAFE_INTEGER,
     })
     while (positions.size > 0) {
       // A fetch asks for all partitions, and returns those that are ready. The other reads continue.

@@ -46,8 +46,17 @@ test('rotated files with equal timestamps are ordered by the numbers in their na
 
 test('another server’s log is not mistaken for a rotated file with a similar name', () => {
   const file = (path: string, bornMs: number, modifiedMs: number, wasCurrent = false): Candidate => ({
-    ...{ path, inode: path, head: `${path}\n`, sizeBytes: 1, bornMs, modifiedMs, wasCurrent },
-    ...{ format: 'plain', isAmbiguous: true, isNamed: true, successor: null },
+    path,
+    inode: path,
+    head: `${path}\n`,
+    sizeBytes: 1,
+    bornMs,
+    modifiedMs,
+    wasCurrent,
+    format: 'plain',
+    isAmbiguous: true,
+    isNamed: true,
+    successor: null,
   })
   const rotated = [file('server.log.1', 10_000, 20_000, true), file('server-1.log', 20_000, 30_000)]
   const others = [file('server-2.log', 5_000, 25_000), file('server-3.log', 15_000, 50_000)]

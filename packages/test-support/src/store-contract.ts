@@ -211,8 +211,11 @@ async function segmentIn(
 /** Reads in ranges that end inside a batch. */
 async function readAll(store: ObjectStore, segment: RemoteSegment): Promise<Buffer> {
   const reader = new RemoteReader(store, nodeClock, {
-    ...{ rangeBytes: 1_000, cacheBytes: 10_000, indexCacheBytes: 10_000 },
-    ...{ requestsAtOnce: 1, bytesPerSecond: Number.MAX_SAFE_INTEGER },
+    rangeBytes: 1_000,
+    cacheBytes: 10_000,
+    indexCacheBytes: 10_000,
+    requestsAtOnce: 1,
+    bytesPerSecond: Number.MAX_SAFE_INTEGER,
   })
   const pieces: Buffer[] = []
   for (let offset = 0; offset <= segment.endOffset; ) {

@@ -103,7 +103,9 @@ test('an observer applies the transactions that it is informed of, in order, bef
     newLeader,
   )
   assert.deepEqual(history, {
-    ...{ kind: 'adopt-history', afterRestore: false, epoch: 5n },
+    kind: 'adopt-history',
+    afterRestore: false,
+    epoch: 5n,
     committed: [inform(0x4_0000_0003n)],
   })
   said()

@@ -28,10 +28,16 @@ test('a replaced certificate is used for members and clients without a restart, 
     [`${prefix}trustStore.location`, trusted],
   ])
   const config = {
-    ...{ dataDir: folder.path, standaloneEnabled: 'false', initLimit: 10, syncLimit: 10 },
+    dataDir: folder.path,
+    standaloneEnabled: 'false',
+    initLimit: 10,
+    syncLimit: 10,
     'server.1': `127.0.0.1:${quorumPort}:${electionPort}`,
-    ...{ secureClientPort, secureClientPortAddress: '127.0.0.1', 'client.certReload': 'true' },
-    ...{ sslQuorum: 'true', sslQuorumReloadCertFiles: 'true' },
+    secureClientPort,
+    secureClientPortAddress: '127.0.0.1',
+    'client.certReload': 'true',
+    sslQuorum: 'true',
+    sslQuorumReloadCertFiles: 'true',
     ...Object.fromEntries(stores),
   }
   const clock: Clock = { ...nodeClock, every: (ms, task) => nodeClock.every(ms === 10_000 ? 100 : ms, task) }

@@ -28,7 +28,9 @@ function server(maxLocalSession = 0n) {
       hasSasl: false,
       closeSessionLists: true,
     },
-    ...{ onQuotaExceeded: () => {}, maxTxnBytes: 1_000_000, reconfigure: null },
+    onQuotaExceeded: () => {},
+    maxTxnBytes: 1_000_000,
+    reconfigure: null,
     mayBeLocal: id => id <= maxLocalSession,
   })
   /** Returns the error code of the write, or 0. It is applied immediately. */

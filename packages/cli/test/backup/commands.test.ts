@@ -26,7 +26,10 @@ async function open(more = {}) {
   const zk = await ZooKeeper.connect(servers.zookeeperConnect.split('/')[0]!)
   const brokers = ['--bootstrap-server', servers.bootstrapServers.join()]
   return {
-    ...{ servers, cluster, zk, admin: new Admin(cluster) },
+    servers,
+    cluster,
+    zk,
+    admin: new Admin(cluster),
     run: (name: string, place: string, line = '') =>
       runCommand(name, [
         ...brokers,

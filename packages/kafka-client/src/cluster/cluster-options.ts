@@ -58,7 +58,11 @@ export interface ClusterOptions {
 }
 
 export const clusterOptionNames: OptionNames<ClusterOptions> = {
-  ...{ bootstrapServers: true, clientId: true, tls: true, sasl: true, logger: true },
+  bootstrapServers: true,
+  clientId: true,
+  tls: true,
+  sasl: true,
+  logger: true,
   ...{
     connectTimeoutMs: true,
     requestTimeoutMs: true,
@@ -66,8 +70,13 @@ export const clusterOptionNames: OptionNames<ClusterOptions> = {
     metadataMaxAgeMs: true,
     connectionsMaxIdleMs: true,
   },
-  ...{ rebootstrap: true, openSocket: true, codecs: true, onRequest: true },
-  ...{ network: true, clock: true, random: true },
+  rebootstrap: true,
+  openSocket: true,
+  codecs: true,
+  onRequest: true,
+  network: true,
+  clock: true,
+  random: true,
 }
 
 export type Protections = Readonly<Record<'tls' | 'sasl', boolean>>

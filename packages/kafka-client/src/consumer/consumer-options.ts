@@ -67,7 +67,12 @@ export interface ConsumerSettings extends GroupConsumerOptions {
 }
 
 const optionNames: OptionNames<GroupConsumerOptions> = {
-  ...{ groupId: true, groupInstanceId: true, protocol: true, assignor: true, assignors: true, rackId: true },
+  groupId: true,
+  groupInstanceId: true,
+  protocol: true,
+  assignor: true,
+  assignors: true,
+  rackId: true,
   ...{
     topics: true,
     startAt: true,
@@ -77,8 +82,14 @@ const optionNames: OptionNames<GroupConsumerOptions> = {
     commits: true,
     commitIntervalMs: true,
   },
-  ...{ sessionTimeoutMs: true, heartbeatMs: true, rebalanceTimeoutMs: true, maxPollIntervalMs: true },
-  ...{ onAssigned: true, onRevoked: true, onLost: true, onEvent: true },
+  sessionTimeoutMs: true,
+  heartbeatMs: true,
+  rebalanceTimeoutMs: true,
+  maxPollIntervalMs: true,
+  onAssigned: true,
+  onRevoked: true,
+  onLost: true,
+  onEvent: true,
   ...fetchOptionNames,
 }
 

@@ -32,7 +32,10 @@ export class Fetcher {
     const { isReadCommitted = false, rackId, onEvent } = options
     this.#reader = new PartitionReader(cluster, {
       ...options.fetch,
-      ...{ isReadCommitted, outOfRange: options.startOf, rackId, onEvent },
+      isReadCommitted,
+      outOfRange: options.startOf,
+      rackId,
+      onEvent,
       awaitsPartitions: true,
     })
     this.#inbox = new Inbox(

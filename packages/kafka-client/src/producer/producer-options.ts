@@ -26,8 +26,14 @@ export interface ProducerOptions {
 }
 
 export const producerOptionNames: OptionNames<ProducerOptions> = {
-  ...{ compression: true, acks: true, isIdempotent: true, deliveryTimeoutMs: true },
-  ...{ lingerMs: true, maxBufferedBytes: true, maxRequestBytes: true, partitioner: true },
+  compression: true,
+  acks: true,
+  isIdempotent: true,
+  deliveryTimeoutMs: true,
+  lingerMs: true,
+  maxBufferedBytes: true,
+  maxRequestBytes: true,
+  partitioner: true,
 }
 
 export interface SenderOptions {

@@ -290,8 +290,13 @@ export class JobSource {
       this.#lane,
     )
     const leader = {
-      ...{ session, isBusy: false, isWaiting: false, asked: 0 },
-      ...{ emptyAnswers: 0, notBeforeMs: 0, lastTurn: 0 },
+      session,
+      isBusy: false,
+      isWaiting: false,
+      asked: 0,
+      emptyAnswers: 0,
+      notBeforeMs: 0,
+      lastTurn: 0,
     }
     this.#leaders.set(id, leader)
     return leader

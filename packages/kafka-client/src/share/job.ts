@@ -120,7 +120,11 @@ export class HeldJob implements Job {
     const { deliveries, accept, release, reject } = this
     const signalOf = () => this.signal
     return {
-      ...{ ...record, deliveries, accept, release, reject },
+      ...record,
+      deliveries,
+      accept,
+      release,
+      reject,
       get signal() {
         return signalOf()
       },

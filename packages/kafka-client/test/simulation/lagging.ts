@@ -35,7 +35,10 @@ export async function lag(site: Site): Promise<number> {
   const reading: Program = async process => {
     await using own = new Cluster({ ...process.clusterOptions, metadataMaxAgeMs: 300_000 })
     const consumer = new GroupConsumer(own, {
-      ...{ groupId: 'nearby', topics: [topic], startAt: 'earliest', rackId: `rack-${follower.id}` },
+      groupId: 'nearby',
+      topics: [topic],
+      startAt: 'earliest',
+      rackId: `rack-${follower.id}`,
       onEvent: event => event.type === 'fetched' && event.partitions > 0 && sources.add(event.brokerId),
     })
     void process.stopping.then(() => consumer.close())

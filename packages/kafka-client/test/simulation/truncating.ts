@@ -18,7 +18,10 @@ function reading({ byGroup, byReader }: Seen): Program {
     const { chance } = process.site.world
     await using cluster = process.connect()
     const consumer = new GroupConsumer(cluster, {
-      ...{ groupId: 'survivors', topics: [uncleanTopic], startAt: 'earliest', commitIntervalMs: 100 },
+      groupId: 'survivors',
+      topics: [uncleanTopic],
+      startAt: 'earliest',
+      commitIntervalMs: 100,
       ...{
         sessionTimeoutMs: 2_000,
         heartbeatMs: 300,

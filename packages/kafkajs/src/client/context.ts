@@ -10,9 +10,18 @@ export const ignoredInFlightLimit =
   'each broker gets one request with records at a time, and other requests are not queued'
 
 const options: OptionTable<KafkaConfig> = {
-  ...{ brokers: true, clientId: true, ssl: true, sasl: true, socketFactory: true, retry: true },
-  ...{ connectionTimeout: true, authenticationTimeout: true, requestTimeout: true },
-  ...{ enforceRequestTimeout: true, logLevel: true, logCreator: true },
+  brokers: true,
+  clientId: true,
+  ssl: true,
+  sasl: true,
+  socketFactory: true,
+  retry: true,
+  connectionTimeout: true,
+  authenticationTimeout: true,
+  requestTimeout: true,
+  enforceRequestTimeout: true,
+  logLevel: true,
+  logCreator: true,
   reauthenticationThreshold: 'connections are replaced after 85% of their session lifetime',
 }
 

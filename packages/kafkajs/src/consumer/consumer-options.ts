@@ -4,16 +4,31 @@ import { need } from '../common/checks.ts'
 import type { ConsumerConfig, ConsumerRunConfig } from '../types/consumer.ts'
 
 const options: OptionTable<ConsumerConfig> = {
-  ...{ groupId: true, partitionAssigners: true, readUncommitted: true, rackId: true, retry: true },
-  ...{ sessionTimeout: true, rebalanceTimeout: true, heartbeatInterval: true, metadataMaxAge: true },
-  ...{ minBytes: true, maxBytes: true, maxBytesPerPartition: true, maxWaitTimeInMs: true },
+  groupId: true,
+  partitionAssigners: true,
+  readUncommitted: true,
+  rackId: true,
+  retry: true,
+  sessionTimeout: true,
+  rebalanceTimeout: true,
+  heartbeatInterval: true,
+  metadataMaxAge: true,
+  minBytes: true,
+  maxBytes: true,
+  maxBytesPerPartition: true,
+  maxWaitTimeInMs: true,
   allowAutoTopicCreation: true,
   maxInFlightRequests: ignoredInFlightLimit,
 }
 
 export const runOptions: OptionTable<ConsumerRunConfig> = {
-  ...{ eachMessage: true, eachBatch: true, eachBatchAutoResolve: true, partitionsConsumedConcurrently: true },
-  ...{ autoCommit: true, autoCommitInterval: true, autoCommitThreshold: true },
+  eachMessage: true,
+  eachBatch: true,
+  eachBatchAutoResolve: true,
+  partitionsConsumedConcurrently: true,
+  autoCommit: true,
+  autoCommitInterval: true,
+  autoCommitThreshold: true,
 }
 
 export type GroupOptions = ReturnType<typeof groupOptionsOf>

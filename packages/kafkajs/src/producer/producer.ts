@@ -16,8 +16,13 @@ import { type Acks, Dispatcher, type Target } from './dispatcher.ts'
 import { Transactions } from './transactions.ts'
 
 const options: OptionTable<ProducerConfig> = {
-  ...{ createPartitioner: true, allowAutoTopicCreation: true, metadataMaxAge: true, retry: true },
-  ...{ idempotent: true, transactionalId: true, transactionTimeout: true },
+  createPartitioner: true,
+  allowAutoTopicCreation: true,
+  metadataMaxAge: true,
+  retry: true,
+  idempotent: true,
+  transactionalId: true,
+  transactionTimeout: true,
   maxInFlightRequests: ignoredInFlightLimit,
 }
 

@@ -94,7 +94,10 @@ export class Salvage {
     const files = new SegmentFiles(this.#location, new SegmentInfo(offset, known.nowMs), { isNew: false })
     const { sizeBytes } = (await this.#location.disk.stat(files.path('log')))!
     const survey = new Survey({
-      ...{ offset, nextOffset: next ?? Number.POSITIVE_INFINITY, sizeBytes, isCompacted: known.isCompacted },
+      offset,
+      nextOffset: next ?? Number.POSITIVE_INFINITY,
+      sizeBytes,
+      isCompacted: known.isCompacted,
       provenOffset: next === null ? this.provenEnd : await indexedEnd(this.#location.disk, files),
       epochOf: at => (at < this.#safeOffset ? known.epochs.epochOf(at) : -1),
     })

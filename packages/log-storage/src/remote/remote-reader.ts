@@ -91,8 +91,13 @@ export class RemoteReader {
       return this.#download(segment, offset, from, cached.sizeBytes)
     })
     const cached: CachedRange = {
-      ...{ segment, fromOffset: offset, loading, range: null },
-      ...{ sizeBytes: 0, usedMs: 0, isConsumed: false },
+      segment,
+      fromOffset: offset,
+      loading,
+      range: null,
+      sizeBytes: 0,
+      usedMs: 0,
+      isConsumed: false,
     }
     this.#cache.touch(cached, this.#clock.monotonicMs())
     const settled = loading.then(range => {

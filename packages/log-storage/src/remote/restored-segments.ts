@@ -92,7 +92,10 @@ export function abortMarker(
   const value = encodeStored(endTxnMarker, 0, { coordinatorEpoch: Math.max(0, producer.coordinatorEpoch) })
   const marker = buildBatch({
     records: [{ key: abortMarkerKey, value, timestampMs }],
-    ...{ producerId: producer.id, producerEpoch: producer.epoch, isTransactional: true, isControl: true },
+    producerId: producer.id,
+    producerEpoch: producer.epoch,
+    isTransactional: true,
+    isControl: true,
   })
   const batch = new BatchCursor(marker)
   batch.next()

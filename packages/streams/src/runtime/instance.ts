@@ -135,7 +135,11 @@ export class Instance {
       folders: this.#folders,
       states: this.states,
       servicesFor: taskServices({
-        ...{ cluster, topology, options, output: this.#output, globals: this.#globals },
+        cluster,
+        topology,
+        options,
+        output: this.#output,
+        globals: this.#globals,
         storeCount: () => this.tasks.running.values().reduce((sum, { sub }) => sum + sub.stores.length, 0),
         wake: () => this.#wake(),
         emit: event => this.#emit(event),

@@ -269,7 +269,13 @@ export class StateReader {
 function newReading(spec: StoreSpec, partition: number, engine: Engine, end: number | null): Reading {
   const { changelog: topic, offset: position, epoch } = engine.markOf(spec.changelog)
   return {
-    ...{ spec, topic, partition, engine, position, epoch, end },
+    spec,
+    topic,
+    partition,
+    engine,
+    position,
+    epoch,
+    end,
     outdated: new Map(),
     caughtUp: Promise.withResolvers(),
     isCaughtUp: false,

@@ -82,8 +82,12 @@ export async function restore(
 ): Promise<number> {
   const { leaderEpoch, endOffset } = source.lineage
   const request = {
-    ...{ ...target, sourceTopic: source.topic, sourceTopicId: source.topicId },
-    ...{ leaderEpoch, endOffset, timeoutMs: pollMs },
+    ...target,
+    sourceTopic: source.topic,
+    sourceTopicId: source.topicId,
+    leaderEpoch,
+    endOffset,
+    timeoutMs: pollMs,
   }
   for (;;) {
     const answer = await cluster.retry(async () => {

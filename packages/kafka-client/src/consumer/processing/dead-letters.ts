@@ -84,7 +84,10 @@ export class DeadLetters {
   #letterOf(record: ReceivedRecord, error: Error, attempts: number, isOversized: boolean): OutgoingRecord {
     const { topic, partition, offset, key, value, timestampMs, headers } = record
     const facts = {
-      ...{ topic, partition, offset, group: this.#groupId },
+      topic,
+      partition,
+      offset,
+      group: this.#groupId,
       'delivery.count': attempts,
       message: `${error.message}`.slice(0, maxMessageLength),
       ...(isOversized && { 'content.omitted': true }),
