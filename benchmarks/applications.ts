@@ -1,4 +1,5 @@
-// The loads that applications make: small batches to many partitions, from franz-go, while a group reads along.
+// The loads that applications make: small batches to many partitions, from franz-go, while a group reads
+// along.
 import { LineProgram } from './line-program.ts'
 import { compileApplicationLoad } from './load-program.ts'
 import { type Figure, isNamed, less, more, type Options } from './results.ts'
@@ -8,7 +9,10 @@ import { warmUp } from './warm-up.ts'
 
 const partitionCounts = [12, 100, 1_000]
 const codecs = ['none', 'lz4', 'zstd', 'gzip']
-/** Records/s. Each record is a batch of its own then. On two cores, this saturates only Apache's brokers with 1,000 partitions. */
+/**
+ * Records/s. Each record is a batch of its own then. On two cores, this saturates only Apache's brokers with
+ * 1,000 partitions.
+ */
 const steadyRate = 200
 const firstSearchedRate = 1_000
 const warmUpRate = 2_000
@@ -89,8 +93,8 @@ export async function measure(name: string, load: Load): Promise<Figure[]> {
 }
 
 /**
- * The highest rate whose 99th percentile stays under the limit, to about 20 %; 0 if it is below a quarter of the first. A rate gets two
- * attempts, because one stall of the machine would end the search.
+ * The highest rate whose 99th percentile stays under the limit, to about 20 %; 0 if it is below a quarter of
+ * the first. A rate gets two attempts, because one stall of the machine would end the search.
  */
 async function highestRate(load: Load): Promise<number> {
   const attempt = async (rate: number) => (await load(rate, secondsPerStep)).p99Ms < maxP99Ms

@@ -1,4 +1,5 @@
-// Reads a topic while idle consumers share the Cluster, and prints the elapsed time for each record in µs. benchmarks/clients.ts runs it.
+// Reads a topic while idle consumers share the Cluster, and prints the elapsed time for each record in µs.
+// benchmarks/clients.ts runs it.
 import { Admin, Cluster, GroupConsumer } from '@vivarium/kafka-client'
 
 const [broker, topic, records, idleCount] = process.argv.slice(2) as [string, string, string, string]

@@ -1,4 +1,5 @@
-// Reads records with one client, and prints the CPU time for each record in µs. benchmarks/clients.ts runs it.
+// Reads records with one client, and prints the CPU time for each record in µs. benchmarks/clients.ts runs
+// it.
 import { Consumer } from '@platformatic/kafka'
 import { Cluster, GroupConsumer } from '@vivarium/kafka-client'
 import * as adapter from '@vivarium/kafkajs'

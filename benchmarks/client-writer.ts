@@ -1,4 +1,5 @@
-// Writes records with one client, and prints the CPU time for each record in µs. benchmarks/clients.ts runs it.
+// Writes records with one client, and prints the CPU time for each record in µs. benchmarks/clients.ts runs
+// it.
 import { Producer as PlatformaticProducer, stringSerializers } from '@platformatic/kafka'
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import * as adapter from '@vivarium/kafkajs'
@@ -42,8 +43,8 @@ async function senderOf({ Kafka, logLevel }: typeof adapter): Promise<Send> {
 }
 
 /**
- * Sends records until it has used this much CPU time, which does not depend on the load of the machine. Returns the CPU time
- * for each record.
+ * Sends records until it has used this much CPU time, which does not depend on the load of the machine.
+ * Returns the CPU time for each record.
  */
 async function run(send: Send, microseconds: number): Promise<number> {
   const before = process.cpuUsage()

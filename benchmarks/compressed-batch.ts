@@ -7,7 +7,10 @@ export type Codec = Exclude<(typeof compressionTypes)[number], 'none'>
 
 const recordBytes = 100
 
-/** Writes a batch for the load program: `size` bytes of log lines in records of 100 bytes, compressed. Returns its file. */
+/**
+ * Writes a batch for the load program: `size` bytes of log lines in records of 100 bytes, compressed. Returns
+ * its file.
+ */
 export function compressedBatch(codec: Codec, size: number): string {
   const records = Array.from({ length: Math.floor(size / recordBytes) }, (_, i) => {
     // Numbers without a pattern, so that compression leaves about a third of the size, as with real logs.

@@ -1,4 +1,5 @@
-// Consumers at the end of a log, with franz-go and three brokers: many groups at once, and one that fetches from a follower.
+// Consumers at the end of a log, with franz-go and three brokers: many groups at once, and one that fetches
+// from a follower.
 import { Cluster } from '@vivarium/kafka-client'
 import { applicationLoad, measure, warm } from './applications.ts'
 import { LineProgram } from './line-program.ts'

@@ -15,9 +15,14 @@ const probed = 'probed'
 const partitions = 6
 /** Most records a second that pass beside the probes. */
 const mostBeside = 50_000
-/** Fewer pass if the slower cluster takes less than four times as many. Else the probes would wait behind ever more records. */
+/**
+ * Fewer pass if the slower cluster takes less than four times as many. Else the probes would wait behind ever
+ * more records.
+ */
 const shareBeside = 0.25
-/** The programs end after a number of records, not after a time. A run at full speed takes about this time. */
+/**
+ * The programs end after a number of records, not after a time. A run at full speed takes about this time.
+ */
 const secondsPerRun = 5
 const probes = 300
 const longestRunMs = 180_000

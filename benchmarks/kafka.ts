@@ -15,7 +15,9 @@ import { warmUp } from './warm-up.ts'
 interface Load {
   name: string
   op: 'produce' | 'fetch'
-  /** Size of a record batch before it is compressed. Each produce request has one, with records of 100 bytes. */
+  /**
+   * Size of a record batch before it is compressed. Each produce request has one, with records of 100 bytes.
+   */
   batchBytes: number
   codec?: Codec
   /** Largest reply to a fetch request. */
@@ -102,12 +104,15 @@ const transactions = 'transactions of one record'
 /** Each producer runs one transaction after another. */
 const transactionalProducers = 8
 
-/** Both sides run at the same time and are loaded in turn: a shared machine may be twice as fast a minute later. */
+/**
+ * Both sides run at the same time and are loaded in turn: a shared machine may be twice as fast a minute
+ * later.
+ */
 const secondsPerTurn = 2
 
 /**
- * Measures a single broker of each side, then clusters of three, these also with Java's own tools. `only` limits that to the workloads
- * whose name contains it.
+ * Measures a single broker of each side, then clusters of three, these also with Java's own tools. `only`
+ * limits that to the workloads whose name contains it.
  */
 export async function measure(options: Options): Promise<Record<Kind, Figure[]>> {
   const { rounds, only } = options
@@ -137,7 +142,10 @@ export async function measure(options: Options): Promise<Record<Kind, Figure[]>>
   return figures
 }
 
-/** Measures commits at a single broker of each side, which leads all partitions and coordinates all transactions. */
+/**
+ * Measures commits at a single broker of each side, which leads all partitions and coordinates all
+ * transactions.
+ */
 async function compareTransactions(figures: Record<Kind, Figure[]>, rounds: number): Promise<void> {
   await using ours = new Servers('ours')
   await using apache = new Servers('apache')
@@ -211,7 +219,8 @@ async function compare(
     const zookeeper = await servers[kind].startZooKeeper(1)
     const [broker] = await servers[kind].startBrokers(brokers, zookeeper.ports)
     ports[kind] = broker!
-    // Brokers delete records soon, so that the disk is no bottleneck. Only the topic for the fetch loads keeps them.
+    // Brokers delete records soon, so that the disk is no bottleneck. Only the topic for the fetch loads
+    // keeps them.
     await create(ports[kind].plain, brokers, [
       { name: 'produced', partitions },
       { name: 'fetched', partitions, configs: { 'retention.bytes': '-1' } },

@@ -29,7 +29,10 @@ export function compileApplicationLoad(): string {
   return program
 }
 
-/** Compiles `kafka-load` with TLS. Returns false and prints the reason if this machine lacks OpenSSL's headers. */
+/**
+ * Compiles `kafka-load` with TLS. Returns false and prints the reason if this machine lacks OpenSSL's
+ * headers.
+ */
 export function compileTlsLoad(): boolean {
   const { status } = spawnSync('gcc', ['-E', '-include', 'openssl/ssl.h', '-x', 'c', '/dev/null'])
   if (status === 0) compile('kafka-load-tls', 'kafka-load', ['-DTLS', '-lssl'])
@@ -40,7 +43,10 @@ export function compileTlsLoad(): boolean {
   return status === 0
 }
 
-/** Compiles librdkafka's own program for measurements, from the sources in the package that binds it to Node. Takes some minutes once. */
+/**
+ * Compiles librdkafka's own program for measurements, from the sources in the package that binds it to Node.
+ * Takes some minutes once.
+ */
 export function compileRdkafkaPerformance(): string {
   const folder = join(cache, 'package/deps/librdkafka')
   const program = join(folder, 'examples/rdkafka_performance')

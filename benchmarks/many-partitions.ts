@@ -1,4 +1,5 @@
-// The cost of thousands of partitions when they are created, when a broker starts, and when the controller crashes.
+// The cost of thousands of partitions when they are created, when a broker starts, and when the controller
+// crashes.
 import { setTimeout as delay } from 'node:timers/promises'
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import { nodeDisk } from '@vivarium/platform/node'
@@ -99,7 +100,10 @@ async function writeToAll(bootstrapServers: string, topics: Topics): Promise<voi
   await producer.close()
 }
 
-/** Waits until every partition has a leader and this many replicas in sync. Asks for one topic at a time, which costs the brokers little. */
+/**
+ * Waits until every partition has a leader and this many replicas in sync. Asks for one topic at a time,
+ * which costs the brokers little.
+ */
 async function inSync(bootstrapServers: string, topics: Topics, replicas = 3): Promise<void> {
   await using cluster = new Cluster({ bootstrapServers, retryForMs: timeoutMs, requestTimeoutMs: timeoutMs })
   for (const { name: topic } of topics) {

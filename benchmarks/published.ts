@@ -1,4 +1,5 @@
-// The rows of results.md: those by which users choose. `npm run bench -- --published --save` measures them; the others stay runnable.
+// The rows of results.md: those by which users choose. `npm run bench -- --published --save` measures them;
+// the others stay runnable.
 
 interface Selection {
   /** The workloads to run, as for `--only`. */

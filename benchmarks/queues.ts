@@ -14,7 +14,9 @@ export const method = `Work of one broker that gives records of 100 bytes to a p
 acknowledged for itself, with 100 workers, and as records of a consumer group. Share groups need Apache Kafka 4.4.0, which runs without
 ZooKeeper. Each broker gets one round to warm up, after which a JVM may still become faster.`
 
-/** Measures a queue beside a consumer group that does the same work, on our broker and on Apache's, in turn. */
+/**
+ * Measures a queue beside a consumer group that does the same work, on our broker and on Apache's, in turn.
+ */
 export async function measure({ rounds }: Options): Promise<Record<Kind, Figure[]>> {
   await using ours = await filledBroker('ours')
   await using apache = await filledBroker('apache-4.4')

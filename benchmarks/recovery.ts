@@ -1,4 +1,5 @@
-// Measures how long it takes to get data back: from a backup, and by undeleting a topic. `MEGABYTES` sets the size.
+// Measures how long it takes to get data back: from a backup, and by undeleting a topic. `MEGABYTES` sets the
+// size.
 import assert from 'node:assert/strict'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

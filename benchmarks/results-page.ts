@@ -1,4 +1,5 @@
-// Reads and writes results.md. New measurements replace the rows of the same name, and the summary follows from the rows.
+// Reads and writes results.md. New measurements replace the rows of the same name, and the summary follows
+// from the rows.
 
 /** A row of a table, by the titles of its columns. */
 export type Cells = Readonly<Record<string, string>>

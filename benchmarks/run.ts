@@ -1,4 +1,5 @@
-// `npm run bench`: measures Vivarium and Apache's servers in turn on this machine. See `npm run bench -- --help`.
+// `npm run bench`: measures Vivarium and Apache's servers in turn on this machine. See
+// `npm run bench -- --help`.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { Command, InvalidArgumentError } from 'commander'

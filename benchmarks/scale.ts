@@ -53,8 +53,8 @@ async function measureGrowth(kind: Kind): Promise<Figure[]> {
   }
   const read = { op: 'read', ...pipelined } as const
   const write = { op: 'write', ...pipelined } as const
-  // Warms up both servers before the memory of a znode is measured, because a runtime also allocates memory for its own work. In
-  // a JVM, the result is still the growth of the whole heap.
+  // Warms up both servers before the memory of a znode is measured, because a runtime also allocates memory
+  // for its own work. In a JVM, the result is still the growth of the whole heap.
   for (const warmUp of [read, write]) {
     await costOfFew(warmUp)
     await cost(warmUp)
@@ -99,7 +99,9 @@ async function measureGrowth(kind: Kind): Promise<Figure[]> {
   ]
 }
 
-/** Runs two loads in turn. Returns the median cost of each, and the median ratio of the second to the first. */
+/**
+ * Runs two loads in turn. Returns the median cost of each, and the median ratio of the second to the first.
+ */
 async function compared(
   small: () => Promise<number>,
   large: () => Promise<number>,

@@ -1,4 +1,5 @@
-// `node --conditions=source benchmarks/schema-registry.ts`: how long a registry with 10,000 subjects takes to start and to answer.
+// `node --conditions=source benchmarks/schema-registry.ts`: how long a registry with 10,000 subjects takes to
+// start and to answer.
 import { Agent, get } from 'node:http'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'

@@ -24,12 +24,17 @@ const defaultTimeoutMs = 60_000
 const ticksPerSecond = 100
 const quietMs = 500
 const dayMs = 86_400_000
-/** Without a configuration, log4j's level is DEBUG: Apache's servers would format messages about every request, and drop them. */
+/**
+ * Without a configuration, log4j's level is DEBUG: Apache's servers would format messages about every
+ * request, and drop them.
+ */
 export const logging = `-Dlog4j.configuration=${new URL('../tools/interop/log4j.properties', import.meta.url)}`
 /** The warm-up watches the threads that compile, so none may come or go. */
 const lastingCompilers = '-XX:-UseDynamicNumberOfCompilerThreads'
 
-/** Brokers delete records soon, so that the disk is no bottleneck and every load finds the same conditions. */
+/**
+ * Brokers delete records soon, so that the disk is no bottleneck and every load finds the same conditions.
+ */
 const shortRetention = [
   `log.segment.bytes=${64 * 2 ** 20}`,
   `log.retention.bytes=${64 * 2 ** 20}`,
@@ -53,7 +58,10 @@ export class Servers implements AsyncDisposable {
   readonly #children: ChildProcess[] = []
   readonly #brokers = new Map<number, ChildProcess>()
 
-  /** `heapMb`: heap limit of Apache's ZooKeeper servers. `deletesSoon`: whether brokers keep only 64 MB of a partition. */
+  /**
+   * `heapMb`: heap limit of Apache's ZooKeeper servers. `deletesSoon`: whether brokers keep only 64 MB of a
+   * partition.
+   */
   constructor(kind: Kind, { heapMb = 512, deletesSoon = true } = {}) {
     this.#deletesSoon = deletesSoon
     this.kind = kind
@@ -91,7 +99,9 @@ export class Servers implements AsyncDisposable {
     return { ports: clientPorts, startMs: performance.now() - startedMs }
   }
 
-  /** Kills and restarts the single ZooKeeper server. Resolves with the time until it accepts clients, in ms. */
+  /**
+   * Kills and restarts the single ZooKeeper server. Resolves with the time until it accepts clients, in ms.
+   */
   async restartZooKeeper(): Promise<number> {
     const child = this.#children.pop()!
     const exited = new Promise(resolve => child.once('exit', resolve))

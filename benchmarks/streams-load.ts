@@ -1,5 +1,5 @@
-// Runs one workload with Vivarium's streams, measured as StreamsLoad.java does for Kafka Streams. Arguments: bootstrap servers,
-// workload, state folder.
+// Runs one workload with Vivarium's streams, measured as StreamsLoad.java does for Kafka Streams. Arguments:
+// bootstrap servers, workload, state folder.
 import { readFileSync } from 'node:fs'
 import { app, type Stream, text, topic, tumbling, within } from '@vivarium/streams'
 
@@ -11,9 +11,9 @@ const left = topic('left', { value: text })
 const right = topic('right', { value: text })
 const out = topic('out', { value: text })
 
-// Rates are records per second after the warm-up. Restoring is the number of seconds until the application works. Building
-// state is the seconds, the bytes written and the peak memory up to the end of the shutdown. All count CPU time, because other
-// programs may use the core, too.
+// Rates are records per second after the warm-up. Restoring is the number of seconds until the application
+// works. Building state is the seconds, the bytes written and the peak memory up to the end of the shutdown.
+// All count CPU time, because other programs may use the core, too.
 const load = app(kind === 'restore' ? workload : `ours-${workload}`)
 const { promise: done, resolve } = Promise.withResolvers<void>()
 const cpuMs = () => process.cpuUsage().user / 1000 + process.cpuUsage().system / 1000

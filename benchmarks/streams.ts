@@ -33,8 +33,9 @@ const buildTitle = (mb: number) => `build ${sizeText(mb)} of state`
 const restoreTitle = (mb: number) => `restore ${sizeText(mb)} of state`
 
 /**
- * Runs our streams and Kafka Streams in turn on the same broker, which is Vivarium's, because it is faster. The broker has one
- * core, the application the other. All records are written beforehand. `only`: part of the names of the rows to measure.
+ * Runs our streams and Kafka Streams in turn on the same broker, which is Vivarium's, because it is faster.
+ * The broker has one core, the application the other. All records are written beforehand. `only`: part of the
+ * names of the rows to measure.
  */
 export async function measure(only: string, { stateMb = [] }: Options): Promise<Record<Kind, Figure[]>> {
   const rows = [...Object.values(rates), ...stateMb.flatMap(mb => [buildTitle(mb), restoreTitle(mb)])]

@@ -1,5 +1,5 @@
-// Measures the time until a cluster of `@vivarium/testing` can be used: node_modules/.bin/node --conditions=source
-// benchmarks/test-cluster.ts
+// Measures the time until a cluster of `@vivarium/testing` can be used: node_modules/.bin/node
+// --conditions=source benchmarks/test-cluster.ts
 import { Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 

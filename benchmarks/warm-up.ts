@@ -12,8 +12,9 @@ const compilingShare = 0.05
 const compilersNice = -10
 
 /**
- * Repeats a load of one second until the servers are warm. A JVM is slow until it has compiled the busy code. The cost of a request
- * alone does not show when it has: it falls slowly, and other programs on the machine change it more.
+ * Repeats a load of one second until the servers are warm. A JVM is slow until it has compiled the busy code.
+ * The cost of a request alone does not show when it has: it falls slowly, and other programs on the machine
+ * change it more.
  */
 export async function warmUp(
   servers: Servers,

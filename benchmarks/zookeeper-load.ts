@@ -22,7 +22,10 @@ export interface Loaded {
   cpu: number
 }
 
-/** Sends requests for znodes of 100 bytes to a server, and measures the CPU time that the processes `pids` use for them. */
+/**
+ * Sends requests for znodes of 100 bytes to a server, and measures the CPU time that the processes `pids` use
+ * for them.
+ */
 export async function load(port: number, pids: readonly number[], what: Load): Promise<Loaded> {
   const { op, connections, window, seconds = 4, znodes = 1000 } = what
   const args = [port, op, connections, window, seconds, znodes, 100, ...pids]

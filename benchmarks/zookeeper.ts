@@ -9,8 +9,8 @@ const write = { op: 'write', ...pipelined } as const
 const single = { op: 'write', connections: 1, window: 1 } as const
 
 /**
- * Measures a single server of each side, then an ensemble of three. Both sides run at the same time and are loaded in turn, because a
- * shared machine may be twice as fast a minute later.
+ * Measures a single server of each side, then an ensemble of three. Both sides run at the same time and are
+ * loaded in turn, because a shared machine may be twice as fast a minute later.
  */
 export async function measure({ rounds }: Options): Promise<Record<Kind, Figure[]>> {
   const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }

@@ -1,5 +1,5 @@
-// `npm run build`: compiles every published package to JavaScript with type declarations, and packs each into a tarball in
-// `dist/`. `npm install /path/to/vivarium/dist/*.tgz` then works in any project.
+// `npm run build`: compiles every published package to JavaScript with type declarations, and packs each into
+// a tarball in `dist/`. `npm install /path/to/vivarium/dist/*.tgz` then works in any project.
 import { execFileSync } from 'node:child_process'
 import { cpSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,9 @@ import { addCommonJs, dualManifest } from './release/commonjs.ts'
 import { type Manifest, type Published, publishedPackages, root } from './release/published.ts'
 import { pack } from './release/tarball.ts'
 
-/** Compiles one package against the type declarations of the packages it imports, as a user's compiler will. */
+/**
+ * Compiles one package against the type declarations of the packages it imports, as a user's compiler will.
+ */
 function compile(folder: string): void {
   const source = join(root, 'packages', folder, 'src')
   const output = join(root, 'packages', folder, 'dist')
@@ -37,7 +39,9 @@ function compile(folder: string): void {
   if (folder === 'cli') cpSync(join(root, 'config'), join(output, 'config'), { recursive: true })
 }
 
-/** Packs a copy of a compiled package, with CommonJS twins of its libraries. Returns the path of the tarball. */
+/**
+ * Packs a copy of a compiled package, with CommonJS twins of its libraries. Returns the path of the tarball.
+ */
 async function packCopy({ folder, manifest, entries }: Published, into: string): Promise<string> {
   const copy = mkdtempSync(join(tmpdir(), 'vivarium-build-'))
   try {

@@ -1,5 +1,5 @@
-// Bundles each server, and the command line, into few files: `node tools/bundle.mjs FOLDER`. A bundle starts twice as fast as
-// the sources, which consist of a hundred modules, and needs less memory.
+// Bundles each server, and the command line, into few files: `node tools/bundle.mjs FOLDER`. A bundle starts
+// twice as fast as the sources, which consist of a hundred modules, and needs less memory.
 import { isAbsolute } from 'node:path'
 import { rolldown } from 'rolldown'
 

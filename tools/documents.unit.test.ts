@@ -1,4 +1,5 @@
-// Checks every link, path and command in the Markdown files. The install tests compile and run their TypeScript examples.
+// Checks every link, path and command in the Markdown files. The install tests compile and run their
+// TypeScript examples.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'

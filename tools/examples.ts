@@ -14,7 +14,8 @@ export interface Ports {
 }
 
 /**
- * Compiles the examples on pages of this clone and runs them in a project. An example is a whole program between lines that begin with
+ * Compiles the examples on pages of this clone and runs them in a project. An example is a whole program
+ * between lines that begin with
  * ```` ```ts ````.
  */
 export function runExamples(
@@ -43,7 +44,10 @@ export function runExamples(
   }
 }
 
-/** The examples connect to the default ports, which may be in use here: this module redirects them to the test's cluster. */
+/**
+ * The examples connect to the default ports, which may be in use here: this module redirects them to the
+ * test's cluster.
+ */
 function redirection({ zookeeper, kafka }: Ports): string {
   return `data:text/javascript,${encodeURIComponent(`
     import { Socket } from 'node:net'

@@ -1,5 +1,5 @@
-// `npm run fuzz`: feeds malformed bytes to every port and file of a ZooKeeper server, and to the network port of a broker.
-// See `npm run fuzz -- --help`.
+// `npm run fuzz`: feeds malformed bytes to every port and file of a ZooKeeper server, and to the network port
+// of a broker. See `npm run fuzz -- --help`.
 import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Command, InvalidArgumentError, Option } from 'commander'

@@ -1,5 +1,5 @@
-// Tests the packages as users get them: builds and packs them, installs them into an empty folder, and runs the READMEs'
-// examples.
+// Tests the packages as users get them: builds and packs them, installs them into an empty folder, and runs
+// the READMEs' examples.
 
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
@@ -172,7 +172,8 @@ test('the start commands of the image and of the systemd units run the installed
   await untilStarted('the monitor of the image knows its receivers', started, () =>
     started.some(({ output }) => /alerts\.json is in effect/.test(output())),
   )
-  // The processes get SIGTERM directly, and stop one after another, because the broker needs its ZooKeeper server for that.
+  // The processes get SIGTERM directly, and stop one after another, because the broker needs its ZooKeeper
+  // server for that.
   for (const { process, output } of started.reverse()) {
     process.kill('SIGTERM')
     if (process.exitCode === null) await once(process, 'exit')
@@ -209,7 +210,9 @@ test('the dashboard of the image logs an address that any browser opens', async 
   await once(started.process, 'exit')
 })
 
-/** The command of a systemd unit, with this test's folders in place of `/opt/vivarium` and `/etc/vivarium`. */
+/**
+ * The command of a systemd unit, with this test's folders in place of `/opt/vivarium` and `/etc/vivarium`.
+ */
 function unitCommand(name: string): string[] {
   const unit = readFileSync(`deploy/systemd/vivarium-${name}.service`, 'utf8')
   const [program, ...words] = /^ExecStart=(.*)$/m.exec(unit)![1]!.split(' ')

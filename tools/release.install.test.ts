@@ -1,5 +1,5 @@
-// Tests what `npm run release` makes, as users install it: the package `vivarium` from its tarball, from a git address and
-// globally, a client alone, and the single executable.
+// Tests what `npm run release` makes, as users install it: the package `vivarium` from its tarball, from a
+// git address and globally, a client alone, and the single executable.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { copyFileSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
-// The pinned Node that runs this project, and how the setup calls programs. Written in plain JavaScript for Node 20.
+// The pinned Node that runs this project, and how the setup calls programs. Written in plain JavaScript for
+// Node 20.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// Generates docs/reference/settings.md and the gaps in docs/reference/compatibility.md from the declarations of the settings: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts
+// Generates docs/reference/settings.md and the gaps in docs/reference/compatibility.md from the declarations
+// of the settings: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts
 import assert from 'node:assert/strict'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'

@@ -1,6 +1,7 @@
-// `npm run setup` prepares a clone: it installs the dependencies, bundles the programs and builds the dashboard, skipping what is
-// up to date. With `--no-bundles`, the programs run from their sources if those have changed.
-// Written in plain JavaScript for Node 20, because it runs before the pinned Node version is installed.
+// `npm run setup` prepares a clone: it installs the dependencies, bundles the programs and builds the
+// dashboard, skipping what is up to date. With `--no-bundles`, the programs run from their sources if those
+// have changed. Written in plain JavaScript for Node 20, because it runs before the pinned Node version is
+// installed.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
@@ -92,12 +93,15 @@ function demandWritable() {
   process.exit(1)
 }
 
-/** Fills the compile cache that bin/runtime.sh points to, so that programs start faster and use less memory. */
+/**
+ * Fills the compile cache that bin/runtime.sh points to, so that programs start faster and use less memory.
+ */
 function compile() {
   const env = { ...process.env, NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'compiled') }
   const code = "await import('./packages/dashboard/src/index.ts')"
   run(runtime, ['--conditions=source', '--input-type=module', '--eval', code], { env })
-  // Started without a configuration file, a server only prints its usage and exits, which is enough to compile it.
+  // Started without a configuration file, a server only prints its usage and exits, which is enough to
+  // compile it.
   const programs = [
     ['zookeeper-server'],
     ['broker'],

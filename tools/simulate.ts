@@ -1,5 +1,5 @@
-// `npm run sim`: runs ZooKeeper servers, brokers, programs with the Kafka client or ZooKeeper's recipes, or stream
-// applications on simulated machines, and injects random faults. See `npm run sim -- --help`.
+// `npm run sim`: runs ZooKeeper servers, brokers, programs with the Kafka client or ZooKeeper's recipes, or
+// stream applications on simulated machines, and injects random faults. See `npm run sim -- --help`.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
@@ -44,7 +44,10 @@ const maxSeedsPerBug: Readonly<Record<System, number>> = {
   monitor: 300,
 }
 
-/** The seed that last found each planted bug, by system. The search begins there, so an outdated seed only makes it longer. */
+/**
+ * The seed that last found each planted bug, by system. The search begins there, so an outdated seed only
+ * makes it longer.
+ */
 const seedsFile = new URL('planted-seeds.json', import.meta.url)
 type KnownSeeds = Partial<Record<System, Record<string, number>>>
 
@@ -154,7 +157,8 @@ async function command(): Promise<void> {
 }
 
 /**
- * Runs a share of the seeds in a thread. If an uncaught error crashes the thread, that seed has failed and a new thread continues.
+ * Runs a share of the seeds in a thread. If an uncaught error crashes the thread, that seed has failed and a
+ * new thread continues.
  */
 function run(share: Share, onReport: (report: Outcome) => void): Promise<void> {
   const worker = new Worker(new URL(import.meta.url), { workerData: share, execArgv: process.execArgv })
@@ -211,7 +215,10 @@ async function findPlantedBugs(
   if (missed > 0) process.exitCode = 1
 }
 
-/** Runs seeds with a planted bug until one fails. An uncaught error counts as a failure, too. Returns null if none fails. */
+/**
+ * Runs seeds with a planted bug until one fails. An uncaught error counts as a failure, too. Returns null if
+ * none fails.
+ */
 function seedThatFinds(system: System, bug: string, first: number): Promise<number | null> {
   const share: Share = {
     system,

@@ -45,7 +45,8 @@ const isLight = other.every(file => tierOf(file) === 'integration')
 // Commands start faster from bundles. A few files do not repay the seconds that bundling takes after an edit.
 if (other.length > 10 || !isLight) execFileSync(process.execPath, ['tools/setup.mjs'], { stdio: 'inherit' })
 
-// A test with one server waits about half of its time. Browsers, installations and whole clusters need a core each.
+// A test with one server waits about half of its time. Browsers, installations and whole clusters need a core
+// each.
 const concurrency = `--test-concurrency=${availableParallelism() * (isLight ? 2 : 1)}`
 const inOwnProcesses = { flags: [concurrency, ...flags], files: other, env: lag ? withLag : {} }
 // Unit tests use no real time, so lag would change nothing.

@@ -1,4 +1,5 @@
-// Checks the rules of this project that can be checked automatically. ARCHITECTURE.md and CONTRIBUTING.md explain them.
+// Checks the rules of this project that can be checked automatically. ARCHITECTURE.md and CONTRIBUTING.md
+// explain them.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, statSync } from 'node:fs'
@@ -173,7 +174,10 @@ test('tests of several packages share code through test-support', () => {
     }
 })
 
-/** In these packages, not even types refer to each other in a cycle. Elsewhere some must, as a stream and a table do. */
+/**
+ * In these packages, not even types refer to each other in a cycle. Elsewhere some must, as a stream and a
+ * table do.
+ */
 const withoutTypeCycles = [
   'broker',
   'bytes',
@@ -219,7 +223,10 @@ test('only the broker of a single node loads the ZooKeeper server', () => {
   assert.deepEqual(importing, ['packages/broker/src/combined/embedded-zookeeper.ts'])
 })
 
-/** The monitor's entry points for code that the dashboard shares. The web page may bundle only the pure entry points. */
+/**
+ * The monitor's entry points for code that the dashboard shares. The web page may bundle only the pure entry
+ * points.
+ */
 const pureMonitorEntries = ['/internal', '/silencing']
 const sharedMonitorEntries = [
   ...pureMonitorEntries,
@@ -285,7 +292,10 @@ test('pure decisions use no clock, file, socket or random number, and never wait
   }
 })
 
-/** Entries that pass on whole lists, each of which declares its own names: requests, records, kafkajs's types, deprecated aliases. */
+/**
+ * Entries that pass on whole lists, each of which declares its own names: requests, records, kafkajs's types,
+ * deprecated aliases.
+ */
 const requestLists = [
   'packages/kafka-client/src/index.ts',
   'packages/kafka-protocol/src/index.ts',

@@ -1,4 +1,5 @@
-// Runs the `vivarium` command of a clone without a POSIX shell, for `npm start` and bin/vivarium.cmd. It prepares what bin/runtime.sh does.
+// Runs the `vivarium` command of a clone without a POSIX shell, for `npm start` and bin/vivarium.cmd. It
+// prepares what bin/runtime.sh does.
 import { globSync, statSync } from 'node:fs'
 import { enableCompileCache } from 'node:module'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
-// Writes a record every 10 ms to one partition after another, with default settings. Prints "ready" when each has taken one. After a line
-// on stdin, it waits for the last acknowledgements and prints the longest time that one took, in ms.
+// Writes a record every 10 ms to one partition after another, with default settings. Prints "ready" when each
+// has taken one. After a line on stdin, it waits for the last acknowledgements and prints the longest time
+// that one took, in ms.
 //
 //     steady-producer.ts bootstrap topic partitions
 import { setTimeout as delay } from 'node:timers/promises'

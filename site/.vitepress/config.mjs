@@ -41,7 +41,8 @@ const miniSearch = {
   searchOptions: {
     fuzzy: term => (term.length > 6 ? 1 : false),
     boostDocument: (id, term) => {
-      // The Kubernetes guide repeats many tasks. The general guide comes first, unless the reader asks for Kubernetes.
+      // The Kubernetes guide repeats many tasks. The general guide comes first, unless the reader asks for
+      // Kubernetes.
       if (id.includes('/guides/kubernetes')) return /^(kube|helm|chart|pod)/.test(term) ? 2 : 0.5
       return /\/docs\/(guides|concepts|reference|tutorials)\//.test(id) ? 1 : 0.4
     },

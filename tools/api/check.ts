@@ -1,5 +1,6 @@
-// `npm run api`: compares the public API with its report in `api/`. `npm run api -- --update` writes the report. Everything in the
-// report counts as released, so removing or narrowing a name fails with and without `--update`.
+// `npm run api`: compares the public API with its report in `api/`. `npm run api -- --update` writes the
+// report. Everything in the report counts as released, so removing or narrowing a name fails with and without
+// `--update`.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -12,7 +13,10 @@ import { findForbiddenExports, findRemovals, reportSurfaces } from './surfaces.t
 
 const folder = join(root, 'api')
 
-/** In these packages, programs also use the classes that they only get as results. Elsewhere, those are the parts of a server. */
+/**
+ * In these packages, programs also use the classes that they only get as results. Elsewhere, those are the
+ * parts of a server.
+ */
 const libraries = /-client$|-protocol$|^(kafkajs|streams|testing|platform|bytes)$/
 
 function declarations(): Report {

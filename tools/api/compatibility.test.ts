@@ -71,7 +71,10 @@ const breaking: Record<string, Change> = {
   ],
 }
 
-/** Reports each text as a separate package, named `p0`, `p1` …, so that one run of the compiler checks all of them. */
+/**
+ * Reports each text as a separate package, named `p0`, `p1` …, so that one run of the compiler checks all of
+ * them.
+ */
 function reportOf(texts: readonly string[]) {
   const sources = new Map(texts.map((text, index) => [`packages/p${index}/src/index.ts`, text]))
   const entries = new Map([...sources.keys()].map((source, index) => [`p${index}`, source]))

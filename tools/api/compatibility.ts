@@ -1,7 +1,8 @@
 // Decides whether programs that compiled against a released report still compile against the current one.
 //
-// The compiler decides. Each released declaration is compared with its successor, and the names inside it stand for their successors
-// too. So a change is reported where it is made, and a class with a new method still fits where it was passed before.
+// The compiler decides. Each released declaration is compared with its successor, and the names inside it
+// stand for their successors too. So a change is reported where it is made, and a class with a new method
+// still fits where it was passed before.
 import { compile } from './compiler.ts'
 import { exportsFile, namespaceOf, type Report } from './declarations.ts'
 import {
@@ -34,7 +35,8 @@ export function findBreaks(released: Report, current: Report): string[] {
   const [before, now] = [exportsOf(released), exportsOf(current)]
   const statements = statementsOf(released)
   const currentNames = new Set(statementsOf(current).map(({ name }) => name))
-  // A constant that is not exported only serves to derive types, as a validation schema does. These types are compared instead.
+  // A constant that is not exported only serves to derive types, as a validation schema does. These types are
+  // compared instead.
   const kept = statements.filter(
     ({ name, node }) => currentNames.has(name) && node.type !== 'VariableDeclaration',
   )
@@ -78,7 +80,10 @@ function declarationFiles(report: Report): [string, string][] {
   return [...report].filter(([file]) => file.endsWith('.d.ts'))
 }
 
-/** Finds the types that programs pass in, and those that they get, starting from the exported functions, classes and constants. */
+/**
+ * Finds the types that programs pass in, and those that they get, starting from the exported functions,
+ * classes and constants.
+ */
 function directions(statements: readonly Statement[], exported: ReadonlySet<string>) {
   const byName = Map.groupBy(statements, ({ name }) => name)
   const [inputs, outputs] = [new Set<string>(), new Set<string>()]
@@ -109,7 +114,8 @@ function checksOf(
   const check = (...alternatives: string[]) => ({ name, alternatives })
   const asValue = check(`(now: typeof ${now}): typeof ${before} => now`)
   if (!isType(node) && node.type !== 'ClassDeclaration') return [asValue]
-  // The compiler cannot relate two generic conditional types, even equal ones. The programs of earlier releases test those.
+  // The compiler cannot relate two generic conditional types, even equal ones. The programs of earlier
+  // releases test those.
   if (
     node.type === 'TSTypeAliasDeclaration' &&
     / extends .* \? /s.test(statement.text.slice(node.typeAnnotation.start, node.end))
@@ -147,8 +153,9 @@ function rewrite(
 }
 
 /**
- * Prints a released statement for the comparison. The compiler accepts a narrowed parameter of a method or constructor, but not of a
- * property. So methods become properties, and a class becomes an interface and a constant.
+ * Prints a released statement for the comparison. The compiler accepts a narrowed parameter of a method or
+ * constructor, but not of a property. So methods become properties, and a class becomes an interface and a
+ * constant.
  */
 function strictForm(statement: Statement, successors: ReadonlyMap<string, string>): string {
   const { node, text } = statement
@@ -182,7 +189,8 @@ function strictForm(statement: Statement, successors: ReadonlyMap<string, string
   }
   const members = (node.body.body as Node[]).filter(({ accessibility }) => !accessibility)
   const isStatic = (member: Node) => member.static || member.kind === 'constructor'
-  // An interface keeps its released bases, or it would seem to have had the fields that those have gained since.
+  // An interface keeps its released bases, or it would seem to have had the fields that those have gained
+  // since.
   const bases = node.superClass
     ? print(node.superClass) + print(node.superTypeArguments)
     : (node.extends ?? []).map(({ start, end }: Node) => text.slice(start, end)).join(', ')

@@ -1,4 +1,5 @@
-// Writes the types of the public API: for each package one flat file with all declarations that its entry points reach.
+// Writes the types of the public API: for each package one flat file with all declarations that its entry
+// points reach.
 import { basename } from 'node:path'
 import { type DeclarationFiles, type Declared, Modules, type Target } from './modules.ts'
 import {
@@ -22,8 +23,8 @@ export function namespaceOf(name: string): string {
 }
 
 /**
- * `entries` maps import paths to their sources. `isOpaque` chooses among the classes that no entry point exports those whose members
- * are not part of the API.
+ * `entries` maps import paths to their sources. `isOpaque` chooses among the classes that no entry point
+ * exports those whose members are not part of the API.
  */
 export function reportDeclarations(
   files: DeclarationFiles,
@@ -109,8 +110,8 @@ function folderOf({ source }: Declared): string {
 }
 
 /**
- * Gives each declaration a name that is unique in its package. If names collide, one exported declaration keeps its name, and the
- * others get that of their file.
+ * Gives each declaration a name that is unique in its package. If names collide, one exported declaration
+ * keeps its name, and the others get that of their file.
  */
 function flatNames(all: readonly Declared[], exported: ReadonlySet<Declared>): Map<Declared, string> {
   const names = new Map<Declared, string>()
@@ -128,7 +129,10 @@ function flatNames(all: readonly Declared[], exported: ReadonlySet<Declared>): M
   return names
 }
 
-/** Prints a statement without comments and private members, so that only a change of the API changes the report. */
+/**
+ * Prints a statement without comments and private members, so that only a change of the API changes the
+ * report.
+ */
 function print(
   { text, comments }: Declared,
   statement: Node,

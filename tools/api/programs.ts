@@ -1,5 +1,5 @@
-// Keeps the example programs of each release, and checks that they still compile: those in `examples/`, and those in the documents.
-// `node tools/api/programs.ts COMMIT` adds the programs of a release.
+// Keeps the example programs of each release, and checks that they still compile: those in `examples/`, and
+// those in the documents. `node tools/api/programs.ts COMMIT` adds the programs of a release.
 import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'

@@ -1,4 +1,5 @@
-// Lists what programs and operators rely on besides types: commands with their flags, settings, and HTTP routes. One line each.
+// Lists what programs and operators rely on besides types: commands with their flags, settings, and HTTP
+// routes. One line each.
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { topicKeys } from '../../packages/broker/src/metadata/topic-configs.ts'
@@ -32,7 +33,10 @@ export function findRemovals(released: Report, current: Report): string[] {
   })
 }
 
-/** Returns the new exports outside the five libraries that users import. Each would have to keep working forever. */
+/**
+ * Returns the new exports outside the five libraries that users import. Each would have to keep working
+ * forever.
+ */
 export function findForbiddenExports(released: Report, current: Report): string[] {
   const namesIn = (report: Report) => new Set(report.get('exports.txt')!.match(/^\S+ \S+/gm))
   const libraries = /^@vivarium\/(kafka-client|kafkajs|zookeeper-client|streams|testing)[ /]/

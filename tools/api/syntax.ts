@@ -1,7 +1,9 @@
 // Reads type declarations (`.d.ts`): which names a statement declares, and which names it refers to.
 import { parseSync } from 'rolldown/utils'
 
-/** A node of the syntax tree. The tree has a hundred kinds of node, of which this folder needs a few fields. */
+/**
+ * A node of the syntax tree. The tree has a hundred kinds of node, of which this folder needs a few fields.
+ */
 // biome-ignore lint/suspicious/noExplicitAny: fields differ from kind to kind
 export type Node = { type: string; start: number; end: number } & Record<string, any>
 
@@ -63,7 +65,10 @@ export function applyEdits(
   return result + text.slice(position, end)
 }
 
-/** Whether a member of a class is private or `@internal`. A private constructor is not hidden, because it forbids `new`. */
+/**
+ * Whether a member of a class is private or `@internal`. A private constructor is not hidden, because it
+ * forbids `new`.
+ */
 export function isHidden(member: Node): boolean {
   return (
     member.comment?.includes('@internal') ||

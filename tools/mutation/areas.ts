@@ -1,4 +1,7 @@
-/** Code whose verdicts no simulation checks, with its nearest tests of `npm test`, the fastest first. Patterns are below `packages/`. */
+/**
+ * Code whose verdicts no simulation checks, with its nearest tests of `npm test`, the fastest first. Patterns
+ * are below `packages/`.
+ */
 export const areas: Readonly<Record<string, { sources: string[]; tests: string[] }>> = {
   comparisons: {
     sources: [

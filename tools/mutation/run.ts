@@ -1,5 +1,6 @@
-// `npm run mutate -- [AREA …] [--count N] [--seed TEXT]`: mutation testing. Stryker generates the mutants, and this runs the nearest
-// tests on a random sample of N in each area. Stryker's own runner cannot sample, and all mutants would take hours.
+// `npm run mutate -- [AREA …] [--count N] [--seed TEXT]`: mutation testing. Stryker generates the mutants,
+// and this runs the nearest tests on a random sample of N in each area. Stryker's own runner cannot sample,
+// and all mutants would take hours.
 import { spawn } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'

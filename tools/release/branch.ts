@@ -3,8 +3,8 @@ import { rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
 /**
- * Commits the files of a folder to a branch of a repository, without touching its working tree. The branch has its own history.
- * Returns the commit.
+ * Commits the files of a folder to a branch of a repository, without touching its working tree. The branch
+ * has its own history. Returns the commit.
  */
 export function commitFolder(folder: string, repository: string, branch: string, message: string): string {
   const git = (args: readonly string[], env: NodeJS.ProcessEnv = {}) =>

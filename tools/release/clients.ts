@@ -8,7 +8,10 @@ import { type Manifest, type Published, publishedPackages, readManifest, withImp
 import { pack } from './tarball.ts'
 import type { Types } from './types.ts'
 
-/** Packs each client alone, under its own name, for programs that need nothing else. Returns the paths of the tarballs. */
+/**
+ * Packs each client alone, under its own name, for programs that need nothing else. Returns the paths of the
+ * tarballs.
+ */
 export async function packClients(work: string, types: Types, into: string): Promise<string[]> {
   const packages = publishedPackages()
   const tarballs: string[] = []

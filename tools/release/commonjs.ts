@@ -3,8 +3,9 @@ import { join } from 'node:path'
 import { rolldown } from 'rolldown'
 
 /**
- * Writes a CommonJS twin (`.cjs`, `.d.cts`) beside the modules of these entries, for Jest and for TypeScript's `node16`, which cannot
- * require an ES module. `entries` are paths in `folder`, without an extension. Threads keep running the ES modules.
+ * Writes a CommonJS twin (`.cjs`, `.d.cts`) beside the modules of these entries, for Jest and for
+ * TypeScript's `node16`, which cannot require an ES module. `entries` are paths in `folder`, without an
+ * extension. Threads keep running the ES modules.
  */
 export async function addCommonJs(folder: string, entries: readonly string[]): Promise<void> {
   if (entries.length === 0) return
@@ -37,8 +38,8 @@ export async function addCommonJs(folder: string, entries: readonly string[]): P
 }
 
 /**
- * The `exports` of an entry that has a CommonJS twin. Node and bundlers take the ES module for `require`, too, so that a program
- * never has two copies of a class.
+ * The `exports` of an entry that has a CommonJS twin. Node and bundlers take the ES module for `require`,
+ * too, so that a program never has two copies of a class.
  */
 export function dualExport(file: string): object {
   return {

@@ -1,4 +1,5 @@
-// Uses each library of the installed package `vivarium`, on its own cluster. Runs on the oldest supported Node unchanged.
+// Uses each library of the installed package `vivarium`, on its own cluster. Runs on the oldest supported
+// Node unchanged.
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'

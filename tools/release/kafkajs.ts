@@ -15,7 +15,10 @@ const version = '2.2.4'
 const source = join('packages', 'kafkajs', 'src', 'index.ts')
 const layout = join(root, 'tools', 'release', 'kafkajs')
 
-/** Writes the package into an empty folder. It is CommonJS, like kafkajs, because instrumentations hook `require`. */
+/**
+ * Writes the package into an empty folder. It is CommonJS, like kafkajs, because instrumentations hook
+ * `require`.
+ */
 export async function buildKafkajs(types: Types, folder: string): Promise<Manifest> {
   const own = readManifest('.') as Manifest & Record<string, unknown>
   const natives = nativeDependencies(withImported('kafkajs', publishedPackages()))

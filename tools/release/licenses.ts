@@ -2,8 +2,8 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /**
- * Writes the licences of the packages that are bundled into ours, as those licences require. `files` are modules from
- * `node_modules`.
+ * Writes the licences of the packages that are bundled into ours, as those licences require. `files` are
+ * modules from `node_modules`.
  */
 export function writeLicenses(files: readonly string[], into: string): void {
   const folders = new Set(

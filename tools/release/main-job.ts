@@ -15,8 +15,8 @@ export interface Installation {
 const commandTimeoutMs = 60_000
 
 /**
- * A smoke test of an installation: starts a cluster, writes and reads a record, looks at znodes and the dashboard, and stops. `meanwhile`
- * runs beside the cluster.
+ * A smoke test of an installation: starts a cluster, writes and reads a record, looks at znodes and the
+ * dashboard, and stops. `meanwhile` runs beside the cluster.
  */
 export async function runMainJob(
   { command, folder, env = process.env }: Installation,

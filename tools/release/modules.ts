@@ -4,8 +4,9 @@ import { rolldown } from 'rolldown'
 import { type Manifest, type Published, root, scope, threadFiles } from './published.ts'
 
 /**
- * Writes the packages' modules as JavaScript, each to `<package>/dist/` as in its own tarball, because modules find threads and other
- * files beside themselves. JavaScript from npm is included; packages in `outside` are not. Returns the files of included packages.
+ * Writes the packages' modules as JavaScript, each to `<package>/dist/` as in its own tarball, because
+ * modules find threads and other files beside themselves. JavaScript from npm is included; packages in
+ * `outside` are not. Returns the files of included packages.
  */
 export async function writeModules(
   packages: readonly Published[],
@@ -34,7 +35,8 @@ export async function writeModules(
           handler: code =>
             code.replace(/(import\.meta\.resolve\(['"`])@vivarium\//g, (_, begin) => `${begin}vivarium/`),
         },
-        // Each CommonJS module would run as soon as it is loaded. Those that require each other must wait until all are there.
+        // Each CommonJS module would run as soon as it is loaded. Those that require each other must wait
+        // until all are there.
         renderChunk: code =>
           code
             .replace(/^export default require_\w+\(\);$/m, '')

@@ -5,7 +5,9 @@ import { installed, type Manifest, type Published, scope } from './published.ts'
 /** Packages without binaries that load their own files by path while they run. */
 const selfLoading = ['jiti']
 
-/** The dependencies of packages that cannot be bundled, mostly because they have binaries for each platform. */
+/**
+ * The dependencies of packages that cannot be bundled, mostly because they have binaries for each platform.
+ */
 export function nativeDependencies(packages: readonly Published[]): {
   dependencies: Record<string, string>
   optionalDependencies: Record<string, string>

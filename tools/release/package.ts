@@ -1,4 +1,5 @@
-// Builds the package `vivarium`, which holds all programs and libraries: `node tools/release/package.ts FOLDER`.
+// Builds the package `vivarium`, which holds all programs and libraries:
+// `node tools/release/package.ts FOLDER`.
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs'
 import { join, posix, resolve } from 'node:path'
 import { addCommonJs } from './commonjs.ts'

@@ -7,8 +7,8 @@ import { type Manifest, root } from './published.ts'
 export const quietly = ['--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error']
 
 /**
- * Creates a folder and installs packages there, given as name and address. Other dependencies get this clone's versions, which npm has
- * cached: it works offline.
+ * Creates a folder and installs packages there, given as name and address. Other dependencies get this
+ * clone's versions, which npm has cached: it works offline.
  */
 export function createProject(folder: string, dependencies: Readonly<Record<string, string>>): void {
   const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'))

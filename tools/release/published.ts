@@ -90,7 +90,10 @@ export function withImported(folder: string, all: readonly Published[]): Publish
   return all.filter(one => found.has(one))
 }
 
-/** The name under which programs import an entry of a package: `vivarium/kafka/avro` for `./avro` of `kafka-client`. */
+/**
+ * The name under which programs import an entry of a package: `vivarium/kafka/avro` for `./avro` of
+ * `kafka-client`.
+ */
 export function importName(folder: string, entry: string): string {
   return posix.join('vivarium', folder.replace(/-client$/, ''), entry)
 }

@@ -1,5 +1,6 @@
-// Writes the reference of the libraries from the declarations in their sources, a page for each: `npm run reference -- FOLDER`.
-// These pages go into the package, whose build must not need the generators of the site (tools/site/).
+// Writes the reference of the libraries from the declarations in their sources, a page for each:
+// `npm run reference -- FOLDER`. These pages go into the package, whose build must not need the generators of
+// the site (tools/site/).
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseSync } from 'rolldown/utils'

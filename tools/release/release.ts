@@ -1,6 +1,6 @@
-// `npm run release`: builds everything that users can install, smoke-tests each artefact in an empty folder, and puts the files
-// into `release/`. docs/guides/releasing.md says what a maintainer does with them. `npm run release -- --untried` skips the smoke
-// tests.
+// `npm run release`: builds everything that users can install, smoke-tests each artefact in an empty folder,
+// and puts the files into `release/`. docs/guides/releasing.md says what a maintainer does with them.
+// `npm run release -- --untried` skips the smoke tests.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'

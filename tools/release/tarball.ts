@@ -15,7 +15,10 @@ export function releasedManifest(): Manifest {
   return manifest
 }
 
-/** Packs a folder whose files are complete except for manifest, README and licence. Returns the path of the tarball. */
+/**
+ * Packs a folder whose files are complete except for manifest, README and licence. Returns the path of the
+ * tarball.
+ */
 export function pack(folder: string, manifest: Manifest, readme: string, into: string): string {
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
   copyFileSync(join(root, readme), join(folder, 'README.md'))

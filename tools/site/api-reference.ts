@@ -9,7 +9,10 @@ import { libraryEntries } from '../release/reference.ts'
 import { Types } from '../release/types.ts'
 import type { Link } from './pages.ts'
 
-/** Writes a page for each entry point of the libraries to pages/api/ in the work folder, and returns their links. */
+/**
+ * Writes a page for each entry point of the libraries to pages/api/ in the work folder, and returns their
+ * links.
+ */
 export function writeApiReference(site: string, workFolder: string): Link[] {
   const declarations = join(workFolder, 'declarations')
   mkdirSync(declarations, { recursive: true })

@@ -2,7 +2,8 @@
 // `npm run docs -- --serve` also serves it.
 //
 // The site is made from the Markdown files of the repository, which stay readable without it. The generators,
-// VitePress and TypeDoc, have their own package.json in site/, so that `npm start` and `npm test` never install them.
+// VitePress and TypeDoc, have their own package.json in site/, so that `npm start` and `npm test` never
+// install them.
 import { execFileSync, execSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -32,7 +32,9 @@ export function copyPages(into: string): void {
   cpSync(join(root, 'docs', 'images'), join(into, 'docs', 'images'), { recursive: true })
 }
 
-/** Adapts the links of a page. The site has no source files, so a link to a source file becomes plain text. */
+/**
+ * Adapts the links of a page. The site has no source files, so a link to a source file becomes plain text.
+ */
 export function pageForSite(page: string, markdown: string, allPages: readonly string[]): string {
   return markdown.replace(codeOrLink, (whole, text: string, path: string | undefined, anchor = '') => {
     if (path === undefined) return whole

@@ -8,7 +8,8 @@ const built = join(root, 'site', 'dist')
 /** Answers a request for a missing page with 404.html, as hosts of static sites do. */
 const notFoundPage: Plugin = {
   name: 'not-found-page',
-  // Vite calls the returned function after it has installed the middleware that maps a folder to its index.html.
+  // Vite calls the returned function after it has installed the middleware that maps a folder to its
+  // index.html.
   configurePreviewServer: server => () => {
     server.middlewares.use((request, response, next) => {
       const [path = '/'] = (request.url ?? '/').split('?')

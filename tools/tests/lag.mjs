@@ -1,5 +1,6 @@
-// `npm test -- --lag` loads this into every process. It delays single connections and briefly stalls the process, as a busy
-// machine does, but more often. A test that fails then relies on an order that nothing guarantees.
+// `npm test -- --lag` loads this into every process. It delays single connections and briefly stalls the
+// process, as a busy machine does, but more often. A test that fails then relies on an order that nothing
+// guarantees.
 import { Socket } from 'node:net'
 
 const longestDelayMs = 80

@@ -1,6 +1,9 @@
 import { execFileSync } from 'node:child_process'
 
-/** Separates Node's flags from the paths among them. `--test-name-pattern orders` becomes `--test-name-pattern=orders`. */
+/**
+ * Separates Node's flags from the paths among them. `--test-name-pattern orders` becomes
+ * `--test-name-pattern=orders`.
+ */
 export function splitArguments(words: readonly string[]): { flags: string[]; paths: string[] } {
   const flags: string[] = []
   const paths: string[] = []

@@ -9,7 +9,10 @@ export type Result =
 const slowestShown = 10
 const keptOutput = 10_000
 
-/** The report of a long run: a line for each file, then the slowest files, skipped tests, failures, and one line of totals. */
+/**
+ * The report of a long run: a line for each file, then the slowest files, skipped tests, failures, and one
+ * line of totals.
+ */
 export class Report {
   readonly #fileCount: number
   readonly #durations = new Map<string, number>()

@@ -52,7 +52,10 @@ function* inOwnProcesses(event: TestEvent): Generator<Result> {
   yield { type: 'file', file: fileOf(event), ms, isPassed }
 }
 
-/** Files that share a process have no event of their own: one has ended when the tests of the next are reported. */
+/**
+ * Files that share a process have no event of their own: one has ended when the tests of the next are
+ * reported.
+ */
 function inSharedProcess(): (event: TestEvent) => Generator<Result> {
   let current = { type: 'file' as const, file: '', ms: 0, isPassed: true }
   return function* (event) {

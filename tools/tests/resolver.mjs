@@ -1,5 +1,6 @@
-// Every test process loads this first. Node resolves each of the thousands of imports in our sources with several system calls, which
-// takes a seventh of the tests' CPU time. Relative imports name their file exactly, and each of our packages exists once.
+// Every test process loads this first. Node resolves each of the thousands of imports in our sources with
+// several system calls, which takes a seventh of the tests' CPU time. Relative imports name their file
+// exactly, and each of our packages exists once.
 import { registerHooks } from 'node:module'
 
 const sources = new URL('../../packages/', import.meta.url).href

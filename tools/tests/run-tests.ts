@@ -16,7 +16,9 @@ export interface Run {
 /** Runs with more files than this list files instead of tests. */
 export const maxFilesInDetail = 3
 const tickMs = 1_000
-/** A gap this long between two ticks means that the machine was suspended; a busy machine causes shorter ones. */
+/**
+ * A gap this long between two ticks means that the machine was suspended; a busy machine causes shorter ones.
+ */
 const suspendedMs = 15_000
 
 /** Carries out the runs at the same time, prints one report of them all, and returns the exit code. */
@@ -61,7 +63,10 @@ async function collect(run: Run, onResult: (result: Result) => void): Promise<vo
   onResult({ type: 'failed', file: '', text: `✖ Error: node --test ended with ${how}` })
 }
 
-/** Output goes through a pipe, so that no test can tell whether it runs in a terminal. A test that hangs fails after ten minutes. */
+/**
+ * Output goes through a pipe, so that no test can tell whether it runs in a terminal. A test that hangs fails
+ * after ten minutes.
+ */
 function start({ flags, files, env }: Run) {
   const isDebugged = flags.some(flag => flag.startsWith('--inspect'))
   const args = [

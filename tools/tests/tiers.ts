@@ -1,7 +1,10 @@
 import { globSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 
-/** The name of a test file shows its tier: `backoff.unit.test.ts`. A file without such a word is in the tier `integration`. */
+/**
+ * The name of a test file shows its tier: `backoff.unit.test.ts`. A file without such a word is in the tier
+ * `integration`.
+ */
 export const tiers = {
   unit: 'starts no server and waits for no real timer; all of these share one process',
   integration: 'starts servers or programs, and needs nothing but Node',
@@ -17,14 +20,18 @@ export function tierOf(file: string): Tier {
   return Object.hasOwn(tiers, word) ? (word as Tier) : 'integration'
 }
 
-/** Whether a path is a `simulation` folder or lies in one. The tests there run whole clusters in simulated time. */
+/**
+ * Whether a path is a `simulation` folder or lies in one. The tests there run whole clusters in simulated
+ * time.
+ */
 export function isSimulation(path: string): boolean {
   return relative('.', path).split(sep).includes('simulation')
 }
 
 /** The test files below a folder, except those of `npm run interop`. */
 export function testFilesIn(folder: string): string[] {
-  // No path becomes part of a pattern, where brackets would be special. Node would prefix the patterns of `exclude` with one.
+  // No path becomes part of a pattern, where brackets would be special. Node would prefix the patterns of
+  // `exclude` with one.
   return globSync('**/*.test.ts', { cwd: folder, exclude: path => basename(path) === 'node_modules' })
     .map(file => join(folder, file))
     .filter(file => dirname(resolve(file)) !== resolve('tools', 'interop'))

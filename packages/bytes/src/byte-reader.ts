@@ -9,15 +9,18 @@ export class MalformedBytesError extends Error {
 /**
  * Reads big-endian values from a buffer, one after another.
  *
- * Each read checks that enough bytes are left. A truncated or hostile buffer causes a MalformedBytesError, never a wrong value.
- * Slices share memory with the buffer: copy those that you keep.
+ * Each read checks that enough bytes are left. A truncated or hostile buffer causes a MalformedBytesError,
+ * never a wrong value. Slices share memory with the buffer: copy those that you keep.
  */
 export class ByteReader {
   readonly buffer: Buffer
   position: number
   /** Where reading must stop, exclusive. */
   readonly end: number
-  /** How many more array elements may be read. An element of three bytes can take a hundred times as much memory. */
+  /**
+   * How many more array elements may be read. An element of three bytes can take a hundred times as much
+   * memory.
+   */
   elementsLeft = 0x3fff_ffff
 
   constructor(buffer: Buffer, position = 0, end: number = buffer.length) {
@@ -79,7 +82,10 @@ export class ByteReader {
     return readInt64(this.buffer, at)
   }
 
-  /** Reads an int64 as a number, and throws if it does not fit into 53 bits. For offsets, timestamps and sizes. */
+  /**
+   * Reads an int64 as a number, and throws if it does not fit into 53 bits. For offsets, timestamps and
+   * sizes.
+   */
   safeInt64(): number {
     const at = this.advance(8, 'int64')
     const high = this.buffer.readInt32BE(at)

@@ -160,7 +160,10 @@ export class ByteWriter {
     this.#length = length
   }
 
-  /** Returns the written bytes from a position on. They share memory with the writer, and change when it is reused. */
+  /**
+   * Returns the written bytes from a position on. They share memory with the writer, and change when it is
+   * reused.
+   */
   written(from = 0): Buffer {
     return this.#buffer.subarray(from, this.#length)
   }

@@ -15,8 +15,8 @@ type OnFrame = (bytes: Buffer, start: number, end: number) => void
 /**
  * Splits a stream into frames as ZooKeeper and Kafka use them: an int32 length, then the payload.
  *
- * A frame that arrives in one chunk is a slice of that chunk. A frame in several chunks is copied together once. The length is
- * checked before memory is allocated.
+ * A frame that arrives in one chunk is a slice of that chunk. A frame in several chunks is copied together
+ * once. The length is checked before memory is allocated.
  */
 export class FrameDecoder {
   readonly #maxFrameBytes: number
@@ -44,8 +44,8 @@ export class FrameDecoder {
   }
 
   /**
-   * Takes a received chunk and calls `onFrame` with each frame that is now complete, without its length prefix. Throws a
-   * MalformedBytesError if a length is invalid; the stream is unusable from then on.
+   * Takes a received chunk and calls `onFrame` with each frame that is now complete, without its length
+   * prefix. Throws a MalformedBytesError if a length is invalid; the stream is unusable from then on.
    */
   push(chunk: Buffer, onFrame: (frame: Buffer) => void): void {
     this.locate(chunk, (bytes, start, end) => onFrame(bytes.subarray(start, end)))
@@ -70,7 +70,10 @@ export class FrameDecoder {
     if (at < chunk.length) this.#hold(at === 0 ? chunk : chunk.subarray(at))
   }
 
-  /** Completes the held frame with bytes of `chunk` and returns the rest, which is empty if the frame is still incomplete. */
+  /**
+   * Completes the held frame with bytes of `chunk` and returns the rest, which is empty if the frame is still
+   * incomplete.
+   */
   #completeHeldFrame(chunk: Buffer, onFrame: OnFrame): Buffer {
     let rest = chunk
     if (this.#buffered < 4) {

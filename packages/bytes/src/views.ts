@@ -6,8 +6,8 @@ export function viewOf({ buffer, byteOffset, length }: Buffer): DataView {
 }
 
 /**
- * Copies a few bytes from one view to another. For short copies this is faster than a call into native code. The compiler keeps
- * the 64-bit values in registers, so no bigints are created.
+ * Copies a few bytes from one view to another. For short copies this is faster than a call into native code.
+ * The compiler keeps the 64-bit values in registers, so no bigints are created.
  */
 export function copyBytes(from: DataView, start: number, into: DataView, at: number, length: number): void {
   let i = 0

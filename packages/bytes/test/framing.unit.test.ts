@@ -11,8 +11,8 @@ function framed(payload: Uint8Array): Buffer {
 }
 
 /**
- * Pushes a stream in pieces of the lengths in `cuts`, repeated. Returns the largest number of bytes that the decoder held
- * at any time.
+ * Pushes a stream in pieces of the lengths in `cuts`, repeated. Returns the largest number of bytes that the
+ * decoder held at any time.
  */
 function pushInPieces(
   decoder: FrameDecoder,

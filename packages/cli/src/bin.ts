@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// The `vivarium` command of an installed package. In a clone, bin/vivarium starts main.ts with the pinned runtime instead.
+// The `vivarium` command of an installed package. In a clone, bin/vivarium starts main.ts with the pinned
+// runtime instead.
 import * as module from 'node:module'
 import { howToGetOne, runWithNewerNode } from './newer-node.ts'
 

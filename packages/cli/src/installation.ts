@@ -4,7 +4,8 @@ import { getRawAsset, isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
 import { isWindows } from '@vivarium/platform/internal'
 
-// Installed packages hold compiled files. A clone runs the sources (.ts), or bundles of them (.mjs) at the same directory depth.
+// Installed packages hold compiled files. A clone runs the sources (.ts), or bundles of them (.mjs) at the
+// same directory depth.
 const kind = isSea() ? 'executable' : import.meta.url.endsWith('.js') ? 'package' : 'clone'
 const clone = kind === 'clone' ? fileURLToPath(new URL('../../../', import.meta.url)) : ''
 const configFolder =
@@ -28,7 +29,10 @@ export const zooKeeperHome: string = kind === 'clone' ? clone : resolve()
 /** Default directory for the user's configuration. */
 export const defaultConfigDirectory: string = kind === 'clone' ? configFolder : resolve('vivarium-config')
 
-/** The installation's own file with alert rules and receivers. Beside the single executable, there need not be one. */
+/**
+ * The installation's own file with alert rules and receivers. Beside the single executable, there need not be
+ * one.
+ */
 export const installedAlertsFile: string =
   kind === 'executable' ? resolve('alerts.json') : join(configFolder, 'alerts.json')
 

@@ -2,7 +2,10 @@ import { PassThrough } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
 import { splitLines } from '@vivarium/platform'
 
-/** The lines of a stream. As in Java, they end at LF, CR or CRLF; Node's own reader also ends them at U+2028, which JSON may hold. */
+/**
+ * The lines of a stream. As in Java, they end at LF, CR or CRLF; Node's own reader also ends them at U+2028,
+ * which JSON may hold.
+ */
 export class Lines implements AsyncIterable<string> {
   readonly #input: NodeJS.ReadableStream
   readonly #bytes = new PassThrough()

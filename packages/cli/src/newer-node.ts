@@ -9,7 +9,10 @@ const nodePackage = `node-${process.platform}-${process.arch}`
   .replace('win32', 'win')
   .replace('darwin-arm64', 'bin-darwin-arm64')
 
-/** Runs this program with another Node that is installed here, and returns its exit code. Returns null if there is none. */
+/**
+ * Runs this program with another Node that is installed here, and returns its exit code. Returns null if
+ * there is none.
+ */
 export async function runWithNewerNode(): Promise<number | null> {
   const newer = installedNodes().find(isNewEnough)
   if (newer === undefined) return null
@@ -26,10 +29,16 @@ export async function runWithNewerNode(): Promise<number | null> {
   })
 }
 
-/** Advice for users without a newer Node. The package fits one system, so it must not become a dependency that colleagues install. */
+/**
+ * Advice for users without a newer Node. The package fits one system, so it must not become a dependency that
+ * colleagues install.
+ */
 export const howToGetOne = `Fix: upgrade Node, or run: npm install --no-save ${nodePackage}@26`
 
-/** The programs named `node` in npm's packages near this file and near the working directory, and in the directories in PATH. */
+/**
+ * The programs named `node` in npm's packages near this file and near the working directory, and in the
+ * directories in PATH.
+ */
 function installedNodes(): string[] {
   const name = process.platform === 'win32' ? 'node.exe' : 'node'
   const near = [import.meta.url, join(process.cwd(), 'x')].flatMap(place =>

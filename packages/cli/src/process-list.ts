@@ -1,4 +1,5 @@
-// Small systems have no `ps`, but Linux always lists its processes in /proc. Other Unix systems always have `ps`.
+// Small systems have no `ps`, but Linux always lists its processes in /proc. Other Unix systems always have
+// `ps`.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 
@@ -25,7 +26,10 @@ export function commandLineOf(pid: number): string | null {
   return line?.trim() || null
 }
 
-/** Whether a process is stopped, as it is after Ctrl-Z or SIGSTOP. Such a process handles no signal until it is continued. */
+/**
+ * Whether a process is stopped, as it is after Ctrl-Z or SIGSTOP. Such a process handles no signal until it
+ * is continued.
+ */
 export function isSuspended(pid: number): boolean {
   if (hasProc()) return /^State:\tT/m.test(readProc(pid, 'status'))
   if (process.platform === 'win32') return false

@@ -3,12 +3,15 @@ import { join } from 'node:path'
 import { isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
 
-/** Few of a server's new objects survive, so a 4 MB semi-space is as fast as Node's default of 16 MB, and saves memory. */
+/**
+ * Few of a server's new objects survive, so a 4 MB semi-space is as fast as Node's default of 16 MB, and
+ * saves memory.
+ */
 const memoryFlag = '--max-semi-space-size=4'
 
 /**
- * The arguments for `process.execPath` that start the server of a package. Its configuration file comes next. A guarded server stops
- * when this process dies.
+ * The arguments for `process.execPath` that start the server of a package. Its configuration file comes next.
+ * A guarded server stops when this process dies.
  */
 export function serverArguments(name: string, isGuarded = false): string[] {
   // The single executable contains the servers.

@@ -1,4 +1,5 @@
-// Every command calls a broker `broker-1` and a ZooKeeper server `server-1`, as the monitor and the dashboard do.
+// Every command calls a broker `broker-1` and a ZooKeeper server `server-1`, as the monitor and the dashboard
+// do.
 import { existsSync } from 'node:fs'
 import { nearest } from '@vivarium/platform'
 import { type Options, UsageError } from './tool/options.ts'
@@ -29,7 +30,9 @@ export function brokerIdOf(word: string): number {
   return Number(id)
 }
 
-/** Whether a positional argument is `host:port`, a list of such addresses, or a connect string with a chroot. */
+/**
+ * Whether a positional argument is `host:port`, a list of such addresses, or a connect string with a chroot.
+ */
 function isAddress(word: string): boolean {
   return /^(\w+:\/\/)?(\[[^\]]+\]|[\w.-]+):\d{1,5}([,/]|$)/.test(word)
 }

@@ -2,7 +2,10 @@ import type { Address } from '@vivarium/platform'
 
 const timeoutMs = 2_000
 
-/** Whether a server that did not understand a client expects TLS. It may refuse the handshake, as long as it responds in TLS. */
+/**
+ * Whether a server that did not understand a client expects TLS. It may refuse the handshake, as long as it
+ * responds in TLS.
+ */
 export function speaksTls({ host, port }: Address): Promise<boolean> {
   // Loaded only here, so that commands start faster.
   const { connect } = process.getBuiltinModule('node:tls')

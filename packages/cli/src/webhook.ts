@@ -5,7 +5,10 @@ export const webhookOption = {
 
 const slackHosts = ['hooks.slack.com', 'hooks.slack-gov.com']
 
-/** Returns the monitor's receiver for a webhook URL. Slack rejects Alertmanager's format, so its URLs get Slack's format. */
+/**
+ * Returns the monitor's receiver for a webhook URL. Slack rejects Alertmanager's format, so its URLs get
+ * Slack's format.
+ */
 export function receiverAt(url: string): { url: string; form?: 'slack' } {
   return slackHosts.includes(URL.parse(url)?.hostname ?? '') ? { url, form: 'slack' } : { url }
 }

@@ -7,8 +7,8 @@ import { ToolError } from './tool/tool-error.ts'
 const flagVariables = ['KAFKA_OPTS', 'CLIENT_JVMFLAGS', 'JVMFLAGS']
 
 /**
- * Reads the settings for connections to ZooKeeper as Apache's tools do: from the environment, and from a properties file, which
- * takes precedence. Rejects with a ToolError.
+ * Reads the settings for connections to ZooKeeper as Apache's tools do: from the environment, and from a
+ * properties file, which takes precedence. Rejects with a ToolError.
  */
 export async function zooKeeperAccess(file: string | null = null, env = process.env): Promise<ClientAccess> {
   return (await zooKeeperProperties(file, env)).access

@@ -6,8 +6,9 @@ export interface ClientPort extends Address {
 }
 
 /**
- * Finds the client port in the places where `zkServer.sh status` looks, in this order: `clientPort`, the server's own line in the static or
- * dynamic configuration, and `secureClientPort`. `read` returns null for a missing file. Returns null if there is no client port.
+ * Finds the client port in the places where `zkServer.sh status` looks, in this order: `clientPort`, the
+ * server's own line in the static or dynamic configuration, and `secureClientPort`. `read` returns null for a
+ * missing file. Returns null if there is no client port.
  */
 export function clientPortOf(
   settings: ReadonlyMap<string, Property>,

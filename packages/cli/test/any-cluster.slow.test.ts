@@ -19,7 +19,8 @@ let server: string[]
 
 before(async () => {
   process.env.VIVARIUM_CLUSTERS = join(folder, 'clusters.json')
-  // The benchmark saturates the event loop that the brokers share, which must not shrink ISRs or expire sessions.
+  // The benchmark saturates the event loop that the brokers share, which must not shrink ISRs or expire
+  // sessions.
   const brokerSettings = { 'replica.lag.time.max.ms': 60_000, 'zookeeper.session.timeout.ms': 60_000 }
   cluster = await startCluster({ brokers: 3, brokerSettings })
   await cluster.createTopic('orders', { partitions: 3 })
@@ -40,7 +41,10 @@ async function complete(line: string): Promise<string[]> {
   return (await output('complete', 'zsh', line)).split('\n').slice(0, -1)
 }
 
-/** Completes a name from the cluster. Completion gives up on a cluster that is slow to respond, so this waits for a result. */
+/**
+ * Completes a name from the cluster. Completion gives up on a cluster that is slow to respond, so this waits
+ * for a result.
+ */
 function completeFromCluster(line: string): Promise<string[]> {
   return until(async () => {
     const words = await complete(line)

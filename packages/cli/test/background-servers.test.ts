@@ -1,4 +1,5 @@
-// Starts servers in the background as the tutorials of Apache Kafka and ZooKeeper do, with the shipped settings on other ports.
+// Starts servers in the background as the tutorials of Apache Kafka and ZooKeeper do, with the shipped
+// settings on other ports.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

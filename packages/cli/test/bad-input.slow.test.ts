@@ -13,8 +13,8 @@ import { freePort } from '../../test-support/src/free-ports.ts'
 import { RecordWriter } from '../../test-support/src/kafkajs-client.ts'
 import { RunningCluster } from './running-cluster.ts'
 
-// Hostile input on the ports of a cluster must not disturb its other clients. A wrong configuration must cause an error that
-// names the problem, its place and the fix.
+// Hostile input on the ports of a cluster must not disturb its other clients. A wrong configuration must
+// cause an error that names the problem, its place and the fix.
 
 let cluster: RunningCluster
 before(async () => {
@@ -38,7 +38,8 @@ function hostileInputs(count: number, seed: number): Buffer[] {
     () => Buffer.concat([int32(-1 - chance.below(2 ** 31)), noise(chance.below(100))]),
     () => Buffer.concat([int32(chance.below(64 * 1024 * 1024)), noise(chance.below(100))]),
     () => noise(1 + chance.below(3)),
-    // The beginning of a ZooKeeper connect request, and of a Kafka ApiVersions request, followed by random bytes.
+    // The beginning of a ZooKeeper connect request, and of a Kafka ApiVersions request, followed by random
+    // bytes.
     () => Buffer.concat([int32(45), noise(45), int32(chance.below(200)), noise(chance.below(200))]),
     () => {
       const body = Buffer.concat([
@@ -112,7 +113,7 @@ test('random bytes, false lengths and truncated frames on any port do not distur
   await zookeeper.close()
 })
 
-// ---- wrong configuration -----------------------------------------------------------------------------------------------
+// ---- wrong configuration ----------------------------------------------------------------------------------
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'vivarium-bad-'))

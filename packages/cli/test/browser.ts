@@ -4,8 +4,9 @@ import { join } from 'node:path'
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core'
 import { until } from '../../test-support/src/until.ts'
 
-// The system's Chromium for tests. Set SCREENSHOTS to a folder to save screenshots there.
-// Do not give `waitForFunction` a string: the page's Content Security Policy refuses it unless the first attempt succeeds.
+// The system's Chromium for tests. Set SCREENSHOTS to a folder to save screenshots there. Do not give
+// `waitForFunction` a string: the page's Content Security Policy refuses it unless the first attempt
+// succeeds.
 
 const executablePath = [
   process.env.CHROMIUM ?? '',

@@ -12,7 +12,10 @@ const timeoutMs = 15_000
 const text = (value: string) =>
   buildBatch({ records: [{ key: null, value: Buffer.from(value), timestampMs: 1 }] })
 
-/** A topic with the records a, x, x, b. The batches with x are unreadable, like some that earlier versions stored. */
+/**
+ * A topic with the records a, x, x, b. The batches with x are unreadable, like some that earlier versions
+ * stored.
+ */
 async function clusterWithDamage(): Promise<InspectableCluster> {
   const cluster = await InspectableCluster.start(1)
   await cluster.createTopic('orders')

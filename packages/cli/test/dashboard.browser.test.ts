@@ -108,7 +108,10 @@ async function confirm(page: Page, action: string): Promise<void> {
   await dialog.waitFor({ state: 'detached', ...patient })
 }
 
-/** The page leaves out a broker that takes too long to answer, as one on a busy machine may. Then this reads again. */
+/**
+ * The page leaves out a broker that takes too long to answer, as one on a busy machine may. Then this reads
+ * again.
+ */
 async function openRecord(page: Page, value: string): Promise<void> {
   const message = page.getByText(value)
   await message.or(page.getByText('does not respond')).first().waitFor(patient)

@@ -81,7 +81,10 @@ async function readerOf(t: TestContext, example: string) {
     return terminal
   }
 
-  /** Repeats a command until it succeeds and prints a match: an application needs a moment to compute its first results. */
+  /**
+   * Repeats a command until it succeeds and prints a match: an application needs a moment to compute its
+   * first results.
+   */
   const runUntil = async (pattern: RegExp, command = commands.shift()!): Promise<void> => {
     let last: Terminal | undefined
     await until(
@@ -98,7 +101,10 @@ async function readerOf(t: TestContext, example: string) {
 
 type Reader = Awaited<ReturnType<typeof readerOf>>
 
-/** Starts the example twice, as a reader does to share its work, and returns the address that the second instance prints. */
+/**
+ * Starts the example twice, as a reader does to share its work, and returns the address that the second
+ * instance prints.
+ */
 async function startTwice({ commands, start }: Reader): Promise<string> {
   const command = commands.shift()!
   await start(command).shows(/http:\S+/)
@@ -114,7 +120,8 @@ const tours: Record<string, (reader: Reader) => Promise<void>> = {
     await runUntil(/CONSUMER-ID[\s\S]*pictures/)
     const known = new Set(painters.output.match(/(?<=by painter )\d+/g))
     const another = start()
-    // With --last, the command exits at the end of the topic, which is empty until a picture has failed often enough.
+    // With --last, the command exits at the end of the topic, which is empty until a picture has failed often
+    // enough.
     await runUntil(/\.txt: .*is not a picture/)
     await painters.shows(new RegExp(`by painter (?!(${[...known].join('|')})\\b)`))
     assert.equal(another.exitCode, undefined, another.output)

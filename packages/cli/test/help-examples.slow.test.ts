@@ -1,4 +1,5 @@
-// Runs every example of every help text in a shell, on one cluster. Only addresses, absolute paths and large counts are replaced.
+// Runs every example of every help text in a shell, on one cluster. Only addresses, absolute paths and large
+// counts are replaced.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -101,7 +102,10 @@ before(async () => {
 })
 after(() => cleanUp.disposeAsync())
 
-/** Creates the topics, groups and znodes that the examples name, and keeps producing, so that every consumer has something to print. */
+/**
+ * Creates the topics, groups and znodes that the examples name, and keeps producing, so that every consumer
+ * has something to print.
+ */
 async function fillCluster(): Promise<void> {
   const kafka = cleanUp.use(new Cluster({ bootstrapServers: cluster.bootstrapServers, logger: false }))
   const topics = ['orders', 'uploads', 'numbers', 'latency']
@@ -116,7 +120,8 @@ async function fillCluster(): Promise<void> {
   await send(1_200)
   const stop = new AbortController()
   const producing = (async () => {
-    // The last examples kill and stop the brokers. The consumers' examples fail if records are missing before that.
+    // The last examples kill and stop the brokers. The consumers' examples fail if records are missing before
+    // that.
     while (await sleep(300, true, { signal: stop.signal }).catch(() => false)) void send(1).catch(() => {})
   })()
   cleanUp.defer(() => {
@@ -239,7 +244,10 @@ async function localized(example: string): Promise<string> {
   return replacements.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), example)
 }
 
-/** Runs a command line until it exits, or until its output matches. Returns the exit code, which is null for a match. */
+/**
+ * Runs a command line until it exits, or until its output matches. Returns the exit code, which is null for a
+ * match.
+ */
 async function shell(line: string, isWorking?: RegExp): Promise<{ code: number | null; output: string }> {
   const env = {
     ...process.env,

@@ -19,7 +19,8 @@ import {
 import { expose, publicUrlOptions } from './nginx.ts'
 import { RunningCluster } from './running-cluster.ts'
 
-// Tests an operator's jobs in a browser, on a cluster with traffic: checkout → orders → pricing → invoices → accounting.
+// Tests an operator's jobs in a browser, on a cluster with traffic: checkout → orders → pricing → invoices →
+// accounting.
 
 const parts = new AsyncDisposableStack()
 let cluster: RunningCluster

@@ -4,7 +4,8 @@ import { openDashboard, webhookReceiver } from './listeners.ts'
 import { RunningCluster } from './running-cluster.ts'
 
 // Fails real processes of `npm start` in every way. All tests use the same cluster, and leave it healthy.
-// monitor/test/simulation/alert-latency.slow.test.ts proves in simulated time that each alert arrives within 30 s.
+// monitor/test/simulation/alert-latency.slow.test.ts proves in simulated time that each alert arrives within
+// 30 s.
 
 let cluster: RunningCluster
 let receiver: Awaited<ReturnType<typeof webhookReceiver>>

@@ -21,7 +21,8 @@ import {
 } from './browser.ts'
 import { expose, publicUrl } from './nginx.ts'
 
-// Tests the page in a browser, in situations that a healthy cluster does not have: the monitor's records are written here.
+// Tests the page in a browser, in situations that a healthy cluster does not have: the monitor's records are
+// written here.
 
 const monitorTopics = [
   ...['zookeeper-logs', 'kafka-logs', 'zookeeper-metrics', 'kafka-metrics', 'consumer-lag'],

@@ -1,4 +1,5 @@
-// Follows the three tutorials that have programs, one after the other on the same cluster, as a new user would.
+// Follows the three tutorials that have programs, one after the other on the same cluster, as a new user
+// would.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

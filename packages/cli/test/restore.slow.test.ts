@@ -15,8 +15,9 @@ import { runCommand } from './run-command.ts'
 type Records = Record<string, string[]>
 
 /**
- * The fixture has the folders `bucket`, `broker` and `zookeeper` as commit 87c19a69 wrote them. `orders` has two leader epochs, an aborted
- * transaction and a committed one; `prices` was compacted before it was uploaded. `records` are the committed ones, by partition.
+ * The fixture has the folders `bucket`, `broker` and `zookeeper` as commit 87c19a69 wrote them. `orders` has
+ * two leader epochs, an aborted transaction and a committed one; `prices` was compacted before it was
+ * uploaded. `records` are the committed ones, by partition.
  */
 async function unpackFixture(t: TestContext) {
   const folder = await mkdtemp(join(tmpdir(), 'restore-'))

@@ -16,13 +16,19 @@ const vivarium = fileURLToPath(new URL('../../../bin/vivarium', import.meta.url)
 /** Only ends a test that hangs. */
 const timeoutMs = 180_000
 
-/** Rules that fire for minutes after a stall of the machine, or depending on the exact moment and duration of a fault. */
+/**
+ * Rules that fire for minutes after a stall of the machine, or depending on the exact moment and duration of
+ * a fault.
+ */
 const timingRules = [
   ...['FsyncSlow', 'DiskSlow', 'SnapshotSlow', 'LatencyHigh', 'LatencyPeak', 'RequestsWait'],
   ...['SessionLost', 'LeaderUnavailable', 'FollowerLeft', 'ElectionStorm', 'LogTruncated'],
 ]
 
-/** A cluster as `npm start` runs it: three ZooKeeper servers, three brokers, monitor and dashboard, on free ports. */
+/**
+ * A cluster as `npm start` runs it: three ZooKeeper servers, three brokers, monitor and dashboard, on free
+ * ports.
+ */
 export class RunningCluster implements AsyncDisposable {
   readonly folder: string
   readonly zookeeperPort: number
@@ -40,7 +46,10 @@ export class RunningCluster implements AsyncDisposable {
     this.#more = more
   }
 
-  /** Starts the cluster and resolves when it reports that it is ready. `more` are further options of `vivarium up`. */
+  /**
+   * Starts the cluster and resolves when it reports that it is ready. `more` are further options of
+   * `vivarium up`.
+   */
   static async start(...more: string[]): Promise<RunningCluster> {
     return RunningCluster.startOn(await mkdtemp(join(tmpdir(), 'vivarium-up-')), ...more)
   }

@@ -4,8 +4,8 @@ import { runCommand } from './run-command.ts'
 import { Surroundings } from './transcripts/surroundings.ts'
 import { replay } from './transcripts/transcript.ts'
 
-// Our tools must print the same output as Apache's. The transcripts were recorded with Apache's: `UPDATE=1 npm run interop --
-// transcripts`.
+// Our tools must print the same output as Apache's. The transcripts were recorded with Apache's:
+// `UPDATE=1 npm run interop -- transcripts`.
 
 let surroundings: Surroundings
 before(async () => {

@@ -1,4 +1,5 @@
-// Runs the commands of the README and of docs/tutorials/first-steps.md as they are printed, on a cluster with other ports.
+// Runs the commands of the README and of docs/tutorials/first-steps.md as they are printed, on a cluster with
+// other ports.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

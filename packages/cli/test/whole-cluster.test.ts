@@ -8,7 +8,8 @@ import { assertAllKept, read, records, startWriters, znodes } from './ledger.ts'
 import { type Notification, openDashboard, webhookReceiver } from './listeners.ts'
 import { RunningCluster, runTool } from './running-cluster.ts'
 
-// Tests `npm start` with real processes and independent clients. All tests use the same cluster, in this order.
+// Tests `npm start` with real processes and independent clients. All tests use the same cluster, in this
+// order.
 
 let cluster: RunningCluster
 let receiver: Awaited<ReturnType<typeof webhookReceiver>>

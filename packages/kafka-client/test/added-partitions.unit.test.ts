@@ -5,7 +5,9 @@ import { type Scene, simulated } from './simulated.ts'
 
 const topic = 'orders'
 
-/** Lets another client add a partition with one record, so that the metadata of the scene's client is stale. */
+/**
+ * Lets another client add a partition with one record, so that the metadata of the scene's client is stale.
+ */
 async function addPartitionElsewhere(scene: Scene): Promise<void> {
   await scene.topicWith(topic, 1)
   await new Admin(scene.connect()).createPartitions(topic, 2)

@@ -211,7 +211,8 @@ test('the list of groups is complete while brokers load them, and after one was 
     (await new Admin(client).listGroups()).map(({ groupId }) => groupId),
     ['seen'],
   )
-  // The hardest case: a new controller drops its dead predecessor from the metadata before it moves that broker's groups.
+  // The hardest case: a new controller drops its dead predecessor from the metadata before it moves that
+  // broker's groups.
   const { controllerId } = client
   if ((await client.coordinatorOf('group', 'seen')).id !== controllerId)
     await embedded.moveCoordinator('seen')

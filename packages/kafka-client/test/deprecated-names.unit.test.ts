@@ -1,4 +1,5 @@
-// The only file that may import deprecated names. Most are the functions behind `Admin`, and `npm run api` checks their types.
+// The only file that may import deprecated names. Most are the functions behind `Admin`, and `npm run api`
+// checks their types.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

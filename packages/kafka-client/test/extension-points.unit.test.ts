@@ -13,7 +13,10 @@ import { simulated } from './simulated.ts'
 
 const group = { groupId: 'g', topics: ['t'], startAt: 'earliest' } as const
 
-/** Assigns partition 0 of some topics to the first member. Like NestJS's, it writes version 1 without that version's fields. */
+/**
+ * Assigns partition 0 of some topics to the first member. Like NestJS's, it writes version 1 without that
+ * version's fields.
+ */
 function firstPartitions(name: string, topics: readonly string[]): CustomAssignor {
   const partitions = topics.map(topic => ({ topic, partition: 0 }))
   return {

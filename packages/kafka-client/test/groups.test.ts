@@ -341,7 +341,8 @@ for (const protocol of ['classic', 'consumer'] as const)
     const before = consumerOf(topic, { startAt: 'latest', protocol })
     await until(async () => (await before.poll(1)).length === 0 && before.assignment.length === 3)
     await before.close()
-    // The group has also lost the offset of an old partition, which contains records from before the group began.
+    // The group has also lost the offset of an old partition, which contains records from before the group
+    // began.
     await admin.deleteConsumerGroupOffsets(topic, [{ topic, partition: 1 }])
     await grow(topic, 5)
     await writeToEach(topic, [3, 4])

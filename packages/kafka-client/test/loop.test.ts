@@ -67,7 +67,10 @@ async function read(topic: string): Promise<{ value: string; headers: Record<str
   return found
 }
 
-/** Waits until transactions with this many records are visible. They become visible a moment after their commit. */
+/**
+ * Waits until transactions with this many records are visible. They become visible a moment after their
+ * commit.
+ */
 async function valuesOf(topic: string, count: number): Promise<number[]> {
   for (;;) {
     const found = await read(topic)

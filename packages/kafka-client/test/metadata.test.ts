@@ -17,7 +17,10 @@ after(async () => {
   await servers?.[Symbol.asyncDispose]()
 })
 
-/** Announces a partition's leader to the brokers, as their controller does. With the leader −2 they remove the partition. */
+/**
+ * Announces a partition's leader to the brokers, as their controller does. With the leader −2 they remove the
+ * partition.
+ */
 function announce({ name, topicId }: TopicInfo, leader: number, leaderEpoch: number): void {
   const liveBrokers = [...servers.brokers.keys()].map(id => ({
     id,

@@ -1,4 +1,5 @@
-// Brokers learn of a change after the controller has confirmed it. The functions of administration wait for them.
+// Brokers learn of a change after the controller has confirmed it. The functions of administration wait for
+// them.
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { after, before, beforeEach, test } from 'node:test'

@@ -28,8 +28,8 @@ after(async () => {
 })
 
 /**
- * Apache's brokers up to 3.9 lack the newer kind of transactions. This client does not use it, and sends the same requests as
- * it would to them.
+ * Apache's brokers up to 3.9 lack the newer kind of transactions. This client does not use it, and sends the
+ * same requests as it would to them.
  */
 class OlderKind extends LossyCluster {
   override levelOf(): number {

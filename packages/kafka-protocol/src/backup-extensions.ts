@@ -1,6 +1,7 @@
 import { api, array, bool, bytes, int16, int32, int64, string, uuid } from './schema.ts'
 
-// The requests of `vivarium backup`, `restore` and `undelete`. ApiVersions lists them only for Vivarium's own client.
+// The requests of `vivarium backup`, `restore` and `undelete`. ApiVersions lists them only for Vivarium's own
+// client.
 
 const outcome = {
   throttleTimeMs: int32(),
@@ -21,8 +22,9 @@ export const pauseCommits = api(
 )
 
 /**
- * Verifies the segments of a replica that hold a range of offsets. A backup uses this request to tell a gap that
- * compaction has left from a gap that damage has caused. The response gives the range that those segments cover.
+ * Verifies the segments of a replica that hold a range of offsets. A backup uses this request to tell a gap
+ * that compaction has left from a gap that damage has caused. The response gives the range that those
+ * segments cover.
  */
 export const verifySegments = api(
   { key: 20_029, name: 'VerifySegments', versions: [0, 0], flexibleFrom: 0 },

@@ -19,8 +19,8 @@ const cache = new WeakMap<Fields, Map<number, Codec>>()
 /**
  * Returns the codec for one version of a message, which is created on first use.
  *
- * A value may be given for a field that the version lacks. A request would then lose its meaning, so writing it throws. For
- * responses, whose version the client has chosen, use `isLenient`: it drops the value.
+ * A value may be given for a field that the version lacks. A request would then lose its meaning, so writing
+ * it throws. For responses, whose version the client has chosen, use `isLenient`: it drops the value.
  */
 export function codecOf(fields: Fields, version: number, isFlexible: boolean, isLenient = false): Codec {
   const versions = cache.get(fields) ?? new Map<number, Codec>()
@@ -102,7 +102,8 @@ interface InlineField {
  *
  *     reader => ({ index: codec0.read(reader), errorMessage: fallback1, recordErrors: [] })
  *
- * V8 reads and creates objects several times as fast if their fields are named in the source. All names come from our declarations.
+ * V8 reads and creates objects several times as fast if their fields are named in the source. All names come
+ * from our declarations.
  */
 function compileRead(fields: Fields, inline: readonly InlineField[]): Codec['read'] {
   const given: Record<string, unknown> = {}
@@ -292,7 +293,8 @@ function arrayCodec(element: ValueCodec, isFlexible: boolean, isNullable: boolea
         if (isNullable) return null
         throw new MalformedBytesError(`array at position ${reader.position} is null`)
       }
-      // Each element takes at least one byte, so a larger count is invalid. Check it before allocating memory.
+      // Each element takes at least one byte, so a larger count is invalid. Check it before allocating
+      // memory.
       if (count < -1 || count > reader.remaining) {
         throw new MalformedBytesError(
           `array at position ${reader.position} has ${count} elements, but only ${reader.remaining} bytes are left`,

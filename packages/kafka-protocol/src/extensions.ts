@@ -2,7 +2,10 @@ import { api, array, float64, int16, int32, int64, string, uuid } from './schema
 
 // Requests that only Vivarium's brokers serve. Their keys are far above Apache's, and those of other vendors.
 
-/** Describes the remote logs of all topics, past and present, with a given name. Any broker can respond, from the store alone. */
+/**
+ * Describes the remote logs of all topics, past and present, with a given name. Any broker can respond, from
+ * the store alone.
+ */
 export const describeRemoteLogs = api(
   { key: 20_000, name: 'DescribeRemoteLogs', versions: [0, 0], flexibleFrom: 0 },
   {
@@ -35,7 +38,10 @@ export const describeRemoteLogs = api(
   },
 )
 
-/** Asks the leader of an empty partition to fill it from remote storage. After REQUEST_TIMED_OUT, the same request waits again. */
+/**
+ * Asks the leader of an empty partition to fill it from remote storage. After REQUEST_TIMED_OUT, the same
+ * request waits again.
+ */
 export const restoreRemoteLog = api(
   { key: 20_001, name: 'RestoreRemoteLog', versions: [0, 0], flexibleFrom: 0 },
   {

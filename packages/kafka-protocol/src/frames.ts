@@ -36,7 +36,10 @@ const requestHeader = {
   clientId: string({ since: 1, nullableSince: 1, default: null, neverFlexible: true }),
 }
 
-/** The rest of a flexible response header, after the correlation id. A constant, because codecs are cached by their fields. */
+/**
+ * The rest of a flexible response header, after the correlation id. A constant, because codecs are cached by
+ * their fields.
+ */
 const onlyTaggedFields = {}
 
 export interface DecodedRequest {
@@ -60,15 +63,24 @@ function requestHeaderVersion(api: Api, version: number): number {
   return isFlexible(api, version) ? 2 : 1
 }
 
-/** The response to ApiVersions always has the oldest header, because the client does not know yet what the broker supports. */
+/**
+ * The response to ApiVersions always has the oldest header, because the client does not know yet what the
+ * broker supports.
+ */
 function responseHeaderIsFlexible(api: Api, version: number): boolean {
   return api.key !== apiVersionsKey && isFlexible(api, version)
 }
 
-/** Maximum number of array elements in a request: enough to tell a broker about 200,000 partitions with three replicas each. */
+/**
+ * Maximum number of array elements in a request: enough to tell a broker about 200,000 partitions with three
+ * replicas each.
+ */
 const maxRequestElements = 2_000_000
 
-/** Decodes a request, given without its length prefix. Throws an UnsupportedVersionError or MalformedBytesError. */
+/**
+ * Decodes a request, given without its length prefix. Throws an UnsupportedVersionError or
+ * MalformedBytesError.
+ */
 export function decodeRequest(frame: Buffer): DecodedRequest {
   if (frame.length < 8) throw new MalformedBytesError(`a request of ${frame.length} bytes has no header`)
   const apiKey = frame.readInt16BE(0)
@@ -123,7 +135,10 @@ export function encodeRequestPieces<Q extends Fields, R extends Fields>(
   return writer.pieces()
 }
 
-/** Encodes a response with its length prefix. The result is in pieces, so that record batches need not be copied. */
+/**
+ * Encodes a response with its length prefix. The result is in pieces, so that record batches need not be
+ * copied.
+ */
 export function encodeResponse<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   apiVersion: number,
@@ -225,8 +240,8 @@ export function encodeTyped<F extends Fields>(
 }
 
 /**
- * Decodes a record that is one of `schemas`. Returns null if its type is none of theirs. Throws a MalformedBytesError if its
- * version is unknown.
+ * Decodes a record that is one of `schemas`. Returns null if its type is none of theirs. Throws a
+ * MalformedBytesError if its version is unknown.
  */
 export function decodeTyped<const S extends readonly TypedRecord[]>(
   schemas: S,

@@ -7,7 +7,10 @@ export function javaStringHash(text: string): number {
   return hash
 }
 
-/** Returns the partition of `__consumer_offsets` or `__transaction_state` that stores a group or transactional id. */
+/**
+ * Returns the partition of `__consumer_offsets` or `__transaction_state` that stores a group or transactional
+ * id.
+ */
 export function coordinatorPartition(id: string, count: number): number {
   const hash = javaStringHash(id)
   return (hash === -(2 ** 31) ? 0 : Math.abs(hash)) % count

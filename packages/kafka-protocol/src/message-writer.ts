@@ -3,7 +3,9 @@ import { ByteWriter } from '@vivarium/bytes'
 /** Below this size, copying bytes costs less than sending them as a separate piece. */
 const minSpliceBytes = 2048
 
-/** Writes a message as a list of pieces. Large byte fields are separate pieces, so that they are never copied. */
+/**
+ * Writes a message as a list of pieces. Large byte fields are separate pieces, so that they are never copied.
+ */
 export class MessageWriter extends ByteWriter {
   readonly #splices: { at: number; bytes: Buffer }[] = []
   #splicedBytes = 0

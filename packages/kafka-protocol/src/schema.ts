@@ -1,5 +1,6 @@
 /**
- * Says which versions of a message have a field, and how. The options are those of Kafka's own JSON declarations.
+ * Says which versions of a message have a field, and how. The options are those of Kafka's own JSON
+ * declarations.
  *
  *     groupInstanceId: string({ since: 3, nullableSince: 3, default: null })
  */
@@ -16,7 +17,9 @@ export interface FieldOptions {
   /** From version `taggedSince` on, the field is optional and sent with this number (KIP-482). */
   tag?: number
   taggedSince?: number
-  /** Versions that lack the field may drop its value. Otherwise writing a value other than the default throws. */
+  /**
+   * Versions that lack the field may drop its value. Otherwise writing a value other than the default throws.
+   */
   ignorable?: boolean
   /** Keeps the old encoding in all versions. Only ClientId in the request header needs it. */
   neverFlexible?: boolean
@@ -53,7 +56,9 @@ export type Fields = Readonly<Record<string, Field<any>>>
 export type Infer<F> =
   F extends Field<infer T> ? T : F extends Fields ? { [N in keyof F]: Infer<F[N]> } : never
 
-/** The values accepted for encoding. Missing fields get their defaults, and bytes may be a list of buffers. */
+/**
+ * The values accepted for encoding. Missing fields get their defaults, and bytes may be a list of buffers.
+ */
 export type Encodable<T> = T extends Buffer
   ? Buffer | readonly Buffer[]
   : T extends readonly (infer E)[]

@@ -1,4 +1,5 @@
-// Wrong calls, errors and logs, compared with those of kafkajs itself. No broker is named, so nothing connects.
+// Wrong calls, errors and logs, compared with those of kafkajs itself. No broker is named, so nothing
+// connects.
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'

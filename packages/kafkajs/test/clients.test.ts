@@ -1,4 +1,5 @@
-// The places where the adapter must do more than kafkajs. tools/interop/kafkajs-differential.test.ts compares the rest.
+// The places where the adapter must do more than kafkajs. tools/interop/kafkajs-differential.test.ts compares
+// the rest.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'

@@ -1,4 +1,5 @@
-// Behaviour of the consumer that depends on faults or on the order of events, so that it cannot be recorded from kafkajs.
+// Behaviour of the consumer that depends on faults or on the order of events, so that it cannot be recorded
+// from kafkajs.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

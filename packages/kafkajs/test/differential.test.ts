@@ -1,4 +1,5 @@
-// Compares what programs see on the adapter with what they have seen on kafkajs. `RECORD=1` runs them on kafkajs, and stores that.
+// Compares what programs see on the adapter with what they have seen on kafkajs. `RECORD=1` runs them on
+// kafkajs, and stores that.
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'

@@ -22,8 +22,8 @@ function checkSize(sizeBytes: number, { maxMessageBytes }: TopicLogConfig): void
 }
 
 /**
- * Moves the cursor to the only batch that was sent for a partition, and throws a LogError if the log must reject it. `findings` is
- * the result of inspecting its records, if that is already done.
+ * Moves the cursor to the only batch that was sent for a partition, and throws a LogError if the log must
+ * reject it. `findings` is the result of inspecting its records, if that is already done.
  */
 export function checkAppended(
   batch: BatchCursor,

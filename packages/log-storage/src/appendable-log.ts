@@ -37,13 +37,15 @@ export interface LogInternals {
 }
 
 /**
- * The append path of a log. The catalogue changes synchronously; the files are updated later, in the same order:
+ * The append path of a log. The catalogue changes synchronously; the files are updated later, in the same
+ * order:
  *
  * - the writer writes batches to the active segment and syncs in parallel,
- * - the maintenance queue does the work that no response waits for: it finalizes rolled segments, stores leader epochs and producer
- *   snapshots, and deletes removed segments.
+ * - the maintenance queue does the work that no response waits for: it finalizes rolled segments, stores
+ *   leader epochs and producer snapshots, and deletes removed segments.
  *
- * Appended records get their offsets immediately; `written` resolves when they are as durable as `flush.messages` requires.
+ * Appended records get their offsets immediately; `written` resolves when they are as durable as
+ * `flush.messages` requires.
  */
 export class AppendableLog extends ReadableLog {
   readonly topic: string
@@ -79,7 +81,8 @@ export class AppendableLog extends ReadableLog {
   readonly #expired = new Set<SegmentFiles>()
   #erasing = Promise.resolve()
   /**
-   * Nothing has changed since a graceful shutdown, so the log can close without touching the disk. A broker has thousands of idle logs.
+   * Nothing has changed since a graceful shutdown, so the log can close without touching the disk. A broker
+   * has thousands of idle logs.
    */
   protected isComplete: boolean
   protected state: 'open' | 'being truncated' | 'being moved' | 'closed' = 'open'
@@ -145,11 +148,11 @@ export class AppendableLog extends ReadableLog {
     return `${this.topic}-${this.partition}`
   }
 
-  // ---- appending -----------------------------------------------------------------------------------------------------------
+  // ---- appending ------------------------------------------------------------------------------------------
 
   /**
-   * Calls `append` when a client's batch may be appended: after all earlier batches, and after another thread has decompressed and
-   * validated its records, if necessary. Usually that is immediately.
+   * Calls `append` when a client's batch may be appended: after all earlier batches, and after another thread
+   * has decompressed and validated its records, if necessary. Usually that is immediately.
    */
   whenInspected(bytes: Buffer, append: (findings: Findings | null) => void): void {
     const { inspect, clock } = this.context
@@ -160,9 +163,9 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * A leader's append: assigns offsets and writes `leaderEpoch` into the batch, in place. `bytes` must not change before `written`
-   * resolves; after that the log does not use them any more. Without `findings` it validates client records itself. Throws a
-   * LogError.
+   * A leader's append: assigns offsets and writes `leaderEpoch` into the batch, in place. `bytes` must not
+   * change before `written` resolves; after that the log does not use them any more. Without `findings` it
+   * validates client records itself. Throws a LogError.
    */
   appendAsLeader(
     bytes: Buffer,
@@ -201,8 +204,9 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * Appends batches as the leader stored them. They must not change until `written` resolves. Throws a LogError if they do not
-   * follow the log end offset, and a CorruptBatchError if one is corrupt; the batches before it are appended.
+   * Appends batches as the leader stored them. They must not change until `written` resolves. Throws a
+   * LogError if they do not follow the log end offset, and a CorruptBatchError if one is corrupt; the batches
+   * before it are appended.
    */
   appendAsFollower(bytes: Buffer): { lastOffset: number } {
     this.#assertAppendable()
@@ -238,8 +242,8 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * After DeleteRecords, the leader's log start offset may lie inside a batch. This log then starts with the whole batch, in a
-   * segment with its base offset, and stores the log start offset separately.
+   * After DeleteRecords, the leader's log start offset may lie inside a batch. This log then starts with the
+   * whole batch, in a segment with its base offset, and stores the log start offset separately.
    */
   #beginWithin(batch: BatchCursor): void {
     const { logStartOffset, logEndOffset, sizeBytes } = this
@@ -257,8 +261,9 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * Records that a leader epoch starts at `startOffset`. It is checkpointed only with its first record, because a broker becomes
-   * leader of thousands of partitions at startup, and most of them get no record for a while.
+   * Records that a leader epoch starts at `startOffset`. It is checkpointed only with its first record,
+   * because a broker becomes leader of thousands of partitions at startup, and most of them get no record for
+   * a while.
    */
   noteEpoch(epoch: number, startOffset: number): void {
     if (epoch < 0 || !this.leaderEpochs.assign(epoch, startOffset)) return

@@ -4,8 +4,8 @@ export interface EpochStart {
 }
 
 /**
- * The leader epoch cache: the start offset of each leader epoch. It shows up to where a follower's log agrees with the leader's
- * (KIP-101).
+ * The leader epoch cache: the start offset of each leader epoch. It shows up to where a follower's log agrees
+ * with the leader's (KIP-101).
  */
 export class LeaderEpochs {
   #entries: EpochStart[]
@@ -58,15 +58,17 @@ export class LeaderEpochs {
     for (const { epoch, startOffset } of [...observed, ...later]) this.assign(epoch, startOffset)
   }
 
-  /** Adds epochs that began before the first known one. If that one is among them, its earlier start is used. */
+  /**
+   * Adds epochs that began before the first known one. If that one is among them, its earlier start is used.
+   */
   prepend(earlier: readonly EpochStart[]): void {
     const known = new Set(earlier.map(({ epoch }) => epoch))
     this.#entries = [...earlier, ...this.#entries.filter(({ epoch }) => !known.has(epoch))]
   }
 
   /**
-   * Returns the largest epoch up to `epoch`, and its end: the start of the next epoch, or `logEndOffset` for the newest. Returns −1
-   * and −1 if no such epoch is known.
+   * Returns the largest epoch up to `epoch`, and its end: the start of the next epoch, or `logEndOffset` for
+   * the newest. Returns −1 and −1 if no such epoch is known.
    */
   endOffsetFor(epoch: number, logEndOffset: number): { epoch: number; endOffset: number } {
     if (epoch === this.latest) return { epoch, endOffset: logEndOffset }

@@ -17,10 +17,11 @@ export interface Dirtiness {
 }
 
 /**
- * Decides when a log rolls, which segments retention deletes or compaction may clean, and where a truncation cuts. Changes
- * take effect immediately and touch no file; the log then updates its files.
+ * Decides when a log rolls, which segments retention deletes or compaction may clean, and where a truncation
+ * cuts. Changes take effect immediately and touch no file; the log then updates its files.
  *
- * Invariant: segments are in ascending order, and baseOffset ≤ offset < next baseOffset holds for every record.
+ * Invariant: segments are in ascending order, and baseOffset ≤ offset < next baseOffset holds for every
+ * record.
  */
 export class LogCatalogue {
   readonly epochs: LeaderEpochs
@@ -75,7 +76,7 @@ export class LogCatalogue {
     return partitionPoint(this.#segments.length, i => this.#segments[i]!.baseOffset <= offset) - 1
   }
 
-  // ---- growing -----------------------------------------------------------------------------------------------------------
+  // ---- growing --------------------------------------------------------------------------------------------
 
   /** Whether a batch needs a new segment. */
   mustRollFor(batch: AppendedBatch, config: TopicLogConfig, nowMs: number): boolean {
@@ -101,7 +102,7 @@ export class LogCatalogue {
     return segment
   }
 
-  // ---- shrinking -----------------------------------------------------------------------------------------------------------
+  // ---- shrinking ------------------------------------------------------------------------------------------
 
   /** Advances the log start offset, which hides everything before `offset`. */
   raiseStart(offset: number): void {
@@ -122,7 +123,8 @@ export class LogCatalogue {
   }
 
   /**
-   * Removes the oldest segments. The log then begins with the next one, unless they `stayRemote`. Call `roll` before you remove all.
+   * Removes the oldest segments. The log then begins with the next one, unless they `stayRemote`. Call `roll`
+   * before you remove all.
    */
   dropOldest(count: number, { stayRemote }: { stayRemote: boolean }): readonly SegmentInfo[] {
     assert(count < this.#segments.length, 'the active segment stays')
@@ -132,11 +134,12 @@ export class LogCatalogue {
     return dropped
   }
 
-  // ---- compaction ----------------------------------------------------------------------------------------------------------
+  // ---- compaction -----------------------------------------------------------------------------------------
 
   /**
-   * Computes how much can be compacted: segments that are closed, older than `min.compaction.lag.ms`, without open transactions,
-   * and wholly before `recoveryPoint`, because crash recovery treats later gaps as lost writes.
+   * Computes how much can be compacted: segments that are closed, older than `min.compaction.lag.ms`, without
+   * open transactions, and wholly before `recoveryPoint`, because crash recovery treats later gaps as lost
+   * writes.
    */
   dirtiness(
     config: TopicLogConfig,
@@ -196,11 +199,11 @@ export class LogCatalogue {
     this.#segments = segments
   }
 
-  // ---- truncating ----------------------------------------------------------------------------------------------------------
+  // ---- truncating -----------------------------------------------------------------------------------------
 
   /**
-   * Plans a truncation to `offset`: shortens the segment that holds it and drops the later ones. Returns null if the whole log is
-   * after `offset`: then it must restart there.
+   * Plans a truncation to `offset`: shortens the segment that holds it and drops the later ones. Returns null
+   * if the whole log is after `offset`: then it must restart there.
    */
   planTruncation(offset: number): { shortened: SegmentInfo; dropped: readonly SegmentInfo[] } | null {
     const index = this.indexOf(offset)

@@ -31,14 +31,16 @@ export class LogDirectoryError extends Error {
 }
 
 /**
- * Errors of the file system that may concern a single partition's directory, for example because somebody has removed it or changed
- * its owner.
+ * Errors of the file system that may concern a single partition's directory, for example because somebody has
+ * removed it or changed its owner.
  */
 const pathErrors: ReadonlySet<unknown> = new Set(
   'ENOENT EACCES EPERM EEXIST EISDIR ENOTDIR ENOTEMPTY ENAMETOOLONG ELOOP EFBIG'.split(' '),
 )
 
-/** Whether an error says that a whole log directory cannot be used. All other errors concern one partition. */
+/**
+ * Whether an error says that a whole log directory cannot be used. All other errors concern one partition.
+ */
 export function isDeviceError(error: unknown): boolean {
   const { code, cause } = error as NodeJS.ErrnoException
   if (code === undefined) return cause instanceof Error && isDeviceError(cause)

@@ -7,8 +7,8 @@ import type { SegmentInfo } from './segments/segment-info.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 
 /**
- * The files of a log's segments. Segments are removed in steps that survive a crash at any point, and their files are closed after
- * the last reader.
+ * The files of a log's segments. Segments are removed in steps that survive a crash at any point, and their
+ * files are closed after the last reader.
  */
 export class LogFiles {
   #context: LogContext
@@ -82,9 +82,9 @@ export class LogFiles {
   }
 
   /**
-   * Replaces adjacent segments with the one that compaction merged them into, whose files end in `.cleaned`. Once they end in
-   * `.swap`, crash recovery completes the replacement. Resolves to the new segment; null if retention or a truncation has removed
-   * one of the old ones.
+   * Replaces adjacent segments with the one that compaction merged them into, whose files end in `.cleaned`.
+   * Once they end in `.swap`, crash recovery completes the replacement. Resolves to the new segment; null if
+   * retention or a truncation has removed one of the old ones.
    */
   async replace(
     catalogue: LogCatalogue,
@@ -136,7 +136,10 @@ export class LogFiles {
     )
   }
 
-  /** Call when the segment is gone for good. It is not synced any more, and its files are closed after the last reader. */
+  /**
+   * Call when the segment is gone for good. It is not synced any more, and its files are closed after the
+   * last reader.
+   */
   discard(files: SegmentFiles): void {
     files.isRetired = true
     this.#leaving.delete(files.info)
@@ -145,7 +148,10 @@ export class LogFiles {
     )
   }
 
-  /** Continues the log with copies of its segments in another directory. Current readers finish with the old files. */
+  /**
+   * Continues the log with copies of its segments in another directory. Current readers finish with the old
+   * files.
+   */
   async relocate(context: LogContext, folder: string, catalogue: LogCatalogue): Promise<void> {
     const { segments } = catalogue
     const location = locationOf(context, folder, this.config)

@@ -59,7 +59,8 @@ export interface LogManagerOptions {
   /** Runs compactions, for example in another thread. Default: in this one. */
   compact?: Compact | undefined
   /**
-   * Called when a directory has had a disk error. Its logs are offline until the next restart. Other directories are not affected.
+   * Called when a directory has had a disk error. Its logs are offline until the next restart. Other
+   * directories are not affected.
    */
   onOffline(directory: LogDirectory, error: Error): void
   /** Called when a single log has failed. It is offline until the next restart. */
@@ -148,8 +149,8 @@ export class LogManager {
   }
 
   /**
-   * Creates a log in the directory with the fewest logs. `isNew`: this broker never had a replica of the partition. Otherwise this
-   * is rejected while a directory is offline, because the log may be there.
+   * Creates a log in the directory with the fewest logs. `isNew`: this broker never had a replica of the
+   * partition. Otherwise this is rejected while a directory is offline, because the log may be there.
    */
   async create(topic: string, partition: number, { isNew }: { isNew: boolean }): Promise<PartitionLog> {
     const usable = this.#directories.filter(({ failure }) => failure === null)
@@ -173,14 +174,20 @@ export class LogManager {
     return (damaged ?? usable.find(({ path }) => path === preferred) ?? emptiest).create(topic, partition)
   }
 
-  /** Deletes a partition. `uniqueName` distinguishes its directory until that is removed: 32 hexadecimal digits. */
+  /**
+   * Deletes a partition. `uniqueName` distinguishes its directory until that is removed: 32 hexadecimal
+   * digits.
+   */
   async delete(topic: string, partition: number, uniqueName: string): Promise<void> {
     await this.#abandon(topic, partition, { isDeleted: true })
     for (const directory of this.#directories)
       if (directory.failure === null) await directory.delete(topic, partition, uniqueName)
   }
 
-  /** Removes a partition, but keeps its files for the operator. Returns their directory; null if there is no such partition. */
+  /**
+   * Removes a partition, but keeps its files for the operator. Returns their directory; null if there is no
+   * such partition.
+   */
   async setAside(topic: string, partition: number): Promise<string | null> {
     await this.#abandon(topic, partition)
     for (const directory of this.#directories) {
@@ -227,8 +234,8 @@ export class LogManager {
   }
 
   /**
-   * Moves a log to another directory of this broker while it is in use, superseding any earlier move. Resolves when the move is
-   * complete or cancelled. If it rejects, the log stays where it is.
+   * Moves a log to another directory of this broker while it is in use, superseding any earlier move.
+   * Resolves when the move is complete or cancelled. If it rejects, the log stays where it is.
    */
   move(log: PartitionLog, to: LogDirectory): Promise<void> {
     const earlier = this.#requested.get(log)
@@ -286,7 +293,7 @@ export class LogManager {
     for (const log of this.logs()) if (log.topic === topic) log.config = config
   }
 
-  // ---- periodic tasks -------- ----------------------------------------------------------------------------------------------
+  // ---- periodic tasks -------- ----------------------------------------------------------------------------
 
   /** Starts the periodic tasks: retention, checkpoints and producer expiration. */
   start(): void {

@@ -1,7 +1,10 @@
 import { type Clock, Fifo, type Timer } from '@vivarium/platform'
 import type { SegmentFiles } from './segments/segment-files.ts'
 
-/** Size limit of one write, unless a single batch is larger. A long write would delay the responses to later requests. */
+/**
+ * Size limit of one write, unless a single batch is larger. A long write would delay the responses to later
+ * requests.
+ */
 const groupBytes = 1024 * 1024
 /** Longer times mean "never". */
 const maxTimerMs = 2 ** 31 - 1
@@ -20,11 +23,13 @@ interface Waiter {
 }
 
 /**
- * Writes appended batches to the disk, in order. Each write takes all batches that arrived during the previous one. Syncs run in
- * parallel; the durable offset advances only when a sync of everything before it has finished.
+ * Writes appended batches to the disk, in order. Each write takes all batches that arrived during the
+ * previous one. Syncs run in parallel; the durable offset advances only when a sync of everything before it
+ * has finished.
  *
- * After a write or a sync has failed, the log writes nothing more, and the durable offset stops advancing: the kernel may mark
- * pages as clean that never reached the disk (ATC 2020, "Can applications recover from fsync failures?").
+ * After a write or a sync has failed, the log writes nothing more, and the durable offset stops advancing:
+ * the kernel may mark pages as clean that never reached the disk (ATC 2020, "Can applications recover from
+ * fsync failures?").
  */
 export class LogWriter {
   readonly #clock: Clock
@@ -42,7 +47,10 @@ export class LogWriter {
   #writing: Promise<void> | null = null
   #syncing: Promise<void> | null = null
   #failure: Error | null = null
-  /** A sync is due after this many records (`flush.messages`). With 1, records are acknowledged only after a sync. */
+  /**
+   * A sync is due after this many records (`flush.messages`). With 1, records are acknowledged only after a
+   * sync.
+   */
   #flushMessages: number
   /** A sync is due after this time (`flush.ms`). */
   flushMs: number
@@ -105,7 +113,10 @@ export class LogWriter {
     return this.#failure === null && this.safeOffset < this.#appendedOffset
   }
 
-  /** Queues batches. `bytes` must not change until `written` resolves; after that, the writer does not use them any more. */
+  /**
+   * Queues batches. `bytes` must not change until `written` resolves; after that, the writer does not use
+   * them any more.
+   */
   add(files: SegmentFiles, bytes: Buffer, nextOffset: number): void {
     this.#waiting.push({ files, bytes, nextOffset })
     this.#appendedOffset = nextOffset
@@ -208,13 +219,19 @@ export class LogWriter {
     this.#onFailure(error)
   }
 
-  /** Calls `listener` when `safeOffset` may have advanced, and after a disk error. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` when `safeOffset` may have advanced, and after a disk error. Returns a function that
+   * removes the listener.
+   */
   onProgress(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  /** Resolves when everything added so far is as durable as `flush.messages` requires; rejects after a disk error. */
+  /**
+   * Resolves when everything added so far is as durable as `flush.messages` requires; rejects after a disk
+   * error.
+   */
   written(): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     const offset = this.#appendedOffset

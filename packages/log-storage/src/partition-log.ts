@@ -19,16 +19,22 @@ import type { FolderContents, SegmentFiles } from './segments/segment-files.ts'
 import { type SegmentInfo, trustedUpTo } from './segments/segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
-/** Appends are blocked while the tail of a moved log is copied. The tail is at most this size, or arrived within this time. */
+/**
+ * Appends are blocked while the tail of a moved log is copied. The tail is at most this size, or arrived
+ * within this time.
+ */
 const lastCopyBytes = 256 * 1024
 const lastCopyMs = 1_000
 
 /**
- * One partition's log: opens, truncates, compacts, moves and closes it. A truncation waits for the writer and the maintenance
- * queue, and blocks appends while it runs.
+ * One partition's log: opens, truncates, compacts, moves and closes it. A truncation waits for the writer and
+ * the maintenance queue, and blocks appends while it runs.
  */
 export class PartitionLog extends AppendableLog {
-  /** Everything before it is in remote storage, according to the broker. Retention keeps later segments on the disk. */
+  /**
+   * Everything before it is in remote storage, according to the broker. Retention keeps later segments on the
+   * disk.
+   */
   remoteEndOffset = 0
   /** Compaction has failed. As in Kafka, it is not retried until the next restart. */
   isUncleanable = false
@@ -124,13 +130,13 @@ export class PartitionLog extends AppendableLog {
     await this.upkeep.run(() => storeTopicId(this.files.location, topicId))
   }
 
-  // ---- truncating ----------------------------------------------------------------------------------------------------------
+  // ---- truncating -----------------------------------------------------------------------------------------
 
   /** Removes all records from `offset` on. Appends are rejected until it resolves. */
   async truncateTo(offset: number): Promise<void> {
     if (offset >= this.logEndOffset) {
-      // An epoch that started at the log end offset and got no record also diverges from the leader's log (KAFKA-10706). If it were
-      // kept, the leader would send the follower back to this offset over and over.
+      // An epoch that started at the log end offset and got no record also diverges from the leader's log
+      // (KAFKA-10706). If it were kept, the leader would send the follower back to this offset over and over.
       if ((this.leaderEpochs.entries.at(-1)?.startOffset ?? -1) < offset) return
       this.leaderEpochs.truncateFromEnd(offset)
       this.noteEpochChange(offset)
@@ -166,8 +172,8 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Removes all records and continues at `offset`, because the leader's log begins after the end of this one. `remote` describes the
-   * part before `offset` that is in remote storage.
+   * Removes all records and continues at `offset`, because the leader's log begins after the end of this one.
+   * `remote` describes the part before `offset` that is in remote storage.
    */
   async truncateFullyAndStartAt(offset: number, remote: RemotePart | null = null): Promise<void> {
     this.context.log.info(`[Log partition=${this.name}] Truncating and starting at offset ${offset}`)
@@ -224,7 +230,10 @@ export class PartitionLog extends AppendableLog {
     }
   }
 
-  /** Advances the log start offset and removes the segments before it. Resolves when the new start offset is durable. */
+  /**
+   * Advances the log start offset and removes the segments before it. Resolves when the new start offset is
+   * durable.
+   */
   async deleteRecordsBefore(offset: number): Promise<void> {
     this.catalogue.raiseStart(offset)
     this.highWatermark = Math.max(this.highWatermark, offset)
@@ -233,8 +242,8 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Deletes old segments according to the retention settings, but only below the high watermark and, with tiered storage, only once
-   * they are in remote storage.
+   * Deletes old segments according to the retention settings, but only below the high watermark and, with
+   * tiered storage, only once they are in remote storage.
    */
   retain(): void {
     const { localRetention = null } = this.config
@@ -276,11 +285,11 @@ export class PartitionLog extends AppendableLog {
     this.upkeep.add(() => this.storeEpochs())
   }
 
-  // ---- compaction ----------------------------------------------------------------------------------------------------------
+  // ---- compaction -----------------------------------------------------------------------------------------
 
   /**
-   * Prepares the log for `dirtiness`. Rolls an active segment whose first record is older than `max.compaction.lag.ms`, because
-   * without new records nothing else would roll it in time.
+   * Prepares the log for `dirtiness`. Rolls an active segment whose first record is older than
+   * `max.compaction.lag.ms`, because without new records nothing else would roll it in time.
    */
   async prepareCompaction(): Promise<void> {
     const { maxCompactionLagMs } = this.config
@@ -293,8 +302,8 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Finds the delete horizons in segments that were loaded from the disk, by reading them. Stops after about `maxBytes`, and
-   * resolves to the number of bytes that it has read.
+   * Finds the delete horizons in segments that were loaded from the disk, by reading them. Stops after about
+   * `maxBytes`, and resolves to the number of bytes that it has read.
    */
   async learnDeleteHorizons(maxBytes: number): Promise<number> {
     let readBytes = 0
@@ -326,8 +335,9 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Removes records whose key has a newer one, and expired tombstones, as far as the log can be compacted. Only one compaction runs at
-   * a time. It ends early, without an error, if the log is truncated, moved or closed, or if retention removes one of its segments.
+   * Removes records whose key has a newer one, and expired tombstones, as far as the log can be compacted.
+   * Only one compaction runs at a time. It ends early, without an error, if the log is truncated, moved or
+   * closed, or if retention removes one of its segments.
    */
   async compact(run: Compact, budget: CompactionBudget, signal: AbortSignal): Promise<void> {
     await this.#compactor.compact(run, budget, this.dirtiness(), signal)
@@ -385,12 +395,13 @@ export class PartitionLog extends AppendableLog {
     return this.#isMoving ? 0 : this.#repairer.repairSegments(sources)
   }
 
-  // ---- moving --------------------------------------------------------------------------------------------------------------
+  // ---- moving ---------------------------------------------------------------------------------------------
 
   /**
-   * Copies the log to another directory while it is in use, and continues there. Appends are rejected only while the tail is
-   * copied. `enter` replaces the log with the copy: it gives the directory its final name, returns that, and calls `onEntered` at the
-   * moment from which the other directory has the log. After an error before that moment, the log continues where it is.
+   * Copies the log to another directory while it is in use, and continues there. Appends are rejected only
+   * while the tail is copied. `enter` replaces the log with the copy: it gives the directory its final name,
+   * returns that, and calls `onEntered` at the moment from which the other directory has the log. After an
+   * error before that moment, the log continues where it is.
    */
   async moveTo(
     context: LogContext,
@@ -448,7 +459,7 @@ export class PartitionLog extends AppendableLog {
     if (this.topicId !== null) await storeTopicId(location, this.topicId)
   }
 
-  // ---- durability ----------------------------------------------------------------------------------------------------------
+  // ---- durability -----------------------------------------------------------------------------------------
 
   /** Resolves when everything appended so far survives a power loss; rejects after a disk error. */
   async flush(): Promise<void> {
@@ -466,8 +477,8 @@ export class PartitionLog extends AppendableLog {
       await this.upkeep.run(async () => {
         const { active } = this.files
         await active.settle()
-        // If a power loss removes the other indexes, the next startup notices and rebuilds them. A missing transaction index would
-        // go unnoticed.
+        // If a power loss removes the other indexes, the next startup notices and rebuilds them. A missing
+        // transaction index would go unnoticed.
         if (active.hasAborted) await this.context.disk.syncDirectory(this.folder)
         if (!this.lacksProducers) await this.#writeLastSnapshot()
         await this.storeEpochs()
@@ -477,8 +488,9 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Writes a producer snapshot. If the last segment has batches, this needs no sync: the snapshot has a checksum, and recovery can
-   * use the batches instead. An empty segment has only the snapshot, which must then survive a power loss.
+   * Writes a producer snapshot. If the last segment has batches, this needs no sync: the snapshot has a
+   * checksum, and recovery can use the batches instead. An empty segment has only the snapshot, which must
+   * then survive a power loss.
    */
   async #writeLastSnapshot(): Promise<void> {
     if (this.files.active.info.sizeBytes === 0)

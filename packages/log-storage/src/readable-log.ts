@@ -37,7 +37,9 @@ export class ReadableLog {
     return this.#catalogue.startOffset
   }
 
-  /** The first offset on this disk. It differs from `logStartOffset` if older segments are in remote storage. */
+  /**
+   * The first offset on this disk. It differs from `logStartOffset` if older segments are in remote storage.
+   */
   get localLogStartOffset(): number {
     return this.#catalogue.localStartOffset
   }
@@ -73,8 +75,8 @@ export class ReadableLog {
   }
 
   /**
-   * All records before this offset are as durable as `flush.messages` requires: they survive a process crash and, if they were
-   * synced, a power loss.
+   * All records before this offset are as durable as `flush.messages` requires: they survive a process crash
+   * and, if they were synced, a power loss.
    */
   get writtenOffset(): number {
     return this.#writer.safeOffset
@@ -94,21 +96,26 @@ export class ReadableLog {
     return this.#catalogue.producers
   }
 
-  /** `read_committed` consumers read only up to here: all earlier transactions are complete and replicated. */
+  /**
+   * `read_committed` consumers read only up to here: all earlier transactions are complete and replicated.
+   */
   get lastStableOffset(): number {
     const { transactions } = this.producers
     return Math.max(this.logStartOffset, transactions.lastStableOffset(this.#highWatermark))
   }
 
   /**
-   * Calls `listener` when `writtenOffset` may have advanced, once for each write, and after a disk error, which is then in
-   * `failure`. Returns a function that removes the listener.
+   * Calls `listener` when `writtenOffset` may have advanced, once for each write, and after a disk error,
+   * which is then in `failure`. Returns a function that removes the listener.
    */
   onWritten(listener: () => void): () => void {
     return this.#writer.onProgress(listener)
   }
 
-  /** Resolves when everything appended so far is as durable as `flush.messages` requires; rejects after a disk error. */
+  /**
+   * Resolves when everything appended so far is as durable as `flush.messages` requires; rejects after a disk
+   * error.
+   */
   written(): Promise<void> {
     return this.#writer.written()
   }
@@ -124,8 +131,8 @@ export class ReadableLog {
   }
 
   /**
-   * Reads whole batches, beginning with the one that holds `offset`. Returns at least one, even above `maxBytes` (KIP-74), but none
-   * that reaches past `upTo`.
+   * Reads whole batches, beginning with the one that holds `offset`. Returns at least one, even above
+   * `maxBytes` (KIP-74), but none that reaches past `upTo`.
    */
   async read(offset: number, maxBytes: number, upTo: number): Promise<Buffer[]> {
     const slice = await this.slice(offset, maxBytes, upTo)
@@ -138,7 +145,10 @@ export class ReadableLog {
     }
   }
 
-  /** Like `read`, but returns the batches' range in a file, for zero-copy sends. The caller must release the slice. */
+  /**
+   * Like `read`, but returns the batches' range in a file, for zero-copy sends. The caller must release the
+   * slice.
+   */
   async slice(offset: number, maxBytes: number, upTo: number): Promise<LogSlice | null> {
     if (offset >= upTo) return null
     if (offset >= this.#writer.writtenOffset) await this.#writer.idle()
@@ -146,7 +156,8 @@ export class ReadableLog {
     for (let i = Math.max(0, this.#catalogue.indexOf(offset)); i < segments.length; i++) {
       if (segments[i]!.baseOffset >= upTo) return null
       const files = this.#files.get(segments[i]!)
-      // Compaction or a move may have replaced the segment in the meantime, and its records must not be skipped.
+      // Compaction or a move may have replaced the segment in the meantime, and its records must not be
+      // skipped.
       if (files === undefined && segments !== this.#catalogue.segments)
         return this.slice(offset, maxBytes, upTo)
       const slice = files === undefined ? null : await this.sliceOf(files, offset, maxBytes, upTo)
@@ -186,8 +197,8 @@ export class ReadableLog {
   }
 
   /**
-   * Returns the base offset of each segment, newest first, preceded by the log end offset. Old consumers search this list for a
-   * time (ListOffsets 0). The time of a segment is that of its newest record.
+   * Returns the base offset of each segment, newest first, preceded by the log end offset. Old consumers
+   * search this list for a time (ListOffsets 0). The time of a segment is that of its newest record.
    */
   segmentBounds(): TimestampedOffset[] {
     const bounds = this.#catalogue.segments.map(({ baseOffset, newestMs }) => ({
@@ -200,8 +211,8 @@ export class ReadableLog {
   }
 
   /**
-   * Returns the aborted transactions that a reader of the offsets from `fromOffset` to `upTo` must skip, in the order of their
-   * markers.
+   * Returns the aborted transactions that a reader of the offsets from `fromOffset` to `upTo` must skip, in
+   * the order of their markers.
    */
   async abortedTransactions(fromOffset: number, upTo: number): Promise<AbortedTransaction[]> {
     const found: AbortedTransaction[] = []
@@ -210,8 +221,8 @@ export class ReadableLog {
   }
 
   /**
-   * Visits the segments, beginning with the one for `offset`, while `visit` returns true. Resolves to false if a segment was replaced
-   * before its turn: the caller must start again.
+   * Visits the segments, beginning with the one for `offset`, while `visit` returns true. Resolves to false
+   * if a segment was replaced before its turn: the caller must start again.
    */
   async #visit(offset: number, visit: (files: SegmentFiles) => Promise<boolean>): Promise<boolean> {
     const { segments } = this.#catalogue

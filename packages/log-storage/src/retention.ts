@@ -16,8 +16,8 @@ interface RetainedLog {
 }
 
 /**
- * Returns the oldest segments to delete: those wholly before the log start offset, and those that exceed a retention limit. None of
- * them reaches past the high watermark.
+ * Returns the oldest segments to delete: those wholly before the log start offset, and those that exceed a
+ * retention limit. None of them reaches past the high watermark.
  */
 export function expiredSegments(log: RetainedLog, config: TopicLogConfig, nowMs: number): Expiry[] {
   const { segments, startOffset, highWatermark } = log
@@ -51,8 +51,8 @@ export function expiredSegments(log: RetainedLog, config: TopicLogConfig, nowMs:
 }
 
 /**
- * Bounds for detecting timestamps given in seconds instead of milliseconds: the earliest plausible time, and the largest distance
- * ahead of the clock.
+ * Bounds for detecting timestamps given in seconds instead of milliseconds: the earliest plausible time, and
+ * the largest distance ahead of the clock.
  */
 const firstPlausibleMs = Date.UTC(2001, 0, 1)
 const plausibleAheadMs = 366 * 24 * 3_600_000

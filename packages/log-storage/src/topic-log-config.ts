@@ -2,7 +2,9 @@
 export interface TopicLogConfig {
   segmentBytes: number
   segmentMs: number
-  /** Maximum random jitter by which segments roll earlier, so that a broker's logs do not all roll at once. */
+  /**
+   * Maximum random jitter by which segments roll earlier, so that a broker's logs do not all roll at once.
+   */
   segmentJitterMs: number
   indexIntervalBytes: number
   indexSizeBytes: number
@@ -31,7 +33,8 @@ export interface TopicLogConfig {
   /** How long compaction keeps tombstones, for consumers that read the log from its start. */
   deleteRetentionMs: number
   /**
-   * Retention on local disk for segments that are also in remote storage. Null or missing: the topic does not use tiered storage.
+   * Retention on local disk for segments that are also in remote storage. Null or missing: the topic does not
+   * use tiered storage.
    */
   localRetention?: LocalRetention | null
 }

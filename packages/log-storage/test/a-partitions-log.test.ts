@@ -23,8 +23,8 @@ const world = { disk: nodeDisk, clock: nodeClock, log: silentLog }
 const opened: LogDirectory[] = []
 
 /**
- * Creates a directory that is removed after the test. Before that, it closes the files of directories that were not closed, as after a
- * crash.
+ * Creates a directory that is removed after the test. Before that, it closes the files of directories that
+ * were not closed, as after a crash.
  */
 function folder(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'vivarium-log-'))

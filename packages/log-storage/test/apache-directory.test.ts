@@ -10,8 +10,8 @@ import { nodeClock, nodeDisk } from '@vivarium/platform/node'
 import { LogDirectory, type PartitionLog, type TopicLogConfig } from '../src/index.ts'
 import { smallLog } from './simulated-directory.ts'
 
-// Copied from a running broker of Apache Kafka 3.9.1, as after a crash: 42 and 62 records and markers in `orders`, in batches of
-// every codec, of an idempotent and of a transactional producer.
+// Copied from a running broker of Apache Kafka 3.9.1, as after a crash: 42 and 62 records and markers in
+// `orders`, in batches of every codec, of an idempotent and of a transactional producer.
 const fixture = new URL('./fixtures/apache-3.9-kafka-data.tar.gz', import.meta.url)
 const preallocatedBytes = { '.index': 10_485_760, '.timeindex': 10_485_756 }
 const recorded = {

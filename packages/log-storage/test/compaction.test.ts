@@ -199,7 +199,8 @@ test('records of aborted transactions are removed, and their markers when no rea
   await t.compact()
   await t.directory.world.pass(2 * hour)
   await t.compact()
-  // The last batch of producer 7 stays without its record, because it holds the producer's sequence. So does its marker.
+  // The last batch of producer 7 stays without its record, because it holds the producer's sequence. So does
+  // its marker.
   assert.equal(await t.contents(), '0:a=1 3:c=3 5:marker 7:d=2 8:marker 9:marker')
   assert.equal((await t.directory.run(t.log.abortedTransactions(0, 100))).length, 0)
   t.directory.machine.kill()

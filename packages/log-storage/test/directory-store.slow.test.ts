@@ -25,7 +25,10 @@ storeContract('directory', () => ({
   },
 }))
 
-/** Each call is a step, also those of open files. A call that hangs fails as it does in `isolated`, which has tests of its own. */
+/**
+ * Each call is a step, also those of open files. A call that hangs fails as it does in `isolated`, which has
+ * tests of its own.
+ */
 function faulty<T extends FileAccess | DiskFile>(target: T, fault: StoreFault, isHit: () => boolean): T {
   const wrap =
     (name: string, call: (...args: unknown[]) => Promise<unknown>) =>

@@ -6,7 +6,10 @@ import { ProducerState } from '../src/producers/producer-state.ts'
 import { SegmentInfo } from '../src/segments/segment-info.ts'
 import { smallLog } from './simulated-directory.ts'
 
-/** A log with one batch of 100 bytes for each time in `segments`. Each segment begins at the next multiple of 10. */
+/**
+ * A log with one batch of 100 bytes for each time in `segments`. Each segment begins at the next multiple
+ * of 10.
+ */
 function logOf(...segments: number[][]): LogCatalogue {
   const infos = segments.map((times, i) => {
     const segment = new SegmentInfo(i * 10, 0)

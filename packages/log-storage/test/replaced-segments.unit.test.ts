@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { ReadableLog } from '../src/readable-log.ts'
 
 /**
- * A log with segments at the offsets 0, 10 and 20. The first has nothing for the reader. While it is searched, compaction replaces the
- * second.
+ * A log with segments at the offsets 0, 10 and 20. The first has nothing for the reader. While it is
+ * searched, compaction replaces the second.
  */
 function logThatIsCompactedDuringARead(): ReadableLog {
   const [first, second, compacted, third] = [0, 10, 10, 20].map(baseOffset => ({ baseOffset }))

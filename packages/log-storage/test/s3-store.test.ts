@@ -10,7 +10,8 @@ import { type TestContext, test } from 'node:test'
 import { S3Store } from '../src/index.ts'
 import { contentOf } from '../src/remote/object-store.ts'
 
-// `tools/interop/remote-stores.test.ts` runs the whole contract against a real service. These cases need none.
+// `tools/interop/remote-stores.test.ts` runs the whole contract against a real service. These cases need
+// none.
 
 // The SDK must find its whole configuration here, and never ask the machine's files or a metadata service.
 for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name]

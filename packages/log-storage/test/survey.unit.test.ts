@@ -9,7 +9,10 @@ type Expected = Partial<ConstructorParameters<typeof Survey>[0]>
 
 const leaderEpoch = 3
 
-/** Surveys a segment that should have the offsets 0 to 7. Describes each part by its offsets, the last one exclusive. */
+/**
+ * Surveys a segment that should have the offsets 0 to 7. Describes each part by its offsets, the last one
+ * exclusive.
+ */
 function partsOf(slots: readonly Slot[], expected: Expected): string {
   const record = { key: null, value: Buffer.from('value'), timestampMs: 1 }
   const bytes = buildBatch({ records: [record, record] })

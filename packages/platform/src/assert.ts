@@ -7,7 +7,9 @@ export function assert(condition: unknown, reason: string): asserts condition {
   if (!condition) throw new AssertionError(reason)
 }
 
-/** Put this into the `default` of a switch over a union type. If a case is missing, the code does not compile. */
+/**
+ * Put this into the `default` of a switch over a union type. If a case is missing, the code does not compile.
+ */
 export function unreachable(value: never): never {
   throw new AssertionError(`unexpected value ${String(value)}`)
 }

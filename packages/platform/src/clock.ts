@@ -4,7 +4,10 @@ export interface Clock {
   wallMs(): number
   /** Milliseconds since an arbitrary moment. Never goes back. */
   monotonicMs(): number
-  /** Calls `task` after all input that is ready now has been handled. Use it to send the results of that input together. */
+  /**
+   * Calls `task` after all input that is ready now has been handled. Use it to send the results of that input
+   * together.
+   */
   soon(task: () => void): void
   /** Calls `task` once after `delayMs`, however long that is. `Infinity` means never. */
   after(delayMs: number, task: () => void): Timer

@@ -36,8 +36,8 @@ export class ConfigError extends Error {
 }
 
 /**
- * The error for a file that lacks a key. `example` is a value. Keys are case-sensitive, as in Java, so the message names a line
- * whose key differs only in case, such as `DataDir`.
+ * The error for a file that lacks a key. `example` is a value. Keys are case-sensitive, as in Java, so the
+ * message names a line whose key differs only in case, such as `DataDir`.
  */
 export function missingKey(
   key: string,
@@ -55,7 +55,10 @@ export function missingKey(
 /** Declares a key of a configuration file. */
 export interface ConfigKey<T> {
   readonly type: 'boolean' | 'int' | 'long' | 'double' | 'string' | 'list' | 'password'
-  /** Converts the text. Throws an Error whose message continues the sentence "key=value …", such as "is not a number". */
+  /**
+   * Converts the text. Throws an Error whose message continues the sentence "key=value …", such as "is not a
+   * number".
+   */
   readonly parse: (text: string) => T
   /** Value if the key is missing. */
   readonly default: T
@@ -180,7 +183,10 @@ export interface ReadConfig<K extends ConfigKeys> {
 const maxSuggestions = 100
 const maxCharactersShown = 120
 
-/** Converts `properties` to typed values, as declared in `keys`. Throws a ConfigError for the first invalid value. */
+/**
+ * Converts `properties` to typed values, as declared in `keys`. Throws a ConfigError for the first invalid
+ * value.
+ */
 export function readConfig<K extends ConfigKeys>(
   keys: K,
   properties: ReadonlyMap<string, Property>,
@@ -241,7 +247,10 @@ function parseBoolean(text: string): boolean {
   return word === 'true'
 }
 
-/** Rounds an integer that JavaScript's numbers cannot hold. Returns other text unchanged, including integers beyond 64 bits. */
+/**
+ * Rounds an integer that JavaScript's numbers cannot hold. Returns other text unchanged, including integers
+ * beyond 64 bits.
+ */
 function nearestSafe(text: string): string {
   if (text.length < 16 || !/^[+-]?\d+$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text))
     return text

@@ -1,15 +1,20 @@
 /**
  * Access to the file system. Errors are Node's, with a `code` such as ENOENT or ENOSPC.
  *
- * Written bytes survive a crash of the process immediately, but a power loss only after `sync`. A created, renamed or removed
- * file survives a power loss only after `syncDirectory` on its folder.
+ * Written bytes survive a crash of the process immediately, but a power loss only after `sync`. A created,
+ * renamed or removed file survives a power loss only after `syncDirectory` on its folder.
  */
 export interface Disk {
-  /** Maximum number of open files and sockets for this process; undefined if the system does not report it. */
+  /**
+   * Maximum number of open files and sockets for this process; undefined if the system does not report it.
+   */
   readonly maxOpenFiles?: number | undefined
   /** @internal Whether names that differ only in case may be the same. False spares the caller a check. */
   readonly mayIgnoreCase?: boolean | undefined
-  /** Opens a file. 'read' and 'read-write' need an existing one, 'create' a new one, 'append-or-create' accepts both. */
+  /**
+   * Opens a file. 'read' and 'read-write' need an existing one, 'create' a new one, 'append-or-create'
+   * accepts both.
+   */
   open(path: string, mode: 'read' | 'read-write' | 'append-or-create' | 'create'): Promise<DiskFile>
   readFile(path: string): Promise<Buffer>
   /** Replaces a small file atomically and durably. Only its owner can read a secret file. */
@@ -31,8 +36,8 @@ export interface Disk {
   /** Returns null if the path does not exist. */
   stat(path: string): Promise<{ sizeBytes: number; modifiedMs: number; isDirectory: boolean } | null>
   /**
-   * Returns the entries of a folder by their sorted names; none if there is no such folder. Costs a tenth of `list` and `stat`, but may
-   * block the event loop, so it is for startup and shutdown. Some disks lack this.
+   * Returns the entries of a folder by their sorted names; none if there is no such folder. Costs a tenth of
+   * `list` and `stat`, but may block the event loop, so it is for startup and shutdown. Some disks lack this.
    */
   statAll?(folder: string): Promise<Map<string, { sizeBytes: number; modifiedMs: number }>>
   syncDirectory(path: string): Promise<void>
@@ -45,13 +50,14 @@ export interface Disk {
    */
   fileSystemId?(path: string): Promise<string>
   /**
-   * Locks a file exclusively; creates it if it is missing. Rejects with FileLockedError if it is already locked, by this process
-   * or another one. The lock is released by `release`, or when the process exits or crashes.
+   * Locks a file exclusively; creates it if it is missing. Rejects with FileLockedError if it is already
+   * locked, by this process or another one. The lock is released by `release`, or when the process exits or
+   * crashes.
    */
   lock(path: string): Promise<FileLock>
   /**
-   * Returns access for a file system that may hang, such as a network mount. Its calls block no others, and reject with ETIMEDOUT after
-   * `timeoutMs`. Missing where calls do not compete for threads.
+   * Returns access for a file system that may hang, such as a network mount. Its calls block no others, and
+   * reject with ETIMEDOUT after `timeoutMs`. Missing where calls do not compete for threads.
    */
   isolated?(timeoutMs: number): FileAccess
   /**
@@ -83,13 +89,22 @@ export class FileLockedError extends Error {
 }
 
 export interface DiskFile {
-  /** Writes the buffers one after another, starting at `position`. Resolves when the kernel has accepted all bytes. */
+  /**
+   * Writes the buffers one after another, starting at `position`. Resolves when the kernel has accepted all
+   * bytes.
+   */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>
-  /** Like `write`, but resolves when the bytes survive a power loss. If it rejects, do not use the file any more. */
+  /**
+   * Like `write`, but resolves when the bytes survive a power loss. If it rejects, do not use the file any
+   * more.
+   */
   writeDurably(buffers: readonly Uint8Array[], position: number): Promise<void>
   /** Reads up to `into.length` bytes at `position`, and returns how many it has read. */
   read(into: Uint8Array, position: number): Promise<number>
-  /** Resolves when all written bytes survive a power loss (fdatasync). If it rejects, do not use the file any more. */
+  /**
+   * Resolves when all written bytes survive a power loss (fdatasync). If it rejects, do not use the file any
+   * more.
+   */
   sync(): Promise<void>
   truncate(sizeBytes: number): Promise<void>
   size(): Promise<number>

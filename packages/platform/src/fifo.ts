@@ -2,7 +2,10 @@ const firstCapacity = 8
 /** A larger queue releases its memory when it becomes empty. */
 const keptCapacity = 4096
 
-/** A queue as a ring buffer. All operations take constant time, however long it is, unlike `shift` of a long array. */
+/**
+ * A queue as a ring buffer. All operations take constant time, however long it is, unlike `shift` of a long
+ * array.
+ */
 export class Fifo<T> implements Iterable<T> {
   /** The capacity is a power of two. */
   #slots: (T | undefined)[] = []

@@ -4,14 +4,20 @@ import { Fifo } from './fifo.ts'
 import type { Property } from './properties.ts'
 import { decodeText, showHidden } from './text.ts'
 
-/** A login module in the format of Java's JAAS configuration. Only its name and options are used: nothing is loaded. */
+/**
+ * A login module in the format of Java's JAAS configuration. Only its name and options are used: nothing is
+ * loaded.
+ */
 export interface JaasEntry {
   /** Class name without its package, such as `PlainLoginModule`. */
   readonly module: string
   readonly options: ReadonlyMap<string, string>
 }
 
-/** Reads `org.apache…PlainLoginModule required username="a" password="b";`. Error messages continue the sentence "setting …". */
+/**
+ * Reads `org.apache…PlainLoginModule required username="a" password="b";`. Error messages continue the
+ * sentence "setting …".
+ */
 export function parseJaas(text: string): JaasEntry {
   const tokens = tokensOf(text)
   const entry = readEntry(tokens)
@@ -20,8 +26,8 @@ export function parseJaas(text: string): JaasEntry {
 }
 
 /**
- * Reads a file of sections, such as `KafkaServer { …PlainLoginModule required …; };`. Java replaces `${name}` in a value with a system
- * property; `properties` has those.
+ * Reads a file of sections, such as `KafkaServer { …PlainLoginModule required …; };`. Java replaces `${name}`
+ * in a value with a system property; `properties` has those.
  */
 export function parseJaasFile(
   text: string,
@@ -51,7 +57,8 @@ type ReadFile = (path: string) => Promise<Buffer>
 type Sections = ReadonlyMap<string, readonly JaasEntry[]>
 
 /**
- * Reads the JAAS file that the JVM's `properties` name. Returns no sections if they name none. Rejects with a ConfigError.
+ * Reads the JAAS file that the JVM's `properties` name. Returns no sections if they name none. Rejects with a
+ * ConfigError.
  */
 export function readLoginFile(
   properties: ReadonlyMap<string, Property>,
@@ -115,7 +122,10 @@ function expect(tokens: Fifo<Token>, sign: string): void {
   if (!isSign(tokens.shift(), sign)) throw new Error(`is not in JAAS format: "${sign}" is missing`)
 }
 
-/** Matches spaces or a comment, a punctuation mark, quoted text, or a word. The address in `a=https://b` is not a comment. */
+/**
+ * Matches spaces or a comment, a punctuation mark, quoted text, or a word. The address in `a=https://b` is
+ * not a comment.
+ */
 const next =
   /[\0- ]+|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)|(?<=(?:^|[\r\n])[\t ]*)#[^\r\n]*|([{};=])|(["'])((?:\\.|(?!\2)[^\\])*)\2|((?::\/\/|(?!\/[/*])[^\0- {};="'])+)/sy
 

@@ -1,8 +1,8 @@
 import { type Level, LogLevels, rankOf } from './log-levels.ts'
 
 /**
- * The log of one part of the program. Use Apache's exact words for messages that operators search for. An Error passed as the
- * last argument is printed with its stack.
+ * The log of one part of the program. Use Apache's exact words for messages that operators search for. An
+ * Error passed as the last argument is printed with its stack.
  */
 export interface Log {
   error(message: string, error?: unknown): void

@@ -4,16 +4,19 @@ import type { TlsClient, TlsIdentity, TlsServer } from './tls/settings.ts'
 /** Access to the network: byte streams between addresses. */
 export interface Network {
   /**
-   * Listens on an address. Port 0 chooses a free one. Rejects with Node's error, for example with `code` EADDRINUSE. With `tls`,
-   * `onConnection` is called after the TLS handshake. `admit` decides about each connection before anything is read from it, the
-   * handshake included: false closes it.
+   * Listens on an address. Port 0 chooses a free one. Rejects with Node's error, for example with `code`
+   * EADDRINUSE. With `tls`, `onConnection` is called after the TLS handshake. `admit` decides about each
+   * connection before anything is read from it, the handshake included: false closes it.
    */
   listen(
     address: Address,
     onConnection: (connection: Connection) => void,
     options?: { tls?: TlsServer | undefined; admit?: (host: string) => boolean | Promise<boolean> },
   ): Promise<Listener>
-  /** Connects to an address, the TLS handshake included. Rejects if that fails or takes longer than `timeoutMs`. */
+  /**
+   * Connects to an address, the TLS handshake included. Rejects if that fails or takes longer than
+   * `timeoutMs`.
+   */
   connect(address: Address, options: { timeoutMs: number; tls?: TlsClient | undefined }): Promise<Connection>
 }
 
@@ -49,20 +52,20 @@ export interface Connection {
   readonly remote: Address
   readonly local: Address
   /**
-   * Name in the client's certificate, such as `CN=app,O=Example`, if it was signed by a trusted CA. Undefined without TLS, or
-   * without a certificate.
+   * Name in the client's certificate, such as `CN=app,O=Example`, if it was signed by a trusted CA. Undefined
+   * without TLS, or without a certificate.
    */
   readonly peerName?: string | undefined
   /**
-   * Time of the monotonic clock from which another connection should be used, because the authentication of this one is
-   * about to expire.
+   * Time of the monotonic clock from which another connection should be used, because the authentication of
+   * this one is about to expire.
    */
   replaceAfterMs?: number
   /** Called with each received chunk, which the receiver may keep. */
   onData: (chunk: Buffer) => void
   /**
-   * Reads into the memory of `receiver` from now on, instead of calling `onData`. Some networks lack this: call `receiveInto`
-   * below.
+   * Reads into the memory of `receiver` from now on, instead of calling `onData`. Some networks lack this:
+   * call `receiveInto` below.
    */
   receiveInto?(receiver: Receiver): void
   /** Called once when the connection has closed, with an error if it broke. */
@@ -70,28 +73,33 @@ export interface Connection {
   /** Called when writing is possible again after `write` returned false. */
   onDrain: () => void
   /**
-   * Sends bytes, together with all others written in this turn of the event loop. Returns false on backpressure. `onDone` is called
-   * once the connection does not refer to the bytes any more: they have been sent, or never will be.
+   * Sends bytes, together with all others written in this turn of the event loop. Returns false on
+   * backpressure. `onDone` is called once the connection does not refer to the bytes any more: they have been
+   * sent, or never will be.
    */
   write(bytes: Uint8Array, onDone?: () => void): boolean
-  /** Sends bytes immediately. Costs less than `write` if the caller has already collected everything that belongs together. */
+  /**
+   * Sends bytes immediately. Costs less than `write` if the caller has already collected everything that
+   * belongs together.
+   */
   writeNow(bytes: Uint8Array): boolean
   /**
-   * Sends `head` and then a part of a file, as much as the kernel accepts without blocking and can send from the page cache. Returns
-   * the number of bytes, which may be 0; send the rest with `write`. The file may be removed immediately, but this part of it must
-   * not change before the receiver has it. Some networks lack this.
+   * Sends `head` and then a part of a file, as much as the kernel accepts without blocking and can send from
+   * the page cache. Returns the number of bytes, which may be 0; send the rest with `write`. The file may be
+   * removed immediately, but this part of it must not change before the receiver has it. Some networks lack
+   * this.
    */
   sendFile?(head: Uint8Array, part: FilePart): number
   /**
-   * Like `sendFile`, but uses another thread where that helps, and so also sends what is not in the page cache. Until it resolves,
-   * write nothing else and keep the file open.
+   * Like `sendFile`, but uses another thread where that helps, and so also sends what is not in the page
+   * cache. Until it resolves, write nothing else and keep the file open.
    */
   sendFileInBackground?(head: Uint8Array, part: FilePart): Promise<number>
   /** Number of bytes that the kernel has not accepted yet. */
   readonly pendingBytes: number
   /**
-   * Stops reading until `resume`, so that TCP applies backpressure to the peer. Writing stays possible, even if the peer has
-   * half-closed.
+   * Stops reading until `resume`, so that TCP applies backpressure to the peer. Writing stays possible, even
+   * if the peer has half-closed.
    */
   pause(): void
   resume(): void
@@ -109,13 +117,19 @@ export interface FilePart {
 
 /** Provides reusable memory for received bytes, which is cheaper than a new buffer for each read. */
 export interface Receiver {
-  /** Returns memory for the next bytes, at least one. It must not be used otherwise until `received` is called. */
+  /**
+   * Returns memory for the next bytes, at least one. It must not be used otherwise until `received` is
+   * called.
+   */
   room(): Buffer
   /** Called when `byteCount` bytes are at the start of the memory that `room` returned last. */
   received(byteCount: number): void
 }
 
-/** Makes a connection read directly into the memory of `receiver`. If the network lacks this, copies the received bytes there. */
+/**
+ * Makes a connection read directly into the memory of `receiver`. If the network lacks this, copies the
+ * received bytes there.
+ */
 export function receiveInto(connection: Connection, receiver: Receiver): void {
   if (connection.receiveInto === undefined) copyInto(connection, receiver)
   else connection.receiveInto(receiver)

@@ -7,8 +7,8 @@ export interface Property {
   /** File and line, such as `server.properties:41`. */
   where: string
   /**
-   * The value as servers with another encoding read it: Apache's read every file as Latin-1, and earlier versions of this project
-   * as UTF-8. Missing if it is the same.
+   * The value as servers with another encoding read it: Apache's read every file as Latin-1, and earlier
+   * versions of this project as UTF-8. Missing if it is the same.
    */
   misread?: string
 }
@@ -27,7 +27,9 @@ export function parseProperties(content: string | Buffer, fileName: string): Map
   return properties
 }
 
-/** Writes a properties file from which `parseProperties` reads these values, including paths with backslashes. */
+/**
+ * Writes a properties file from which `parseProperties` reads these values, including paths with backslashes.
+ */
 export function formatProperties(values: Readonly<Record<string, string | number | boolean>>): string {
   const escaped = (value: string) =>
     value
@@ -43,10 +45,12 @@ export function formatProperties(values: Readonly<Record<string, string | number
 const sourceComment = '#vivarium:source '
 
 /**
- * Reads the syntax of Java: `=`, `:` or a space between key and value, comments after `#` or `!`, backslash escapes
- * (`\t \n \r \f \uXXXX`), and a backslash at the end of a line to continue it. Later entries replace earlier ones.
+ * Reads the syntax of Java: `=`, `:` or a space between key and value, comments after `#` or `!`, backslash
+ * escapes (`\t \n \r \f \uXXXX`), and a backslash at the end of a line to continue it. Later entries replace
+ * earlier ones.
  *
- * In a generated file, the comment `#vivarium:source NAME` says where the next entry comes from, for messages about it.
+ * In a generated file, the comment `#vivarium:source NAME` says where the next entry comes from, for messages
+ * about it.
  */
 function parse(text: string, fileName: string): Map<string, Property> {
   const properties = new Map<string, Property>()

@@ -1,7 +1,9 @@
 /** Windows of this length: quantiles describe the last one to two of them. */
 const windowMs = 60_000
 
-/** Eight buckets for each power of two, so that a quantile is wrong by at most 7 %. The smallest step is 1 µs. */
+/**
+ * Eight buckets for each power of two, so that a quantile is wrong by at most 7 %. The smallest step is 1 µs.
+ */
 const bucketCount = 232
 
 /** A summary of durations: count, sum and quantiles. Recording a duration costs a few additions. */
@@ -50,8 +52,8 @@ export class Quantiles {
   }
 
   /**
-   * Returns one quantile of the recent durations for each share, such as the median for 0.5; 0 if there were none. `shares` must
-   * ascend.
+   * Returns one quantile of the recent durations for each share, such as the median for 0.5; 0 if there were
+   * none. `shares` must ascend.
    */
   at(shares: readonly number[], nowMs: number): number[] {
     if (nowMs - this.#windowStartMs >= windowMs) this.#turn(nowMs)

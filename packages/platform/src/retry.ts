@@ -1,7 +1,9 @@
 import type { Clock } from './clock.ts'
 import type { Random } from './random.ts'
 
-/** Resolves after `delayMs`, or as soon as `signal` is aborted. Never rejects: check the signal afterwards. */
+/**
+ * Resolves after `delayMs`, or as soon as `signal` is aborted. Never rejects: check the signal afterwards.
+ */
 export function sleep(clock: Pick<Clock, 'after'>, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise(resolve => {
     if (signal?.aborted) return resolve()
@@ -26,8 +28,8 @@ export interface BackoffPolicy {
 const jitter = 0.2
 
 /**
- * Returns the delay before a retry: exponential backoff, where `retries` counts the earlier retries. With `random`, the delay
- * varies by up to 20 %, so that clients that failed together do not retry together.
+ * Returns the delay before a retry: exponential backoff, where `retries` counts the earlier retries. With
+ * `random`, the delay varies by up to 20 %, so that clients that failed together do not retry together.
  */
 export function backoff(
   { initialMs, maxMs }: BackoffPolicy,

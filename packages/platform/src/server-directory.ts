@@ -25,7 +25,8 @@ const problems: Readonly<Record<string, readonly [problem: string, fix: string]>
 /**
  * Locks a server's directory exclusively, before anything in it is read. Creates it if it is missing.
  *
- * The lock is Kafka's: a record lock on the file `.lock`. Apache's brokers and ours therefore exclude each other.
+ * The lock is Kafka's: a record lock on the file `.lock`. Apache's brokers and ours therefore exclude each
+ * other.
  */
 export async function lockDirectory(disk: Disk, setting: DirectorySetting): Promise<FileLock> {
   const { key, path, where } = setting
@@ -48,10 +49,10 @@ export async function lockDirectory(disk: Disk, setting: DirectorySetting): Prom
 }
 
 /**
- * Rejects an empty directory if a sibling has the same name in a different encoding: a server would start empty there, as if all data
- * were lost. `misread` is the path as other servers read the file (`Property.misread`): Apache's made `brÃ
- * ker` from `bröker` in UTF-8, or `br??ker`, because Java writes `?` for such letters unless the locale is UTF-8. Macs write `ö` as two
- * characters.
+ * Rejects an empty directory if a sibling has the same name in a different encoding: a server would start
+ * empty there, as if all data were lost. `misread` is the path as other servers read the file
+ * (`Property.misread`): Apache's made `brÃ ker` from `bröker` in UTF-8, or `br??ker`, because Java writes `?`
+ * for such letters unless the locale is UTF-8. Macs write `ö` as two characters.
  */
 export async function refuseMisreadDirectory(
   disk: Disk,
@@ -76,14 +77,20 @@ async function hasFiles(disk: Disk, path: string): Promise<boolean> {
   return names?.some(name => name !== 'lost+found') ?? false
 }
 
-/** Returns a warning if a part of a path is probably not meant as a name, as in `${HOME}/data` or `/data # main disk`; else null. */
+/**
+ * Returns a warning if a part of a path is probably not meant as a name, as in `${HOME}/data` or
+ * `/data # main disk`; else null.
+ */
 export function pathWarning({ key, path, where }: DirectorySetting): string | null {
   const [part] = /\$\{.*?\}|\{\{.*?\}\}|(?<=\/)(["']).*\1$|\s#.*/.exec(path) ?? []
   if (part === undefined) return null
   return `${where}: ${key} names ${path}, where ${part.trim()} is part of the name: write only the path itself`
 }
 
-/** Names the directory, its setting and the fix if `error` is a disk problem. Returns any other error unchanged. */
+/**
+ * Names the directory, its setting and the fix if `error` is a disk problem. Returns any other error
+ * unchanged.
+ */
 export function explainDiskError(error: Error, settings: readonly DirectorySetting[]): Error {
   const { code = '', path, syscall } = error as NodeJS.ErrnoException
   if (typeof path !== 'string') return error

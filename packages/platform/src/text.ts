@@ -3,8 +3,8 @@ import { isUtf8 } from 'node:buffer'
 const utf16: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
 
 /**
- * Decodes a file that was edited by hand: UTF-8, UTF-16 with a byte order mark, or else Latin-1 as a whole. Some editors put a byte
- * order mark before UTF-8, too. It is not part of the text.
+ * Decodes a file that was edited by hand: UTF-8, UTF-16 with a byte order mark, or else Latin-1 as a whole.
+ * Some editors put a byte order mark before UTF-8, too. It is not part of the text.
  */
 export function decodeText(bytes: Buffer): string {
   const wide = utf16[bytes.toString('hex', 0, 2)]
@@ -25,7 +25,10 @@ export function showHidden(text: string): string {
   )
 }
 
-/** Splits text where Java ends a line: at LF, CR or CRLF. Other characters, such as U+2028, belong to the line. */
+/**
+ * Splits text where Java ends a line: at LF, CR or CRLF. Other characters, such as U+2028, belong to the
+ * line.
+ */
 export function splitLines(text: string): string[] {
   return text.split(/\r\n|\r|\n/)
 }

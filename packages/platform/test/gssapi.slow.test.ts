@@ -1,4 +1,5 @@
-// Runs against the system's library. VIVARIUM_GSSAPI_LIBRARIES=libgssapi.so.3,libkrb5.so.26 chooses Heimdal's.
+// Runs against the system's library. VIVARIUM_GSSAPI_LIBRARIES=libgssapi.so.3,libkrb5.so.26 chooses
+// Heimdal's.
 import assert from 'node:assert/strict'
 import { copyFile, rename } from 'node:fs/promises'
 import { after, describe, test } from 'node:test'

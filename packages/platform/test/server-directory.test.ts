@@ -14,7 +14,10 @@ function setting(t: TestContext) {
   return { key: 'dataDir', path: join(folder, 'data'), where: 'zoo.cfg:3' }
 }
 
-/** Starts another process that tries to lock the directory, and returns its output. The end of the test kills it. */
+/**
+ * Starts another process that tries to lock the directory, and returns its output. The end of the test kills
+ * it.
+ */
 async function otherProcess(t: TestContext, path: string): Promise<{ child: ChildProcess; says: string }> {
   const program = `
     import { lockDirectory } from '@vivarium/platform'

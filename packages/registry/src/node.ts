@@ -27,7 +27,10 @@ export interface WriteResult<T> {
   readonly offset: number
 }
 
-/** One instance of the registry, without its HTTP layer: it consumes the topic, and writes to it if it is the leader. */
+/**
+ * One instance of the registry, without its HTTP layer: it consumes the topic, and writes to it if it is the
+ * leader.
+ */
 export class RegistryNode {
   readonly env: SchemaEnv
   readonly #cluster: Cluster
@@ -89,7 +92,10 @@ export class RegistryNode {
     }
   }
 
-  /** Starts taking part in leader elections. `identity` is the address at which the others reach this instance. */
+  /**
+   * Starts taking part in leader elections. `identity` is the address at which the others reach this
+   * instance.
+   */
   join(identity: Identity): void {
     const events = {
       elected: (writer: Identity | null, isOwn: boolean) => {
@@ -132,8 +138,8 @@ export class RegistryNode {
   }
 
   /**
-   * Decides on a change against the state with all earlier changes applied, and writes it. Only the leader may call it. Rejects
-   * with a RegistryError.
+   * Decides on a change against the state with all earlier changes applied, and writes it. Only the leader
+   * may call it. Rejects with a RegistryError.
    */
   write<T>(decide: (env: SchemaEnv) => Change<T>): Promise<WriteResult<T>> {
     const done = this.#last.then(() => this.#write(decide))
@@ -168,8 +174,8 @@ export class RegistryNode {
   }
 
   /**
-   * Applies a change immediately, and writes it in the background. Only for tests: if the brokers then reject the record, this instance
-   * knows a schema that others do not.
+   * Applies a change immediately, and writes it in the background. Only for tests: if the brokers then reject
+   * the record, this instance knows a schema that others do not.
    */
   writeLater<T>(decide: (env: SchemaEnv) => Change<T>): T {
     const { state } = this.env

@@ -5,7 +5,9 @@ import { File, Folder, type Node, sectorBytes } from './file-tree.ts'
 import type { ProcessLifetime } from './machine.ts'
 import { WindowsRules } from './windows-rules.ts'
 
-/** The last sectors of a file, which may contain a record that is still being written. Longer than any record. */
+/**
+ * The last sectors of a file, which may contain a record that is still being written. Longer than any record.
+ */
 const spareSectors = 4
 
 /** Size that a disk reports. It can hold more. */
@@ -18,7 +20,9 @@ const busyPauseMs = 100
 export interface DiskFaults {
   /** Probability that a write or sync fails. */
   errorRate: number
-  /** Probability that a sync fails. Most drive errors surface only then, because writes go to the page cache. */
+  /**
+   * Probability that a sync fails. Most drive errors surface only then, because writes go to the page cache.
+   */
   syncErrorRate: number
   /** Minimum and maximum latency of an operation. */
   latencyMs: readonly [number, number]
@@ -28,7 +32,10 @@ export interface DiskFaults {
   brokenFolder: string | null
   /** Whether the disk is full and all writes fail. */
   isFull: boolean
-  /** Whether the drive reports writes as durable that are not. Data loss is then unavoidable, and tests must detect it. */
+  /**
+   * Whether the drive reports writes as durable that are not. Data loss is then unavoidable, and tests must
+   * detect it.
+   */
   isLying: boolean
 }
 
@@ -42,7 +49,10 @@ export const healthyDisk: DiskFaults = {
   isLying: false,
 }
 
-/** A machine's disk. It survives crashes. After a power loss, data that was not synced may be missing or incomplete. */
+/**
+ * A machine's disk. It survives crashes. After a power loss, data that was not synced may be missing or
+ * incomplete.
+ */
 export class SimulatedDisk {
   faults: DiskFaults = { ...healthyDisk }
   /**
@@ -75,7 +85,9 @@ export class SimulatedDisk {
       : totalBytes / 2
   }
 
-  /** @internal Makes writes and syncs wait, as a hung drive does. Returns the function that lets them finish. */
+  /**
+   * @internal Makes writes and syncs wait, as a hung drive does. Returns the function that lets them finish.
+   */
   hang(): () => void {
     this.#held ??= []
     return () => {
@@ -116,9 +128,9 @@ export class SimulatedDisk {
   }
 
   /**
-   * Corrupts one of the files for which `isStored` is true: flips a bit, loses a sector, or writes it to the wrong place.
-   * Never loses the last sectors of an open file, because that looks the same as a power loss. Returns a description of the
-   * damage; null if there is no such file.
+   * Corrupts one of the files for which `isStored` is true: flips a bit, loses a sector, or writes it to the
+   * wrong place. Never loses the last sectors of an open file, because that looks the same as a power loss.
+   * Returns a description of the damage; null if there is no such file.
    */
   corrupt(isStored: (path: string) => boolean, isOpen: (path: string) => boolean): string | null {
     const files = [...this.#root.files()].filter(([path]) => isStored(path)).sort(byPath)
@@ -164,7 +176,7 @@ export class SimulatedDisk {
     this.#root.losePower(this.#chance)
   }
 
-  // ---- names ---------------------------------------------------------------------------------------------------------
+  // ---- names ----------------------------------------------------------------------------------------------
 
   /** Returns the folders along `path` and its node; empty if one of them is missing. */
   #walk(path: string): Node[] {
@@ -208,8 +220,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Makes the directory entries of a folder durable, and the folder's own entry too. Even a lying drive keeps folders: an empty
-   * disk would make the loss obvious.
+   * Makes the directory entries of a folder durable, and the folder's own entry too. Even a lying drive keeps
+   * folders: an empty disk would make the loss obvious.
    */
   #settleNames(path: string): void {
     const way = this.#walk(path).filter(node => node instanceof Folder)
@@ -263,9 +275,12 @@ export class SimulatedDisk {
     this.#folderOf(path).change(new Map([[basename(path), null]]))
   }
 
-  // ---- the interface for programs ------------------------------------------------------------------------------------
+  // ---- the interface for programs -------------------------------------------------------------------------
 
-  /** Returns the disk for one process of the machine. Operations do not complete after that process has exited. */
+  /**
+   * Returns the disk for one process of the machine. Operations do not complete after that process has
+   * exited.
+   */
   accessFor(life: ProcessLifetime): Disk {
     const timed = <T>(operation: () => T): Promise<T> => this.#timed(life, operation)
     return {

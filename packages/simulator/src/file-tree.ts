@@ -52,8 +52,8 @@ export class File {
   }
 
   /**
-   * Handles a failed sync. As in Linux, the page cache still shows these writes but never retries them. Each may be on the drive or
-   * not, even if a later sync succeeds.
+   * Handles a failed sync. As in Linux, the page cache still shows these writes but never retries them. Each
+   * may be on the drive or not, even if a later sync succeeds.
    */
   giveUp(writes: readonly Write[], chance: Chance): void {
     for (const { position, bytes } of writes)
@@ -74,7 +74,9 @@ export class File {
     for (const write of this.#dirty) write.bytes = write.bytes.subarray(0, sizeBytes - write.position)
   }
 
-  /** The machine loses power. Each write that was not durable is on the drive wholly, in part or not at all. */
+  /**
+   * The machine loses power. Each write that was not durable is on the drive wholly, in part or not at all.
+   */
   tear(chance: Chance): void {
     for (const { position, bytes } of this.#dirty) {
       const fate = chance.below(3)

@@ -118,19 +118,26 @@ export class Machine {
     }
   }
 
-  /** @internal Calls `listener` whenever the running process handles an event, so that its CPU time can be measured. */
+  /**
+   * @internal Calls `listener` whenever the running process handles an event, so that its CPU time can be
+   * measured.
+   */
   onWake(listener: () => void): void {
     if (this.#life !== null) this.#life.onWake = listener
   }
 
-  /** Kills the process, as kill -9 does. The operating system keeps written data and closes the connections. */
+  /**
+   * Kills the process, as kill -9 does. The operating system keeps written data and closes the connections.
+   */
   kill(): void {
     this.#life?.end()
     this.#life = null
     this.#network.processEnded(this.host)
   }
 
-  /** Stops the process, as SIGSTOP does. The operating system still accepts its connections and their data. */
+  /**
+   * Stops the process, as SIGSTOP does. The operating system still accepts its connections and their data.
+   */
   freeze(): void {
     this.#life?.freeze()
   }

@@ -18,7 +18,10 @@ export const healthyNetwork: NetworkFaults = { latencyMs: [0.05, 0.5], stallRate
 const windowBytes = 64 * 1024
 const firstEphemeralPort = 40_000
 
-/** Connections between machines. They keep the order of bytes, but can be slow, blocked or broken, and split data anywhere. */
+/**
+ * Connections between machines. They keep the order of bytes, but can be slow, blocked or broken, and split
+ * data anywhere.
+ */
 export class SimulatedNetwork {
   faults: NetworkFaults = { ...healthyNetwork }
   /** Alters data in transit to a host. Null: no changes. */
@@ -64,7 +67,10 @@ export class SimulatedNetwork {
     this.#blocked.add(`${from}>${to}`)
   }
 
-  /** Refuses connections from one host to another until `heal`, and resets the open ones, as a rejecting firewall does. */
+  /**
+   * Refuses connections from one host to another until `heal`, and resets the open ones, as a rejecting
+   * firewall does.
+   */
   reject(from: string, to: string): void {
     this.#rejected.add(`${from}>${to}`)
     for (const end of [...this.#ends])
@@ -108,7 +114,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Breaks each connection of a host at the next response to it: its peers have processed the requests, but it never finds out.
+   * Breaks each connection of a host at the next response to it: its peers have processed the requests, but
+   * it never finds out.
    */
   dropResponsesTo(host: string): void {
     for (const end of this.#ends) if (this.#ownerOf(end.remote.host) === host) end.breaksAtNextWrite = true
@@ -138,15 +145,18 @@ export class SimulatedNetwork {
     this.#forget(host, end => end.abandon(true))
   }
 
-  /** Abandons the connections of a host without power. Its peers notice only by timeouts, or by a reset when it is back. */
+  /**
+   * Abandons the connections of a host without power. Its peers notice only by timeouts, or by a reset when
+   * it is back.
+   */
   powerLost(host: string): void {
     this.#dark.add(host)
     this.#forget(host, end => end.abandon(false))
   }
 
   /**
-   * Gives a host without power a new address under the same name. New connections reach it there; old ones get no response,
-   * not even a reset.
+   * Gives a host without power a new address under the same name. New connections reach it there; old ones
+   * get no response, not even a reset.
    */
   moveAway(host: string): void {
     for (const end of this.#ends) if (this.#ownerOf(end.remote.host) === host) end.lose()
@@ -311,7 +321,7 @@ class End implements Connection {
     return this.#isClosed
   }
 
-  // ---- sending -------------------------------------------------------------------------------------------------------
+  // ---- sending --------------------------------------------------------------------------------------------
 
   write(bytes: Uint8Array, onDone?: () => void): boolean {
     // The bytes are copied, or dropped.
@@ -415,7 +425,9 @@ class End implements Connection {
     this.#close(error)
   }
 
-  /** The process of this side has exited. `isToldOf` says whether the operating system closes the connection. */
+  /**
+   * The process of this side has exited. `isToldOf` says whether the operating system closes the connection.
+   */
   abandon(isToldOf: boolean): void {
     if (isToldOf && !this.#isClosed) this.#send({ kind: 'end' })
     this.#isClosed = true
@@ -428,7 +440,7 @@ class End implements Connection {
     this.#isLost = true
   }
 
-  // ---- receiving -----------------------------------------------------------------------------------------------------
+  // ---- receiving ------------------------------------------------------------------------------------------
 
   #receive(parcel: Parcel): void {
     if (this.#network.isWithoutPower(this.local.host)) return

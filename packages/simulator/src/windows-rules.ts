@@ -2,8 +2,9 @@ import { File, Folder, type Node } from './file-tree.ts'
 import type { ProcessLifetime } from './machine.ts'
 
 /**
- * The rules of NTFS for files that Node has opened. They can be renamed and deleted, as on other systems. But they cannot be replaced, and
- * their folders cannot be renamed. Also, no folder can be replaced, and names that differ only in case are the same.
+ * The rules of NTFS for files that Node has opened. They can be renamed and deleted, as on other systems. But
+ * they cannot be replaced, and their folders cannot be renamed. Also, no folder can be replaced, and names
+ * that differ only in case are the same.
  */
 export class WindowsRules {
   readonly #handles = new Map<File, Set<{ life: ProcessLifetime }>>()
@@ -24,7 +25,9 @@ export class WindowsRules {
     return node instanceof Folder && node.files().some(([, file]) => this.#isOpen(file))
   }
 
-  /** Returns the name as the folder spells it, ignoring case; or the name itself if there is no such entry. */
+  /**
+   * Returns the name as the folder spells it, ignoring case; or the name itself if there is no such entry.
+   */
   spelling(folder: Folder, name: string): string {
     if (folder.names.has(name)) return name
     const lower = name.toLowerCase()

@@ -15,7 +15,10 @@ export const suspiciousAheadMs = 86_400_000
 
 const limitFutureTimes = "set the option maxTimestampAhead, such as '1h', to drop such records"
 
-/** Explains why a record is dropped. `newest` is the record that set the stream time; null if that was before the task's start. */
+/**
+ * Explains why a record is dropped. `newest` is the record that set the stream time; null if that was before
+ * the task's start.
+ */
 export function dropWarning(
   reason: DropReason,
   record: RecordInfo,

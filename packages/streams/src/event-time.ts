@@ -27,7 +27,10 @@ interface RawEntry {
   readonly timestampMs: number
 }
 
-/** Like `eventTime`, for a record that is not deserialized yet. Falls back to the record timestamp if deserialization fails. */
+/**
+ * Like `eventTime`, for a record that is not deserialized yet. Falls back to the record timestamp if
+ * deserialization fails.
+ */
 export function rawEventTime(
   timeOf: AnyTimeOf,
   formats: { readonly key: Format<unknown>; readonly value: Format<unknown> },

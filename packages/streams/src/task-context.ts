@@ -5,7 +5,10 @@ import type { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { Node, View } from './topology.ts'
 
-/** Metadata of the current record. The same object is reused for all records: copy the fields that you want to keep. */
+/**
+ * Metadata of the current record. The same object is reused for all records: copy the fields that you want to
+ * keep.
+ */
 export interface RecordInfo {
   readonly topic: string
   readonly partition: number
@@ -36,8 +39,8 @@ export interface MutableRecordInfo extends RecordInfo {
 }
 
 /**
- * Selects the partition of a record: by its number, by the hash of some bytes, by a function of the partition count, or
- * round-robin.
+ * Selects the partition of a record: by its number, by the hash of some bytes, by a function of the partition
+ * count, or round-robin.
  */
 export type Partitioning = number | Uint8Array | ((partitionCount: number) => number) | null
 
@@ -78,7 +81,10 @@ export interface TaskContext {
   calls(limits: CallLimits, step: string): Calls
   /** Counts a dropped record, and warns about it. */
   drop(reason: 'late' | 'no-key' | 'no-value'): void
-  /** Reports an error that the current record did not cause. The task continues, and its host handles the error afterwards. */
+  /**
+   * Reports an error that the current record did not cause. The task continues, and its host handles the
+   * error afterwards.
+   */
   fail(error: unknown): void
   addTimer(timer: Timer): void
   /** Returns a number that belongs to the task and is committed with its offsets; −1 at first. */

@@ -67,8 +67,8 @@ interface TopicReader {
   readonly source: SourceTopics
   readonly handler: Handler
   /**
-   * Whether its records may be dropped because of their timestamp. A table's may not: restoring it from its topic would
-   * bring them back.
+   * Whether its records may be dropped because of their timestamp. A table's may not: restoring it from its
+   * topic would bring them back.
    */
   readonly isLimited: boolean
 }
@@ -102,8 +102,8 @@ class Current implements MutableRecordInfo {
 }
 
 /**
- * Runs one sub-topology on one partition. Pure and synchronous: takes records, sends results to the host, and keeps state
- * changes until the host has committed them.
+ * Runs one sub-topology on one partition. Pure and synchronous: takes records, sends results to the host, and
+ * keeps state changes until the host has committed them.
  */
 export class Task implements TaskContext {
   readonly at: MutableRecordInfo
@@ -405,7 +405,9 @@ export class Task implements TaskContext {
     return [...this.stores.values()]
   }
 
-  /** Applies changes to the state, once the host has committed them. `marks` has the checkpoint of each store. */
+  /**
+   * Applies changes to the state, once the host has committed them. `marks` has the checkpoint of each store.
+   */
   committed(marks: ReadonlyMap<string, Mark>): void {
     const changes = new Map<string, ReadonlyMap<Id, Buffer | null>>()
     const expired = new Map<string, Id>()

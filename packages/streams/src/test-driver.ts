@@ -26,8 +26,8 @@ interface Sent {
 }
 
 /**
- * Runs an application without brokers, in virtual time, synchronously: `send` returns when all records have been processed,
- * except for those that wait for asynchronous steps. Every topic has one partition.
+ * Runs an application without brokers, in virtual time, synchronously: `send` returns when all records have
+ * been processed, except for those that wait for asynchronous steps. Every topic has one partition.
  */
 export class TestDriver {
   #tasks: { task: Task; nodes: readonly Node[]; engine: MemoryEngine }[]

@@ -4,7 +4,10 @@ import type { Format } from './formats.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { TaskContext } from './task-context.ts'
 
-/** Takes one record. In a table, `old` is the value that `value` replaces, if a later step needs it; null means no value. */
+/**
+ * Takes one record. In a table, `old` is the value that `value` replaces, if a later step needs it; null
+ * means no value.
+ */
 export type Handler = (key: unknown, value: unknown, old: unknown) => void
 
 /** A row of a table, with the time of its last change. */
@@ -13,7 +16,10 @@ export interface Row {
   readonly timestampMs: number
 }
 
-/** The rows of a table, for steps that join with it: the current rows, or those as of a given time if the table is versioned. */
+/**
+ * The rows of a table, for steps that join with it: the current rows, or those as of a given time if the
+ * table is versioned.
+ */
 export type View = (key: unknown, atMs?: number) => Row | null
 
 /** Marks an out-of-order update of a versioned table. Passed in place of the old value. */
@@ -121,8 +127,8 @@ function storesOf(nodes: readonly Node[]): StoreSpec[] {
 }
 
 /**
- * Rejects a store that two steps share by accident, and a topic that two sources read in different formats, because both would
- * cause wrong results.
+ * Rejects a store that two steps share by accident, and a topic that two sources read in different formats,
+ * because both would cause wrong results.
  */
 function checkNames(nodes: readonly Node[]): void {
   const owners = new Map<string, { spec: StoreSpec; node: Node }>()
@@ -145,8 +151,8 @@ function checkNames(nodes: readonly Node[]): void {
 }
 
 /**
- * Splits the steps into sub-topologies. Steps belong together if they are connected, other than through a topic, or share a
- * store.
+ * Splits the steps into sub-topologies. Steps belong together if they are connected, other than through a
+ * topic, or share a store.
  */
 function split(nodes: readonly Node[]): SubTopology[] {
   const groupOf = new Map<Node, Set<Node>>()

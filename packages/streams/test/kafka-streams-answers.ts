@@ -1,4 +1,5 @@
-// Random input for the topologies of topologies.ts, and how the answers of Kafka Streams and ours are compared.
+// Random input for the topologies of topologies.ts, and how the answers of Kafka Streams and ours are
+// compared.
 import { testDriver } from '../src/index.ts'
 import { appOfSteps } from './random-topologies.ts'
 import { appOf, left, out, right } from './topologies.ts'
@@ -10,18 +11,24 @@ export interface Input {
   readonly timestampMs: number
 }
 
-/** Answers of Kafka Streams, by topology and seed: the number of the input, key, value and time, with tabs between. */
+/**
+ * Answers of Kafka Streams, by topology and seed: the number of the input, key, value and time, with tabs
+ * between.
+ */
 export type RecordedAnswers = Readonly<Record<string, readonly (readonly string[])[]>>
 
 const recordCount = 60
 
 /**
- * Kafka Streams emits unmatched records some time after their windows closed, depending on which side gets records. So these
- * cases have no record that comes too late, end with records that close everything, and compare without order.
+ * Kafka Streams emits unmatched records some time after their windows closed, depending on which side gets
+ * records. So these cases have no record that comes too late, end with records that close everything, and
+ * compare without order.
  */
 const isOuterJoin = (name: string) => name === 'streamLeftJoin' || name === 'streamOuterJoin'
 
-/** Kafka Streams decides per input which records are late, ours across all inputs. So these cases have none. */
+/**
+ * Kafka Streams decides per input which records are late, ours across all inputs. So these cases have none.
+ */
 const isCogrouped = (name: string) => name.startsWith('cogroup')
 
 /** Random topologies are named after their steps. */
@@ -51,7 +58,10 @@ export function randomInput(seed: number, name: string): Input[] {
   return isOuterJoin(name) ? [...input, ...last.map(at => ({ ...at, key: 'last', value: 'x' }))] : input
 }
 
-/** Sliding windows of Kafka Streams write a result twice when a window both follows one record and ends with another. */
+/**
+ * Sliding windows of Kafka Streams write a result twice when a window both follows one record and ends with
+ * another.
+ */
 export function comparable(name: string, lines: readonly string[]): string[] {
   if (isRandom(name)) return comparable('', sortedByKey(lines))
   if (!isOuterJoin(name)) return lines.filter((line, i) => line !== lines[i - 1])

@@ -1,4 +1,5 @@
-// The instance that kills.slow.test.ts kills. Arguments: bootstrap servers, state folder. Sends its events to its parent.
+// The instance that kills.slow.test.ts kills. Arguments: bootstrap servers, state folder. Sends its events to
+// its parent.
 import { app, int64, text, topic } from '../src/index.ts'
 
 const [bootstrapServers, folder] = process.argv.slice(2) as [string, string]
@@ -19,7 +20,8 @@ await counting.start({
   bootstrapServers,
   state: { folder },
   guarantee: 'exactly-once',
-  // The group never times out a killed instance, so the test ends only if each takes over from its predecessor.
+  // The group never times out a killed instance, so the test ends only if each takes over from its
+  // predecessor.
   sessionTimeout: '20m',
   // Makes every commit read from the disk again.
   maxCacheBytes: 0,

@@ -16,8 +16,8 @@ import {
   within,
 } from '../src/index.ts'
 
-// Kafka Streams and these operators are compared record by record in tools/interop/streams-answers.test.ts. This file tests
-// what differs from Kafka Streams or has no counterpart there.
+// Kafka Streams and these operators are compared record by record in tools/interop/streams-answers.test.ts.
+// This file tests what differs from Kafka Streams or has no counterpart there.
 
 interface Order {
   customer: string

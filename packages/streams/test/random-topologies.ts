@@ -94,8 +94,9 @@ const steps: Readonly<Record<string, Step>> = {
 const needsOld: ReadonlySet<string> = new Set(['filterRows', 'regroup', 'joinRows', 'outerJoinRows'])
 
 /**
- * The names of a random topology's steps: the kind it begins with, then two to six. Two bugs of Kafka Streams are avoided: a first count
- * replaces 0 instead of null, so later steps miss deletions or see no-op changes; and some results of sliding windows come twice.
+ * The names of a random topology's steps: the kind it begins with, then two to six. Two bugs of Kafka Streams
+ * are avoided: a first count replaces 0 instead of null, so later steps miss deletions or see no-op changes;
+ * and some results of sliding windows come twice.
  */
 export function randomSteps(random: (below: number) => number): string {
   const start = random(3) === 0 ? 'table' : 'stream'

@@ -1,4 +1,5 @@
-// Checks a history of transactions for the anomalies that Jepsen's analyses of Kafka-compatible systems define.
+// Checks a history of transactions for the anomalies that Jepsen's analyses of Kafka-compatible systems
+// define.
 
 export interface RecordedTransaction {
   /**

@@ -159,8 +159,8 @@ export function rawMessage(format: 0 | 1, message: RawMessage): Buffer {
 }
 
 /**
- * Message sets of a format that no broker may store: some with a wrong checksum or size, others that were invalid when they
- * were written.
+ * Message sets of a format that no broker may store: some with a wrong checksum or size, others that were
+ * invalid when they were written.
  */
 export function damagedMessages(
   format: 0 | 1,

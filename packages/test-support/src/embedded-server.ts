@@ -5,7 +5,10 @@ import { type Clock, createLog, type Timer, zookeeperLayout } from '@vivarium/pl
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { readSettings, type ServerWorld, ZooKeeperServer } from '@vivarium/zookeeper-server'
 
-/** A standalone server on a free port, in the test's process. At the end, it is stopped and its folder is deleted. */
+/**
+ * A standalone server on a free port, in the test's process. At the end, it is stopped and its folder is
+ * deleted.
+ */
 export interface EmbeddedServer extends AsyncDisposable {
   readonly server: ZooKeeperServer
   readonly port: number
@@ -23,8 +26,8 @@ export async function temporaryFolder(): Promise<AsyncDisposable & { path: strin
 }
 
 /**
- * Starts a server with its data in `folder`, or in a temporary one. `world` replaces the real clock, disk, network or random
- * numbers.
+ * Starts a server with its data in `folder`, or in a temporary one. `world` replaces the real clock, disk,
+ * network or random numbers.
  */
 export async function startServer(
   options: { folder?: string; config?: Record<string, string | number>; world?: Partial<ServerWorld> } = {},

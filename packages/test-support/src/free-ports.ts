@@ -1,8 +1,9 @@
-// Ports for servers that must know their port before they start, such as the members of an ensemble. All others bind port 0.
+// Ports for servers that must know their port before they start, such as the members of an ensemble. All
+// others bind port 0.
 //
-// No other process takes such a port between its allocation and its use. It is above the ports of `startCluster`, and below
-// those that the system gives to outgoing connections and to port 0. This process also leases it until it exits, by binding the
-// UDP port of the same number, which other tests respect.
+// No other process takes such a port between its allocation and its use. It is above the ports of
+// `startCluster`, and below those that the system gives to outgoing connections and to port 0. This process
+// also leases it until it exits, by binding the UDP port of the same number, which other tests respect.
 import { createSocket, type Socket } from 'node:dgram'
 import { createServer } from 'node:net'
 

@@ -13,20 +13,26 @@ import { until } from './until.ts'
 /** Long, because a broker drops its ZooKeeper connection if this process stalls for a third of it. */
 const sessionTimeoutMs = 60_000
 
-/** Tests write records with old timestamps. With the default retention, a broker removes those 30 seconds after its start. */
+/**
+ * Tests write records with old timestamps. With the default retention, a broker removes those 30 seconds
+ * after its start.
+ */
 export function keepingOldRecords(settings: readonly string[]): readonly string[] {
   const hasOwn = settings.some(line => line.startsWith('log.retention.'))
   return hasOwn ? settings : ['log.retention.ms=-1', ...settings]
 }
 
 export interface InspectableOptions {
-  /** Gives the brokers a clock that stops while the process stalls, and that `advanceClock` can move. Default: the machine's clock. */
+  /**
+   * Gives the brokers a clock that stops while the process stalls, and that `advanceClock` can move. Default:
+   * the machine's clock.
+   */
   hasMovableClock?: boolean
 }
 
 /**
- * Brokers in this process, beside the ZooKeeper server of `startCluster`. Unlike the brokers of `startCluster`, they have production
- * defaults, and tests can inspect their parts.
+ * Brokers in this process, beside the ZooKeeper server of `startCluster`. Unlike the brokers of
+ * `startCluster`, they have production defaults, and tests can inspect their parts.
  */
 export class InspectableCluster implements AsyncDisposable {
   readonly folder: string
@@ -89,7 +95,10 @@ export class InspectableCluster implements AsyncDisposable {
     return path
   }
 
-  /** Resolves when the new broker and the others know each other. `settings`: extra lines of its server.properties. */
+  /**
+   * Resolves when the new broker and the others know each other. `settings`: extra lines of its
+   * server.properties.
+   */
   async startBroker(id: number, settings: readonly string[] = []): Promise<KafkaBroker> {
     const path = await this.writeSettings(id, settings)
     const log = createLog({
@@ -142,7 +151,10 @@ export class InspectableCluster implements AsyncDisposable {
     await broker.stop()
   }
 
-  /** Moves the brokers' clock forward in one step. After more than 20 seconds they may drop their connection to ZooKeeper. */
+  /**
+   * Moves the brokers' clock forward in one step. After more than 20 seconds they may drop their connection
+   * to ZooKeeper.
+   */
   advanceClock(ms: number): void {
     if (this.#movableClock === null) throw new Error('start the cluster with { hasMovableClock: true }')
     this.#movableClock.step(ms)

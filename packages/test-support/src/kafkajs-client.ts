@@ -54,7 +54,9 @@ export class RecordWriter implements AsyncDisposable {
 
 let groups = 0
 
-/** Reads a topic from its beginning as a new group, until `isEnough` returns true. Rejects after a timeout. */
+/**
+ * Reads a topic from its beginning as a new group, until `isEnough` returns true. Rejects after a timeout.
+ */
 export async function readTopic(
   brokers: readonly string[],
   topic: string,

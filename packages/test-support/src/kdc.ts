@@ -22,7 +22,10 @@ export const withoutKdc: string | false =
   !['/usr/sbin/krb5kdc', '/usr/sbin/kadmin.local', '/usr/bin/kinit'].every(existsSync) &&
   'not installed: krb5-kdc, krb5-admin-server and krb5-user (npm run interop installs them)'
 
-/** MIT's KDC on loopback, with its files in a temporary folder. Its `krb5.conf` names no other KDC, and turns DNS look-ups off. */
+/**
+ * MIT's KDC on loopback, with its files in a temporary folder. Its `krb5.conf` names no other KDC, and turns
+ * DNS look-ups off.
+ */
 export class Kdc implements AsyncDisposable {
   readonly folder: string
   readonly #port: number
@@ -34,7 +37,10 @@ export class Kdc implements AsyncDisposable {
     this.#port = port
   }
 
-  /** No ticket lasts longer than `lifetimeSeconds`. `clockSkewSeconds` also is the time for which expired tickets still count. */
+  /**
+   * No ticket lasts longer than `lifetimeSeconds`. `clockSkewSeconds` also is the time for which expired
+   * tickets still count.
+   */
   static async start({ lifetimeSeconds = 3600, clockSkewSeconds = 300 } = {}): Promise<Kdc> {
     const kdc = new Kdc(await mkdtemp(join(tmpdir(), 'kdc-')), await freePort())
     const address = `${host}:${kdc.#port}`

@@ -2,7 +2,10 @@ import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type CryptoKey, exportJWK, generateKeyPair, SignJWT } from 'jose'
 
-/** An OAuth provider on this machine. It publishes its keys at `/keys`, and gives programs tokens at `/tokens`. */
+/**
+ * An OAuth provider on this machine. It publishes its keys at `/keys`, and gives programs tokens at
+ * `/tokens`.
+ */
 export class OAuthProvider implements Disposable {
   /** Number of tokens that each program has received. */
   readonly issued = new Map<string, number>()

@@ -8,7 +8,10 @@ import { ServerProcess } from './server-process.ts'
 import { until } from './until.ts'
 import { fourLetterWord } from './wire-client.ts'
 
-/** The servers of one ensemble, each in its own process, in a folder that is deleted with them. Numbered from 1. */
+/**
+ * The servers of one ensemble, each in its own process, in a folder that is deleted with them. Numbered
+ * from 1.
+ */
 export class Processes implements AsyncDisposable {
   readonly clientPorts: readonly number[]
   readonly folder: string
@@ -25,8 +28,8 @@ export class Processes implements AsyncDisposable {
   }
 
   /**
-   * Starts `count` servers and waits until they serve. They are Apache's if APACHE_ZOOKEEPER_CLASSPATH is set. `jaas` is the content of
-   * a JAAS file with the users who may authenticate with SASL.
+   * Starts `count` servers and waits until they serve. They are Apache's if APACHE_ZOOKEEPER_CLASSPATH is
+   * set. `jaas` is the content of a JAAS file with the users who may authenticate with SASL.
    */
   static async start(count: number, { jaas }: { jaas?: string } = {}): Promise<Processes> {
     const ensemble = await Processes.configure(count, { config: { extendedTypesEnabled: 'true' } })
@@ -47,7 +50,10 @@ export class Processes implements AsyncDisposable {
     return ensemble
   }
 
-  /** Writes the configuration of `count` servers, of which the last `observers` are observers. Starts no server. */
+  /**
+   * Writes the configuration of `count` servers, of which the last `observers` are observers. Starts no
+   * server.
+   */
   static async configure(
     count: number,
     options: { observers?: number; config?: Record<string, string | number> } = {},
@@ -84,8 +90,8 @@ export class Processes implements AsyncDisposable {
   }
 
   /**
-   * Replaces the members in the configuration of these servers. The lines are complete `server.N` lines, including the client
-   * port.
+   * Replaces the members in the configuration of these servers. The lines are complete `server.N` lines,
+   * including the client port.
    */
   async setMembers(lines: readonly string[], ids: readonly number[]): Promise<void> {
     for (const id of ids) {

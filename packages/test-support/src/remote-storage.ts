@@ -1,4 +1,7 @@
-/** Settings of a single broker that keeps old segments in a folder, and runs its tiering tasks at short intervals. */
+/**
+ * Settings of a single broker that keeps old segments in a folder, and runs its tiering tasks at short
+ * intervals.
+ */
 export function remoteStorageIn(folder: string): string[] {
   return [
     'remote.log.storage.system.enable=true',

@@ -10,7 +10,9 @@ interface RegisteredSchema {
   references?: readonly { name: string; subject: string; version: number }[]
 }
 
-/** Starts a schema registry with the given schemas: the newest of a subject is the last, and ids start at 1. */
+/**
+ * Starts a schema registry with the given schemas: the newest of a subject is the last, and ids start at 1.
+ */
 export async function registryWith(schemas: readonly RegisteredSchema[]) {
   const asked: string[] = []
   const server = createServer((request, response) => {

@@ -14,7 +14,10 @@ export const sourceFlags: readonly string[] = [
   ...process.execArgv.filter(flag => flag.startsWith('--import=')),
 ]
 
-/** A server in its own process, for tests that need real signals, real files after `kill -9`, or Apache's servers. */
+/**
+ * A server in its own process, for tests that need real signals, real files after `kill -9`, or Apache's
+ * servers.
+ */
 export class ServerProcess {
   readonly #child: ChildProcess
   /** The tail of the server's output. */

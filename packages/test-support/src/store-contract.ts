@@ -19,8 +19,8 @@ export type StoreFault = (typeof storeFaults)[number]
 export interface StoreUnderTest {
   readonly store: ObjectStore
   /**
-   * Returns the same store with a fault in one step. Steps are whatever the store's operations consist of: system calls, or the phases of
-   * HTTP requests. `wasReached` is false once `step` is past the last.
+   * Returns the same store with a fault in one step. Steps are whatever the store's operations consist of:
+   * system calls, or the phases of HTTP requests. `wasReached` is false once `step` is past the last.
    */
   withFault(fault: StoreFault, step: number): { store: ObjectStore; wasReached: () => boolean }
   /** Advances simulated time until the task has finished. */
@@ -47,7 +47,8 @@ function contentOf(bytes: Buffer, beforePiece: (index: number) => unknown = () =
 }
 
 /**
- * Declares the tests that every ObjectStore must pass. `open` may return the same store each time; the tests use distinct object names.
+ * Declares the tests that every ObjectStore must pass. `open` may return the same store each time; the tests
+ * use distinct object names.
  */
 export function storeContract(kind: string, open: () => StoreUnderTest | Promise<StoreUnderTest>): void {
   const declare = (title: string, body: (subject: StoreUnderTest) => Promise<void>) =>
@@ -97,8 +98,8 @@ export function storeContract(kind: string, open: () => StoreUnderTest | Promise
 
   for (const fault of storeFaults) {
     /**
-     * Runs `check` with the fault in each step. `attempt` returns the result of an operation, or null if it failed in a permitted
-     * way.
+     * Runs `check` with the fault in each step. `attempt` returns the result of an operation, or null if it
+     * failed in a permitted way.
      */
     const inEachStep = (
       title: string,

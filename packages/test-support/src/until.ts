@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 
 /**
- * Polls until `probe` returns a truthy value, and returns that value. Rejects with `message` after `timeoutMs`. The timeout only
- * ends a test that hangs, so it is long: on a busy machine, a ZooKeeper server alone can take ten seconds to start.
+ * Polls until `probe` returns a truthy value, and returns that value. Rejects with `message` after
+ * `timeoutMs`. The timeout only ends a test that hangs, so it is long: on a busy machine, a ZooKeeper server
+ * alone can take ten seconds to start.
  */
 export async function until<T>(
   probe: () => T | Promise<T>,

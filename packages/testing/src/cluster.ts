@@ -30,7 +30,10 @@ export interface ClusterOptions {
   servers?: number
   /** Use this ZooKeeper ensemble instead of starting one: `host:port,host:port/chroot`. */
   zookeeper?: string
-  /** Protect the brokers with TLS, authentication and ACLs. Clients need the credentials and certificate in `access`. */
+  /**
+   * Protect the brokers with TLS, authentication and ACLs. Clients need the credentials and certificate in
+   * `access`.
+   */
   secure?: boolean
   /** Start a schema registry, too. Its address is in `schemaRegistry`. */
   schemaRegistry?: boolean
@@ -39,8 +42,8 @@ export interface ClusterOptions {
   /** Additional settings for every ZooKeeper server, as in `zoo.cfg`. */
   serverSettings?: Settings
   /**
-   * The variable KAFKA_OPTS of every broker, which can name credentials for ZooKeeper. The test cluster's own client uses
-   * them, too.
+   * The variable KAFKA_OPTS of every broker, which can name credentials for ZooKeeper. The test cluster's own
+   * client uses them, too.
    */
   kafkaOpts?: string
 }
@@ -48,7 +51,8 @@ export interface ClusterOptions {
 /** `elapse` runs timers for at most this long. Any further time only moves the wall clock forward. */
 const maxElapseMs = 3 * 60_000
 /**
- * Time advances in steps shorter than any heartbeat interval, so that `elapse` does not expire sessions between brokers and servers.
+ * Time advances in steps shorter than any heartbeat interval, so that `elapse` does not expire sessions
+ * between brokers and servers.
  */
 const stepMs = 400
 const readyTimeoutMs = 30_000
@@ -223,14 +227,20 @@ export class TestCluster implements AsyncDisposable {
     return this.brokers.map(({ address }) => address)
   }
 
-  /** Address of the schema registry. In a `secure` cluster, clients need the credentials and certificate in `access`. */
+  /**
+   * Address of the schema registry. In a `secure` cluster, clients need the credentials and certificate in
+   * `access`.
+   */
   get schemaRegistry(): string {
     if (this.#registry === null)
       throw new Error('start the cluster with { schemaRegistry: true } to get a schema registry')
     return this.#registry.url
   }
 
-  /** The credentials of a user with all permissions, and the certificate authority to trust; null unless the cluster is `secure`. */
+  /**
+   * The credentials of a user with all permissions, and the certificate authority to trust; null unless the
+   * cluster is `secure`.
+   */
   get access(): { username: string; password: string; ca: string } | null {
     if (this.#protection === null) return null
     const { adminPassword: password, authority: ca } = this.#protection
@@ -275,7 +285,7 @@ export class TestCluster implements AsyncDisposable {
     return leader
   }
 
-  // ---- state -------------------------------------------------------------------------------------------------------------
+  // ---- state ----------------------------------------------------------------------------------------------
 
   get #kafka(): KafkaState {
     this.#kafkaState ??= new KafkaState(
@@ -401,7 +411,7 @@ export class TestCluster implements AsyncDisposable {
     return this.#kafka.moveLeader(running.coordinatorPartition(kind, id))
   }
 
-  // ---- time and order ----------------------------------------------------------------------------------------------------
+  // ---- time and order -------------------------------------------------------------------------------------
 
   /**
    * Advances the time of all brokers and servers without waiting. Sessions expire, groups rebalance and old

@@ -1,7 +1,10 @@
 /** The number of bytes to keep from the start of each frame, after the length prefix. */
 const headBytes = 12
 
-/** Finds the first bytes of each frame in a stream. Keeps no reference to the bytes, because a server may reuse their memory. */
+/**
+ * Finds the first bytes of each frame in a stream. Keeps no reference to the bytes, because a server may
+ * reuse their memory.
+ */
 export class FrameHeads {
   /** Length and first bytes of the current frame. */
   readonly #head = Buffer.alloc(4 + headBytes)

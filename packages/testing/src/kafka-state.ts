@@ -54,7 +54,9 @@ export interface GroupState {
   state: string
   /** The client ids of the group's members. */
   members: string[]
-  /** Consumer lag: records that the group has not committed yet. For a share group: unacknowledged records. */
+  /**
+   * Consumer lag: records that the group has not committed yet. For a share group: unacknowledged records.
+   */
   lag: number
 }
 
@@ -216,7 +218,10 @@ export class KafkaState {
     return moveLeader(this.cluster, topicPartition)
   }
 
-  /** Resolves when a group or transactional id has a coordinator. Brokers create the necessary topics at the first request. */
+  /**
+   * Resolves when a group or transactional id has a coordinator. Brokers create the necessary topics at the
+   * first request.
+   */
   async untilCoordinated(kind: CoordinatedKind, key: string): Promise<void> {
     await this.cluster.retry(async () => {
       const answer = await this.cluster.any(findCoordinator, { key, keyType: kind === 'group' ? 0 : 1 })

@@ -121,7 +121,9 @@ export abstract class Member<Request extends string = string> implements Endpoin
     await this.kill()
   }
 
-  /** Kills this member, like `kill -9`: connections break, and nothing is closed cleanly. Its data is kept. */
+  /**
+   * Kills this member, like `kill -9`: connections break, and nothing is closed cleanly. Its data is kept.
+   */
   async kill(): Promise<void> {
     const life = this.#life
     this.#life = this.#server = null
@@ -134,7 +136,10 @@ export abstract class Member<Request extends string = string> implements Endpoin
     await this.start()
   }
 
-  /** Kills this member and deletes its data, like a machine whose disk is replaced. `start` or `restart` brings it back. */
+  /**
+   * Kills this member and deletes its data, like a machine whose disk is replaced. `start` or `restart`
+   * brings it back.
+   */
   async erase(): Promise<void> {
     await this.kill()
     await rm(this.folder, { recursive: true, force: true })

@@ -17,8 +17,8 @@ interface Planned {
 /**
  * The clock of an embedded cluster. It follows the machine's time, and a test can move it forward.
  *
- * It stops while the process is stopped, for example at a breakpoint. Otherwise the servers would afterwards consider each
- * other dead, because they could not send heartbeats.
+ * It stops while the process is stopped, for example at a breakpoint. Otherwise the servers would afterwards
+ * consider each other dead, because they could not send heartbeats.
  */
 export class MovableClock implements Clock {
   /** Monotonic time at the last reading. */

@@ -1,8 +1,8 @@
 import type { Clock, Disk, DiskFile, FileLock, Timer } from '@vivarium/platform'
 
 /**
- * Maximum number of event loop turns without I/O. After this many, members have handled their heartbeats, even if clients keep
- * them busy.
+ * Maximum number of event loop turns without I/O. After this many, members have handled their heartbeats,
+ * even if clients keep them busy.
  */
 const maxIdleTurns = 20
 /** Timeout for a hung disk or connection. */
@@ -36,8 +36,9 @@ export class Activity {
 }
 
 /**
- * Represents the process of an embedded server, from start to exit. Every event for the server goes through `run`. While the
- * process is paused, events wait. After its exit they are dropped, so that a killed server cannot do anything.
+ * Represents the process of an embedded server, from start to exit. Every event for the server goes through
+ * `run`. While the process is paused, events wait. After its exit they are dropped, so that a killed server
+ * cannot do anything.
  */
 export class ProcessLife {
   readonly #activity: Activity

@@ -8,15 +8,17 @@ import { FrameHeads } from './frame-heads.ts'
  * usual.
  */
 export interface Fault {
-  /** The server responds with this error without processing the request. Example: `NOT_LEADER_OR_FOLLOWER`. */
+  /**
+   * The server responds with this error without processing the request. Example: `NOT_LEADER_OR_FOLLOWER`.
+   */
   error?: string
   /** The server responds this much later. Later requests on the same connection wait, too. */
   delayMs?: number
   /** The connection breaks before the request is served. */
   disconnect?: boolean
   /**
-   * The server serves the request, but the connection breaks before the response. The client cannot know whether its write
-   * succeeded.
+   * The server serves the request, but the connection breaks before the response. The client cannot know
+   * whether its write succeeded.
    */
   dropResponse?: boolean
   /** @deprecated Use `dropResponse`. */

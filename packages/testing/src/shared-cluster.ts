@@ -34,7 +34,9 @@ export function shareCluster(hooks: Hooks, options: ClusterOptions): () => TestC
   }
 }
 
-/** A test that has timed out cannot close its consumers. The following tests must not fail because of that. */
+/**
+ * A test that has timed out cannot close its consumers. The following tests must not fail because of that.
+ */
 async function tryReset(cluster: TestCluster): Promise<boolean> {
   try {
     await cluster.reset()

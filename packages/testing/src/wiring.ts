@@ -15,15 +15,16 @@ export interface Endpoint {
 }
 
 /**
- * The ports and connections of an embedded cluster, all of them real. A member keeps its port from its first start to the end of
- * the cluster, so that clients find it again after a restart. The links between members can be cut.
+ * The ports and connections of an embedded cluster, all of them real. A member keeps its port from its first
+ * start to the end of the cluster, so that clients find it again after a restart. The links between members
+ * can be cut.
  */
 export class Wiring {
   readonly #network: Network
   readonly #ports = new Map<number, Port>()
   /**
-   * Source and destination port of a connection → name of the member that opened it. Distinguishes members from clients. The system
-   * gives the same source port to connections with different destinations.
+   * Source and destination port of a connection → name of the member that opened it. Distinguishes members
+   * from clients. The system gives the same source port to connections with different destinations.
    */
   readonly #dialled = new Map<string, string>()
   readonly #wires = new Set<Wire>()
@@ -33,7 +34,10 @@ export class Wiring {
     this.#network = network
   }
 
-  /** Reserves a free port for the member with this name. Connections wait there until its server listens for the first time. */
+  /**
+   * Reserves a free port for the member with this name. Connections wait there until its server listens for
+   * the first time.
+   */
   async reserve(owner: string): Promise<number> {
     const port = await Port.reserve(owner, this.#network)
     this.#ports.set(port.address.port, port)
@@ -81,7 +85,10 @@ export class Wiring {
     return wire
   }
 
-  /** Removes a connection from the list after both ends have closed, because the last bytes may still have to be read. */
+  /**
+   * Removes a connection from the list after both ends have closed, because the last bytes may still have to
+   * be read.
+   */
   #forget(source: number, destination: number): void {
     const key = `${source} ${destination}`
     for (const { local, remote } of this.#wires)

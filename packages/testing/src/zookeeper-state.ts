@@ -29,7 +29,9 @@ export class ZooKeeperState {
     this.#client = new ZooKeeper({ connect, sessionTimeoutMs: 60_000, ...access })
   }
 
-  /** Returns the text of a znode and its descendants, by path. Omits znodes that are deleted during the call. */
+  /**
+   * Returns the text of a znode and its descendants, by path. Omits znodes that are deleted during the call.
+   */
   async read(path: string): Promise<Record<string, string>> {
     const found: Record<string, string> = {}
     const visit = async (at: string): Promise<void> => {
@@ -46,7 +48,9 @@ export class ZooKeeperState {
     return Object.fromEntries(Object.entries(found).sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
-  /** Names of all topics except Kafka's internal ones. A broker that has just started may not know them yet. */
+  /**
+   * Names of all topics except Kafka's internal ones. A broker that has just started may not know them yet.
+   */
   async topics(): Promise<string[]> {
     const { children } = await this.#client.getChildren('/brokers/topics')
     return children.filter(name => !name.startsWith('__'))

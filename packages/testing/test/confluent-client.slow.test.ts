@@ -1,4 +1,5 @@
-// Installing this client downloads a native library that is not in the registry, so it must be installed by hand.
+// Installing this client downloads a native library that is not in the registry, so it must be installed by
+// hand.
 import { test } from 'node:test'
 import { kafkaJs, writeReadAndLoseABroker } from './foreign-clients.ts'
 

@@ -1,5 +1,5 @@
-// Twenty programs with bugs from public reports, and their corrected twins. By default a sample runs; `TWIN_RUNS=1000` runs all, and
-// each twin 1,000 times.
+// Twenty programs with bugs from public reports, and their corrected twins. By default a sample runs;
+// `TWIN_RUNS=1000` runs all, and each twin 1,000 times.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { simulate } from '@vivarium/testing'

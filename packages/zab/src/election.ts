@@ -27,7 +27,10 @@ export interface Electorate {
   current: QuorumRule
   /** A configuration that has been proposed and may have been committed. Its quorum must agree too. */
   next: QuorumRule | null
-  /** Whether this server does not vote and only learns who the leader is. A voter with corrupt data does the same. */
+  /**
+   * Whether this server does not vote and only learns who the leader is. A voter with corrupt data does the
+   * same.
+   */
   isObserver: boolean
 }
 
@@ -64,15 +67,17 @@ const none = -(2n ** 63n)
 const maxYieldFactor = 5
 
 /**
- * Fast leader election. Each server first votes for itself and tells the others. When it learns of a better candidate, it votes
- * for that one and tells the others again. Once a quorum votes for the same server, that one leads.
+ * Fast leader election. Each server first votes for itself and tells the others. When it learns of a better
+ * candidate, it votes for that one and tells the others again. Once a quorum votes for the same server, that
+ * one leads.
  *
  * A server that the others cannot connect to would be a useless leader, so it yields: it does not propose
  * itself, and votes for any candidate whose history is as new as its own. It proposes itself ("stands") only
  * if there is no such candidate. All servers still rank the candidates in the same order, so the other
  * servers need not know that it yields.
  *
- * Pure: messages and time are inputs. Compatible with Apache's FastLeaderElection, so both can vote in one election.
+ * Pure: messages and time are inputs. Compatible with Apache's FastLeaderElection, so both can vote in one
+ * election.
  */
 export class Election {
   readonly #options: Omit<ElectionOptions, keyof Electorate>
@@ -294,7 +299,8 @@ export class Election {
   #receivedCandidacy(n: Notification, nowMs: number): void {
     const { voters } = this.#rule
     if (n.round < this.#round) {
-      // Observers must not reply: their vote does not count, and two that reply to each other would never stop.
+      // Observers must not reply: their vote does not count, and two that reply to each other would never
+      // stop.
       if (this.#canVote) this.#answer(n.sender)
       else if (n.leader !== none) this.#askAgainSoon(nowMs)
       return
@@ -314,7 +320,8 @@ export class Election {
       this.#announce()
       this.#countOwn()
     } else if (this.#isBetter(this.#vote, n)) {
-      // The sender may have missed the better vote, because it was still following a leader when the vote was announced.
+      // The sender may have missed the better vote, because it was still following a leader when the vote was
+      // announced.
       this.#answer(n.sender)
     }
     this.#count(n, nowMs)
@@ -351,8 +358,8 @@ export class Election {
   }
 
   /**
-   * Handles a vote from a server that is already FOLLOWING or LEADING, and joins the established leader if there is one. Only the
-   * current configuration counts: the next one may never have been committed.
+   * Handles a vote from a server that is already FOLLOWING or LEADING, and joins the established leader if
+   * there is one. Only the current configuration counts: the next one may never have been committed.
    */
   #receivedSettled(n: Notification): void {
     if (n.round === this.#round) {
@@ -418,7 +425,9 @@ export class Election {
     return { leader: myId, zxid: this.#initial.zxid, peerEpoch: this.#initial.peerEpoch, round: this.#round }
   }
 
-  /** The vote to send. A server without a vote sends one that names nobody, so that others do not count it. */
+  /**
+   * The vote to send. A server without a vote sends one that names nobody, so that others do not count it.
+   */
   get #voteToSend(): Vote {
     return this.#canVote || this.#state !== peerState.LOOKING ? this.#vote : this.#ownCandidacy()
   }
@@ -437,7 +446,10 @@ export class Election {
     this.#effects.send(to, this.#voteToSend, this.#state)
   }
 
-  /** Replies to a server outside the configuration, but not too often: two such servers would reply to each other forever. */
+  /**
+   * Replies to a server outside the configuration, but not too often: two such servers would reply to each
+   * other forever.
+   */
   #replyToNonMember(to: Sid, nowMs: number): void {
     const { minNotificationMs } = this.#options
     for (const [sid, atMs] of this.#nonMembers)
@@ -451,7 +463,10 @@ export class Election {
     this.#resendAtMs = nowMs + this.#notificationMs
   }
 
-  /** Asks the voters again soon, because an election is running and they do not report its result unless asked. */
+  /**
+   * Asks the voters again soon, because an election is running and they do not report its result unless
+   * asked.
+   */
   #askAgainSoon(nowMs: number): void {
     this.#notificationMs = this.#options.minNotificationMs
     this.#resendAtMs = Math.min(this.#resendAtMs, nowMs + this.#notificationMs)
@@ -467,8 +482,8 @@ function asVote(vote: Vote, round: bigint): Vote {
 }
 
 /**
- * Whether two votes are for the same leader. Between servers that are already FOLLOWING or LEADING, zxids and rounds may
- * differ, because some joined late.
+ * Whether two votes are for the same leader. Between servers that are already FOLLOWING or LEADING, zxids and
+ * rounds may differ, because some joined late.
  */
 function isSameVote(a: Notification, b: Notification): boolean {
   if (a.leader !== b.leader) return false

@@ -8,21 +8,30 @@ export interface LeaderEffects {
   /** Write currentEpoch. When it is durable, call `currentEpochDurable`. */
   persistCurrentEpoch(epoch: bigint): void
   sendLeaderInfo(to: Sid, epoch: bigint): void
-  /** Bring this learner up to date, send NEWLEADER, then the outstanding proposals and all later proposals and commits. */
+  /**
+   * Bring this learner up to date, send NEWLEADER, then the outstanding proposals and all later proposals and
+   * commits.
+   */
   synchronize(learner: Sid, peerLastZxid: bigint): void
-  /** Start serving clients, because a quorum has the leader's history. The first transaction will be `zxid` + 1. */
+  /**
+   * Start serving clients, because a quorum has the leader's history. The first transaction will be `zxid`
+   * + 1.
+   */
   startServing(zxid: bigint): void
   sendUpToDate(to: Sid): void
-  /** Send the proposal to all learners and write it to the log. When it is durable, call `ack` for this server. */
+  /**
+   * Send the proposal to all learners and write it to the log. When it is durable, call `ack` for this
+   * server.
+   */
   propose(zxid: bigint, entry: Uint8Array): void
   /**
-   * Tell all learners, apply the transaction, and reply to the client. `nextLeader` is given only for a reconfiguration. If it is
-   * another server, the learners must follow that one from now on.
+   * Tell all learners, apply the transaction, and reply to the client. `nextLeader` is given only for a
+   * reconfiguration. If it is another server, the learners must follow that one from now on.
    */
   commit(zxid: bigint, entry: Uint8Array, nextLeader?: Sid): void
   /**
-   * Send a ping to each learner, after everything sent before. For each reply, call `confirmed` with `round`. A reply to a later
-   * round also confirms the earlier ones.
+   * Send a ping to each learner, after everything sent before. For each reply, call `confirmed` with `round`.
+   * A reply to a later round also confirms the earlier ones.
    */
   confirm(round: number): void
   /** Disconnect this learner, which this server cannot lead. */
@@ -43,7 +52,9 @@ export interface LeaderHistory {
 /** The members after a reconfiguration. */
 export interface Reconfiguration {
   readonly rule: QuorumRule
-  /** Whether this server can stay the leader: it is a voter of the new configuration, with the same address. */
+  /**
+   * Whether this server can stay the leader: it is a voter of the new configuration, with the same address.
+   */
   readonly mayLead: boolean
 }
 
@@ -63,7 +74,9 @@ interface Proposal {
  */
 export class Leader {
   readonly #myId: Sid
-  /** The rule for a quorum. During a reconfiguration it needs a quorum of the old and one of the new members. */
+  /**
+   * The rule for a quorum. During a reconfiguration it needs a quorum of the old and one of the new members.
+   */
   #rule: QuorumRule
   #next: Reconfiguration | null
   /** The transaction with the reconfiguration `#next`; null if an earlier leader proposed it. */
@@ -142,7 +155,7 @@ export class Leader {
     return [...this.#outstanding]
   }
 
-  // ---- discovery ---------------------------------------------------------------------------------------------------------
+  // ---- discovery ------------------------------------------------------------------------------------------
 
   /** Handles FOLLOWERINFO or OBSERVERINFO. */
   learnerInfo(sid: Sid, acceptedEpoch: bigint, nowMs: number): void {
@@ -150,8 +163,8 @@ export class Leader {
     this.#heard.set(sid, nowMs)
     this.#greeting.add(sid)
     const isVoter = this.#rule.voters.has(sid)
-    // This voter accepted the epoch of a leader that never got a quorum, so it cannot follow this one. Only a newer epoch can
-    // include it.
+    // This voter accepted the epoch of a leader that never got a quorum, so it cannot follow this one. Only a
+    // newer epoch can include it.
     if (this.#epoch !== null && isVoter && acceptedEpoch > this.#epoch) {
       return this.#giveUp(
         `server ${sid} has accepted epoch ${acceptedEpoch}, which is newer than this leader's epoch ${this.#epoch}`,
@@ -184,7 +197,8 @@ export class Leader {
   }
 
   /**
-   * Handles ACKEPOCH. A `currentEpoch` of −1 means that the learner accepted this epoch earlier, and must not be counted again.
+   * Handles ACKEPOCH. A `currentEpoch` of −1 means that the learner accepted this epoch earlier, and must not
+   * be counted again.
    */
   ackEpoch(sid: Sid, currentEpoch: bigint, lastZxid: bigint, nowMs: number): void {
     if (this.#isLeaving || this.#epoch === null) return
@@ -223,13 +237,14 @@ export class Leader {
     this.#ackNewLeader(this.#myId)
   }
 
-  // ---- synchronisation -----------------------------------------------------------------------------------------------------
+  // ---- synchronisation ------------------------------------------------------------------------------------
 
   #synchronizeAwaiting(): void {
     const learners = [...this.#awaitingSync]
     this.#awaitingSync.clear()
     for (const [sid, lastZxid] of learners) {
-      // The learner will truncate what is not committed yet, and get it again. So its earlier acknowledgements no longer count.
+      // The learner will truncate what is not committed yet, and get it again. So its earlier
+      // acknowledgements no longer count.
       this.#acked.delete(sid)
       this.#effects.synchronize(sid, lastZxid)
     }
@@ -245,7 +260,8 @@ export class Leader {
     this.#phase = 'broadcast'
     this.#effects.startServing(this.#lastCommitted)
     for (const learner of this.#newLeaderAcks) if (learner !== this.#myId) this.#effects.sendUpToDate(learner)
-    // An earlier leader left a reconfiguration undecided. Now a quorum of its members has this history, so it takes effect.
+    // An earlier leader left a reconfiguration undecided. Now a quorum of its members has this history, so it
+    // takes effect.
     if (this.#next !== null && !this.#adopt(this.#next))
       this.#giveUp('this server cannot lead in the configuration that has taken effect')
   }
@@ -268,11 +284,12 @@ export class Leader {
     return [...this.#newLeaderAcks]
   }
 
-  // ---- broadcast --------------------------------------------------------------------------------------------------
+  // ---- broadcast ------------------------------------------------------------------------------------------
 
   /**
-   * Proposes the next transaction. zxids must be consecutive. Once a reconfiguration is proposed, transactions need a quorum of
-   * both the old and the new members. There can be only one reconfiguration at a time.
+   * Proposes the next transaction. zxids must be consecutive. Once a reconfiguration is proposed,
+   * transactions need a quorum of both the old and the new members. There can be only one reconfiguration at
+   * a time.
    */
   propose(zxid: bigint, entry: Uint8Array, reconfiguration?: Reconfiguration): void {
     // This server has just stopped leading. The transaction is not logged, and its client gets no reply.
@@ -348,7 +365,8 @@ export class Leader {
     const holders: Sid[] = []
     for (const [sid, acked] of this.#acked) if (acked >= limit) holders.push(sid)
     if (this.#rule.isQuorum(holders)) return limit
-    // Only one server has acknowledged `limit`. The transactions that a quorum has end where another server's log ends.
+    // Only one server has acknowledged `limit`. The transactions that a quorum has end where another server's
+    // log ends.
     let durable = -1n
     for (const candidate of this.#acked.values()) {
       if (candidate <= durable || candidate >= limit) continue
@@ -360,9 +378,10 @@ export class Leader {
   }
 
   /**
-   * Handles a client's sync. Calls `onSynced` when everything proposed so far is committed, and a quorum has confirmed after this
-   * call that it still follows. So a leader that was deposed without noticing never replies, unlike Apache's. Later proposals are
-   * committed after `onSynced`, so that a client gets its responses in order.
+   * Handles a client's sync. Calls `onSynced` when everything proposed so far is committed, and a quorum has
+   * confirmed after this call that it still follows. So a leader that was deposed without noticing never
+   * replies, unlike Apache's. Later proposals are committed after `onSynced`, so that a client gets its
+   * responses in order.
    */
   afterOutstanding(onSynced: () => void): void {
     if (this.#phase !== 'broadcast') return
@@ -388,7 +407,10 @@ export class Leader {
     if (this.#syncs.length > 0) this.#answerSyncs()
   }
 
-  /** A quorum has the transaction `durable` on disk. That also proves that it followed when the transaction was proposed. */
+  /**
+   * A quorum has the transaction `durable` on disk. That also proves that it followed when the transaction
+   * was proposed.
+   */
   #answerSyncs(durable = -1n): void {
     for (let oldest = this.#syncs.peek(); oldest !== undefined; oldest = this.#syncs.peek()) {
       if (oldest.zxid > this.#lastCommitted || this.#phase !== 'broadcast') return
@@ -404,7 +426,7 @@ export class Leader {
     return this.#rule.isQuorum(followers)
   }
 
-  // ---- timeouts and lost learners ---------------------------------------------------------------------------------
+  // ---- timeouts and lost learners -------------------------------------------------------------------------
 
   heardFrom(sid: Sid, nowMs: number): void {
     this.#heard.set(sid, nowMs)
@@ -416,7 +438,8 @@ export class Leader {
     this.#heard.delete(sid)
     this.#confirmed.delete(sid)
     this.#newLeaderAcks.delete(sid)
-    // A lost learner must not help to choose the epoch. Once the epoch is chosen, its earlier reply stays valid.
+    // A lost learner must not help to choose the epoch. Once the epoch is chosen, its earlier reply stays
+    // valid.
     if (this.#epoch === null) this.#connected.delete(sid)
     if (this.#phase === 'handing over' && (sid === this.#successor || this.#newLeaderAcks.size <= 1))
       this.#giveUp(`server ${this.#successor} is the leader in the new configuration`)

@@ -40,14 +40,18 @@ interface Txn {
   readonly entry: Uint8Array
 }
 
-/** Work for the host. It must complete the work and call `completed` before it gives the learner the next packet. */
+/**
+ * Work for the host. It must complete the work and call `completed` before it gives the learner the next
+ * packet.
+ */
 export type Work =
   | { kind: 'persist-accepted-epoch'; epoch: bigint }
   | { kind: 'truncate'; zxid: bigint }
   | { kind: 'restore'; zxid: bigint }
   /**
-   * The learner has received the leader's whole history. After a restore, apply `committed` and save a snapshot. Otherwise append
-   * `committed` to the log and apply it. Write currentEpoch only when all that is durable (ZOOKEEPER-4643, -4646, -4785).
+   * The learner has received the leader's whole history. After a restore, apply `committed` and save a
+   * snapshot. Otherwise append `committed` to the log and apply it. Write currentEpoch only when all that is
+   * durable (ZOOKEEPER-4643, -4646, -4785).
    */
   | { kind: 'adopt-history'; committed: readonly Txn[]; afterRestore: boolean; epoch: bigint }
 
@@ -82,15 +86,16 @@ export interface LearnerHistory {
   lastZxid: bigint
   /**
    * The log is corrupt, or could not be truncated, so the learner needs a full snapshot. It claims to have no
-   * data, and any leader will send everything. Until then it keeps its files, because they may hold the only copy of a
-   * transaction. It also does not count towards any quorum, because it hides transactions that the leader may lack.
+   * data, and any leader will send everything. Until then it keeps its files, because they may hold the only
+   * copy of a transaction. It also does not count towards any quorum, because it hides transactions that the
+   * leader may lack.
    */
   needsDatabase?: boolean
 }
 
 /**
- * Zab's follower or observer. It adopts the leader's epoch and history, then logs and applies transactions. Pure: packets are
- * inputs, one at a time. Work that takes time is returned to the host.
+ * Zab's follower or observer. It adopts the leader's epoch and history, then logs and applies transactions.
+ * Pure: packets are inputs, one at a time. Work that takes time is returned to the host.
  */
 export class Learner {
   readonly #effects: LearnerEffects
@@ -128,7 +133,10 @@ export class Learner {
     return this.#epoch
   }
 
-  /** Logged but uncommitted transactions. A server that loses its leader must keep them, because a quorum may have them. */
+  /**
+   * Logged but uncommitted transactions. A server that loses its leader must keep them, because a quorum may
+   * have them.
+   */
   get uncommitted(): readonly Txn[] {
     return this.#phase === 'broadcast' ? [...this.#pending] : []
   }
@@ -138,7 +146,10 @@ export class Learner {
     return [...this.#pending].some(txn => txn.zxid === zxid) && !this.#earlyCommits.includes(zxid)
   }
 
-  /** Handles a packet. Returns work to complete before the next packet, or null. Throws a LearnerError to leave the leader. */
+  /**
+   * Handles a packet. Returns work to complete before the next packet, or null. Throws a LearnerError to
+   * leave the leader.
+   */
   received(packet: FromLeader): Work | null {
     assert(this.#work === null, 'no packet arrives while work is pending')
     this.#work = this.#receive(packet)

@@ -25,7 +25,10 @@ export function majority(voters: Iterable<Sid>): QuorumRule {
   }
 }
 
-/** A quorum has more than half of the weight in more than half of the groups. Groups with weight 0 do not count. */
+/**
+ * A quorum has more than half of the weight in more than half of the groups. Groups with weight 0 do not
+ * count.
+ */
 export function hierarchical(groups: Iterable<Iterable<Sid>>, weights: ReadonlyMap<Sid, number>): QuorumRule {
   const members = [...groups].map(group => [...group])
   const voters = new Set(members.flat())
@@ -47,7 +50,10 @@ export function hierarchical(groups: Iterable<Iterable<Sid>>, weights: ReadonlyM
   }
 }
 
-/** The rule during a reconfiguration: a quorum of the old members and one of the new. So neither can decide without the other. */
+/**
+ * The rule during a reconfiguration: a quorum of the old members and one of the new. So neither can decide
+ * without the other.
+ */
 export function joint(current: QuorumRule, next: QuorumRule): QuorumRule {
   return {
     voters: current.voters.union(next.voters),

@@ -11,11 +11,15 @@ export type SyncPlan =
   /** The learner truncates everything after `zxid`, then gets `txns`. */
   | { mode: 'trunc'; zxid: bigint; txns: readonly CommittedTxn[] }
   | { mode: 'snap' }
-  /** The leader's memory does not go back far enough. Read its log files from `fromZxid` on, then call `continuePlan`. */
+  /**
+   * The leader's memory does not go back far enough. Read its log files from `fromZxid` on, then call
+   * `continuePlan`.
+   */
   | { mode: 'read-log'; fromZxid: bigint }
 
 /**
- * Chooses how to synchronise a learner, as Apache's LearnerHandler does. For a leader with the transactions 3 to 6 in memory:
+ * Chooses how to synchronise a learner, as Apache's LearnerHandler does. For a leader with the transactions 3
+ * to 6 in memory:
  *
  *     learner's last   plan
  *     6                diff, nothing to send
@@ -23,7 +27,8 @@ export type SyncPlan =
  *     8                trunc to 6: 7 and 8 were never committed
  *     1                read-log, or snap if the log must not be read
  *
- * `memory` has the leader's newest committed transactions up to `lastProcessed` without a gap. It may be empty.
+ * `memory` has the leader's newest committed transactions up to `lastProcessed` without a gap. It may be
+ * empty.
  */
 export function planSync(
   peerLastZxid: bigint,
@@ -42,8 +47,8 @@ export function planSync(
 }
 
 /**
- * Continues a plan with transactions from the log. They must start at or before the learner's last one; null if that is
- * impossible.
+ * Continues a plan with transactions from the log. They must start at or before the learner's last one; null
+ * if that is impossible.
  */
 export function continuePlan(peerLastZxid: bigint, txns: readonly CommittedTxn[] | null): SyncPlan {
   if (txns === null || txns.length === 0) return { mode: 'snap' }
@@ -58,7 +63,8 @@ function planFrom(peerLastZxid: bigint, txns: readonly CommittedTxn[]): SyncPlan
   if (first.zxid === peerLastZxid) return { mode: 'diff', zxid: newest, txns: txns.slice(index + 1) }
   if (isEpochStart(peerLastZxid)) return { mode: 'diff', zxid: newest, txns: txns.slice(index) }
   const before = txns[index - 1]
-  // The learner must truncate transactions that were never committed. Apache's learners cannot do that across epochs.
+  // The learner must truncate transactions that were never committed. Apache's learners cannot do that across
+  // epochs.
   if (before !== undefined && first.zxid >> 32n === peerLastZxid >> 32n) {
     return { mode: 'trunc', zxid: before.zxid, txns: txns.slice(index) }
   }

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Bounds, explore } from './explorer.ts'
 
-// Run `EXPLORE=all npm test -- packages/zab/test/exhaustive.slow.test.ts` for larger bounds. It takes some minutes.
+// Run `EXPLORE=all npm test -- packages/zab/test/exhaustive.slow.test.ts` for larger bounds. It takes some
+// minutes.
 
 const isThorough = process.env.EXPLORE === 'all'
 

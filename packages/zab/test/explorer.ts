@@ -11,8 +11,9 @@ import {
   type Work,
 } from '../src/index.ts'
 
-// Explores every possible order of events within bounds, with the real state machines: which message arrives next, which write
-// reaches the disk, which server crashes. There is no election: any server may lead, and any other may follow it.
+// Explores every possible order of events within bounds, with the real state machines: which message arrives
+// next, which write reaches the disk, which server crashes. There is no election: any server may lead, and
+// any other may follow it.
 
 export interface Bounds {
   servers: number
@@ -104,7 +105,10 @@ export interface Explored {
   modes: Set<string>
 }
 
-/** Visits every state within the bounds. Throws if one violates a guarantee of Zab, with the events that lead to it. */
+/**
+ * Visits every state within the bounds. Throws if one violates a guarantee of Zab, with the events that lead
+ * to it.
+ */
 export function explore(bounds: Bounds, maxStates = Number.POSITIVE_INFINITY): Explored {
   const found: Explored = { states: 0, steps: 0, epochs: 0, commits: 0, modes: new Set() }
   const seen = new Set<string>()
@@ -241,7 +245,7 @@ class World {
     return this.#servers[id]!.role!
   }
 
-  // ---- events ----------------------------------------------------------------------------------------------------------------
+  // ---- events ---------------------------------------------------------------------------------------------
 
   lead(id: number): void {
     this.#left.leads--
@@ -309,8 +313,8 @@ class World {
   }
 
   /**
-   * Makes a server leave its role, after it has completed its writes. A database that was only partly received is read
-   * again from disk.
+   * Makes a server leave its role, after it has completed its writes. A database that was only partly
+   * received is read again from disk.
    */
   #leave(id: number): void {
     const server = this.#servers[id]!
@@ -399,7 +403,7 @@ class World {
     }
   }
 
-  // ---- state machines, restored by replaying their calls ----------------------------------------------------------
+  // ---- state machines, restored by replaying their calls --------------------------------------------------
 
   #leader(id: number, ...call: Call): void {
     const role = this.#role(id)
@@ -542,7 +546,7 @@ class World {
     this.#links[name] = { ...link, toLearner: [...link.toLearner, ...packets], isForwarding: true }
   }
 
-  // ---- disks, links, guarantees -----------------------------------------------------------------------------------
+  // ---- disks, links, guarantees ---------------------------------------------------------------------------
 
   #write(id: number, write: DiskWrite): void {
     const role = this.#role(id)

@@ -55,8 +55,9 @@ export async function withDeadline<T>(
 const cleanUpMs = 1_000
 
 /**
- * Waits for work that stops by itself when `signal` aborts, but needs a server's reply to do so. Rejects with the signal's reason
- * if no server replies. The work then finishes in the background, and `discard` gets its result.
+ * Waits for work that stops by itself when `signal` aborts, but needs a server's reply to do so. Rejects with
+ * the signal's reason if no server replies. The work then finishes in the background, and `discard` gets its
+ * result.
  */
 export function abortable<T>(
   zk: ZooKeeper,

@@ -69,7 +69,9 @@ export class ClientLog {
   }
 }
 
-/** Calls a listener. If it throws, the error becomes an uncaught exception, but does not disturb the session. */
+/**
+ * Calls a listener. If it throws, the error becomes an uncaught exception, but does not disturb the session.
+ */
 export function guarded(call: () => void): void {
   try {
     call()

@@ -11,8 +11,8 @@ export interface ZooKeeperOptions {
   /** Servers and optional chroot, such as `h1:2181,h2:2181/app`. The servers are tried in random order. */
   connect: string
   /**
-   * After this time without contact, the session expires and its ephemeral znodes are deleted. Default: 10 s. The server may
-   * change it.
+   * After this time without contact, the session expires and its ephemeral znodes are deleted. Default: 10 s.
+   * The server may change it.
    */
   sessionTimeoutMs?: number
   /** Tests can replace network, clock and random numbers. */
@@ -20,8 +20,8 @@ export interface ZooKeeperOptions {
   clock?: Clock
   random?: Random
   /**
-   * Gets warnings and the events of the session: `console`, pino or winston. `false` turns logging off. Default:
-   * warnings go to `process.emitWarning`, and the events of the session are not logged.
+   * Gets warnings and the events of the session: `console`, pino or winston. `false` turns logging off.
+   * Default: warnings go to `process.emitWarning`, and the events of the session are not logged.
    */
   logger?: Logger | false | undefined
   /**
@@ -40,18 +40,24 @@ export interface ZooKeeperOptions {
   auth?: readonly { scheme: string; auth: string | Buffer }[]
   /** User and password for SASL (DIGEST-MD5), such as `{ username: 'anna', password: 'secret' }`. */
   sasl?: Credentials | null | undefined
-  /** Credentials for SASL/GSSAPI, such as `{ principal: 'app@EXAMPLE.COM', keytab: '/etc/app.keytab' }`; `{}` for the ticket of `kinit`. */
+  /**
+   * Credentials for SASL/GSSAPI, such as `{ principal: 'app@EXAMPLE.COM', keytab: '/etc/app.keytab' }`; `{}`
+   * for the ticket of `kinit`.
+   */
   kerberos?: KerberosOptions | null | undefined
   /** TLS options, such as `{ ca, cert, key }` as PEM strings; `true` for the defaults. Default: no TLS. */
   tls?: ClientTls | boolean | undefined
   /** An existing session to resume. If it has ended, the state becomes `expired`. */
   session?: SessionSecret
   /**
-   * Whether to start a new session when the old one has expired. Watches are kept; ephemeral znodes are not. The states are then
-   * `expired`, and `connected` again. Default: false, but true for `ZooKeeper.connect`.
+   * Whether to start a new session when the old one has expired. Watches are kept; ephemeral znodes are not.
+   * The states are then `expired`, and `connected` again. Default: false, but true for `ZooKeeper.connect`.
    */
   renewsSession?: boolean
-  /** Whether the servers have `extensions.enabled`, which makes `childrenPages` cheap for millions of children. */
+  /**
+   * Whether the servers have `extensions.enabled`, which makes `childrenPages` cheap for millions of
+   * children.
+   */
   hasExtensions?: boolean
 }
 

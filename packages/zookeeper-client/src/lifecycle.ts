@@ -95,7 +95,9 @@ const states: Record<Phase, State> = {
   closed: 'closed',
 }
 
-/** Backoff after all servers have failed. It doubles each time, but starts short, because elections are quick. */
+/**
+ * Backoff after all servers have failed. It doubles each time, but starts short, because elections are quick.
+ */
 const initialBackoffMs = 100
 const maxBackoffMs = 1_000
 /** Delay before trying the next server. */
@@ -160,7 +162,8 @@ export class Lifecycle {
     return this.#timeoutMs
   }
 
-  // The following three times are computed as in Apache's ClientCnxn. After a silence of #readTimeoutMs, the connection is lost.
+  // The following three times are computed as in Apache's ClientCnxn. After a silence of #readTimeoutMs, the
+  // connection is lost.
   get #readTimeoutMs(): number {
     return (this.#timeoutMs * 2) / 3
   }

@@ -41,7 +41,10 @@ export interface OperationResult {
   stat: Stat | null
 }
 
-/** A multi failed, so none of its operations was applied. `errors` has a code for each; 0 for those before the failed one. */
+/**
+ * A multi failed, so none of its operations was applied. `errors` has a code for each; 0 for those before the
+ * failed one.
+ */
 export class MultiError extends ZooKeeperError {
   override name = 'MultiError'
   readonly errors: readonly number[]

@@ -6,7 +6,10 @@ import { errorCode } from '@vivarium/zookeeper-protocol'
 const maxRequests = 100_000
 const maxRequestBytes = 256 * 1024 * 1024
 
-/** Called once per request, with code 0 and the reply's body, or with an error code. May throw a MalformedBytesError. */
+/**
+ * Called once per request, with code 0 and the reply's body, or with an error code. May throw a
+ * MalformedBytesError.
+ */
 export type Settle = (code: number, body: ByteReader) => void
 
 interface Request {
@@ -19,7 +22,10 @@ interface Request {
 
 export const noBody: ByteReader = new ByteReader(Buffer.alloc(0))
 
-/** The requests of a session: first they wait for a connection, then for a reply. Replies come in the order of the requests. */
+/**
+ * The requests of a session: first they wait for a connection, then for a reply. Replies come in the order of
+ * the requests.
+ */
 export class PendingRequests {
   readonly #waiting = new Fifo<Request>()
   readonly #sent = new Fifo<Request & { xid: number }>()

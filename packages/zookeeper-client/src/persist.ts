@@ -4,8 +4,8 @@ import { maxOversizedAttempts, OversizedRequestError } from './request-size.ts'
 import type { ZooKeeper } from './zookeeper.ts'
 
 /**
- * Retries an operation after a lost connection or session, for as long as the client is open. The first attempt may have succeeded
- * without a response, so this is only for idempotent requests.
+ * Retries an operation after a lost connection or session, for as long as the client is open. The first
+ * attempt may have succeeded without a response, so this is only for idempotent requests.
  */
 export async function persist<T>(zk: ZooKeeper, attempt: () => Promise<T>): Promise<T> {
   let oversizedAttempts = 0
@@ -25,7 +25,10 @@ export async function persist<T>(zk: ZooKeeper, attempt: () => Promise<T>): Prom
  */
 const throttledMs = 100
 
-/** Waits until a request that has failed with this error can be sent again. Rethrows the error if it is permanent. */
+/**
+ * Waits until a request that has failed with this error can be sent again. Rethrows the error if it is
+ * permanent.
+ */
 export async function recover(zk: ZooKeeper, error: unknown): Promise<void> {
   if (!isTemporary(error) || isOver(zk)) throw error
   if (isCode(error, errorCode.THROTTLEDOP)) await sleep(zk.runtime.clock, throttledMs)

@@ -64,7 +64,10 @@ function startDigest(credentials: Credentials, random: Random, events: SaslEvent
   }
 }
 
-/** Credentials that have worked before. If they fail later, the cause is an outage or a key rotation, which must not end the client. */
+/**
+ * Credentials that have worked before. If they fail later, the cause is an outage or a key rotation, which
+ * must not end the client.
+ */
 const proven = new WeakSet<KerberosOptions>()
 
 function startGssapi(options: KerberosOptions, host: string, log: Log, events: SaslEvents): SaslLogin {

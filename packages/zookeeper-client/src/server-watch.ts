@@ -3,8 +3,8 @@
  *
  * A machine that loses power, freezes or is cut off does not close its connections. Apache's client waits for
  * two thirds of the session timeout before it leaves such a server, and for a long time again whenever it
- * tries to connect to that server. Shorter timeouts would make clients leave a server that is merely slow, and
- * fail their requests. This client therefore consults the other servers:
+ * tries to connect to that server. Shorter timeouts would make clients leave a server that is merely slow,
+ * and fail their requests. This client therefore consults the other servers:
  *
  * - When a reply is overdue, the client asks other servers whether the ensemble has declared its server
  *   failed, and disconnects as soon as any server confirms that. This works only with ensembles that support

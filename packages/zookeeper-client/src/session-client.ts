@@ -43,7 +43,10 @@ export abstract class SessionClient implements AsyncDisposable {
   readonly #maxRequestBytes: number | null
   /** Set to true once a server has rejected a multiRead request as unimplemented. */
   #lacksMultiRead = false
-  /** @internal Time, random numbers and logging for the recipes, so that they can be simulated with their client. */
+  /**
+   * @internal Time, random numbers and logging for the recipes, so that they can be simulated with their
+   * client.
+   */
   readonly runtime: { readonly clock: Clock; readonly random: Random; readonly log: ClientLog }
 
   constructor(options: ZooKeeperOptions) {
@@ -94,7 +97,7 @@ export abstract class SessionClient implements AsyncDisposable {
     for (const listener of [...this.#stateListeners]) guarded(() => listener(state))
   }
 
-  // ---- the session ---------------------------------------------------------------------------------------------------
+  // ---- the session ----------------------------------------------------------------------------------------
 
   get state(): State {
     return this.#session.state
@@ -105,7 +108,10 @@ export abstract class SessionClient implements AsyncDisposable {
     return this.#session.id
   }
 
-  /** Id and password, with which another client can resume or close this session. Null before the first connection. */
+  /**
+   * Id and password, with which another client can resume or close this session. Null before the first
+   * connection.
+   */
   get session(): SessionSecret | null {
     const { id, password } = this.#session
     return id === 0n ? null : { id, password }
@@ -159,7 +165,8 @@ export abstract class SessionClient implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const settle = (state: State): boolean => {
         if (state === 'connecting' || (state === 'expired' && this.state === 'connecting')) return false
-        // A closing session refuses requests at once. A caller that retried them would never let the server's confirmation in.
+        // A closing session refuses requests at once. A caller that retried them would never let the server's
+        // confirmation in.
         if (state === 'connected' && this.#isClosed) return false
         stop()
         timer?.cancel()
@@ -230,17 +237,18 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * @internal Drops a listener's one-shot watches on a path, without a request or an event. The server keeps its single
-   * watch for the path until the znode changes or the connection ends.
+   * @internal Drops a listener's one-shot watches on a path, without a request or an event. The server keeps
+   * its single watch for the path until the znode changes or the connection ends.
    */
   forgetWatches(path: string, listener: WatchListener): void {
     this.watches.remove(['data', 'exist', 'child'], path, listener)
   }
 
-  // ---- requests ------------------------------------------------------------------------------------------------------
+  // ---- requests -------------------------------------------------------------------------------------------
 
   /**
-   * Sends a request. `read` decodes the reply, before any later reply is handled. `outcome` may turn an error code into a result.
+   * Sends a request. `read` decodes the reply, before any later reply is handled. `outcome` may turn an error
+   * code into a result.
    */
   protected request<T>(
     op: number,
@@ -274,8 +282,8 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * @internal Reads znodes as of one moment; a missing znode is null. Returns null if the server is older than
-   * ZooKeeper 3.6, if the request or its reply is too large, or if the connection breaks.
+   * @internal Reads znodes as of one moment; a missing znode is null. Returns null if the server is older
+   * than ZooKeeper 3.6, if the request or its reply is too large, or if the connection breaks.
    */
   async readAtomically(paths: readonly string[]): Promise<(Znode | null)[] | null> {
     const body = multiReadBody(paths.map(path => this.full(path)))

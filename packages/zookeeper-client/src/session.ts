@@ -44,7 +44,10 @@ export class Session {
   /** Whether the client has asked for the server's fast failover settings on this connection. */
   #hasAskedForTerms = false
   readonly #identities: Identity[] = []
-  /** Identities that wait for a reply on this connection. Replies to them come in order, but may overtake other replies. */
+  /**
+   * Identities that wait for a reply on this connection. Replies to them come in order, but may overtake
+   * other replies.
+   */
   readonly #identitiesSent = new Fifo<Identity>()
   /** The authentication on this connection while it is in progress. */
   #login: SaslLogin | null = null
@@ -65,7 +68,9 @@ export class Session {
   isReadOnly = false
   /** Whether other servers know the session. They do not if a read-only server created it. */
   #isSessionShared = false
-  /** The newest transaction whose effects this client has seen. It never connects to a server that lacks it. */
+  /**
+   * The newest transaction whose effects this client has seen. It never connects to a server that lacks it.
+   */
   lastZxid = 0n
   /** Reason why the last server could not be used, for error messages. */
   lastProblem: Error | null = null
@@ -101,8 +106,8 @@ export class Session {
   }
 
   /**
-   * Sends a request as soon as there is a connection. Requests are sent and answered in the order of the calls. A request fails
-   * with CONNECTIONLOSS if it waits longer than the session timeout for a connection.
+   * Sends a request as soon as there is a connection. Requests are sent and answered in the order of the
+   * calls. A request fails with CONNECTIONLOSS if it waits longer than the session timeout for a connection.
    */
   request(op: number, body: Buffer, settle: Settle): void {
     const refusal = this.#refusal()
@@ -184,7 +189,7 @@ export class Session {
     }
   }
 
-  // ---- connections -------------------------------------------------------------------------------------------------
+  // ---- connections ----------------------------------------------------------------------------------------
 
   #wait(minMs: number, maxMs: number): void {
     const { clock, random } = this.#options
@@ -269,9 +274,12 @@ export class Session {
     }
   }
 
-  // ---- time ----------------------------------------------------------------------------------------------------------
+  // ---- time -----------------------------------------------------------------------------------------------
 
-  /** Sets the timer for the next timeout. Timeouts usually move to a later time, and then the old timer may just fire early. */
+  /**
+   * Sets the timer for the next timeout. Timeouts usually move to a later time, and then the old timer may
+   * just fire early.
+   */
   #armTimer(): void {
     const dueMs = Math.min(this.#lifecycle.nextTickMs ?? Infinity, this.#requests.nextDeadlineMs)
     if (dueMs >= this.#timerDueMs && dueMs !== Infinity) return
@@ -302,7 +310,7 @@ export class Session {
     this.#armTimer()
   }
 
-  // ---- sending --------------------------------------------------------------------------------------------------------
+  // ---- sending --------------------------------------------------------------------------------------------
 
   #sendWaiting(unsentBytes = maxUnsentBytes): void {
     while (this.#requests.isAnyWaiting) {
@@ -350,7 +358,7 @@ export class Session {
     this.#connection?.write(bytes)
   }
 
-  // ---- receiving ------------------------------------------------------------------------------------------------------
+  // ---- receiving ------------------------------------------------------------------------------------------
 
   #receive(connection: Connection, chunk: Buffer): void {
     this.#lifecycle.heard(this.#options.clock.monotonicMs())
@@ -378,7 +386,8 @@ export class Session {
       return this.#refused('the server requires authentication')
     switch (xid) {
       case specialXid.notification:
-        // Do not count this zxid as seen. More events of the transaction may follow, and would be missed if the connection broke.
+        // Do not count this zxid as seen. More events of the transaction may follow, and would be missed if
+        // the connection broke.
         this.#events.watch(watcherEvent.read(reader), zxid)
         break
       case specialXid.ping:
@@ -453,7 +462,9 @@ export class Session {
     )
   }
 
-  /** The server has rejected the client's credentials, or the client the server's. Retrying would not help. */
+  /**
+   * The server has rejected the client's credentials, or the client the server's. Retrying would not help.
+   */
   #refused(reason: string): void {
     const { host, port } = this.#lifecycle.host
     const user = this.#options.sasl === null ? '' : ` as ${this.#options.sasl.username}`

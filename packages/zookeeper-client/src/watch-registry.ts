@@ -18,7 +18,10 @@ export type RemovedEvent = 'DataWatchRemoved' | 'ChildWatchRemoved' | 'Persisten
 export interface WatchEvent {
   type: NodeEvent | RemovedEvent
   path: string
-  /** The transaction of the change; −1n if it happened while the client was disconnected, and for removed watches. */
+  /**
+   * The transaction of the change; −1n if it happened while the client was disconnected, and for removed
+   * watches.
+   */
   zxid: bigint
 }
 
@@ -68,7 +71,10 @@ export class WatchRegistry {
     getOrInsert(this.#listeners[kind], path, () => new Set()).add(listener)
   }
 
-  /** Removes one listener of a path, or all if `only` is null. Returns the removed listeners and the event for each. */
+  /**
+   * Removes one listener of a path, or all if `only` is null. Returns the removed listeners and the event for
+   * each.
+   */
   remove(
     kinds: readonly WatchKind[],
     path: string,
@@ -111,8 +117,8 @@ export class WatchRegistry {
   }
 
   /**
-   * Returns the requests that register all watches with a new server. It reports the changes since `relativeZxid`. Uses
-   * setWatches2 only if necessary, because servers before 3.6 do not support it.
+   * Returns the requests that register all watches with a new server. It reports the changes since
+   * `relativeZxid`. Uses setWatches2 only if necessary, because servers before 3.6 do not support it.
    */
   registrations(relativeZxid: bigint, chroot: string): { op: number; body: Buffer }[] {
     const op =

@@ -69,12 +69,12 @@ type Data = Buffer | string | null
  *     await using zk = await ZooKeeper.connect('127.0.0.1:2181')
  *     await zk.create('/hello', 'world')
  *
- * Requests are pipelined, and answered in the order of the calls. Failed requests reject with a ZooKeeperError. CONNECTIONLOSS
- * means that the connection broke before the response, so a write may or may not have happened. The client reconnects by itself and
- * keeps session and watches.
+ * Requests are pipelined, and answered in the order of the calls. Failed requests reject with a
+ * ZooKeeperError. CONNECTIONLOSS means that the connection broke before the response, so a write may or may
+ * not have happened. The client reconnects by itself and keeps session and watches.
  *
- * When the state becomes `expired`, the session and its ephemeral znodes are gone. A client from `connect` then starts a new
- * session; any other cannot be used any more.
+ * When the state becomes `expired`, the session and its ephemeral znodes are gone. A client from `connect`
+ * then starts a new session; any other cannot be used any more.
  *
  * A watch listener is called before any response that shows the change.
  */
@@ -108,7 +108,7 @@ export class ZooKeeper extends SessionClient {
     }
   }
 
-  // ---- znodes --------------------------------------------------------------------------------------------------------
+  // ---- znodes ---------------------------------------------------------------------------------------------
 
   /**
    * Creates a znode. For a sequential znode, the returned path includes the sequence number.
@@ -136,7 +136,8 @@ export class ZooKeeper extends SessionClient {
     } catch (error) {
       if (!isCode(error, errorCode.UNIMPLEMENTED) || op !== opCode.create2) throw error
       this.#lacksCreate2 = true
-      // After this answer, the server closes the connection, and it is uncertain whether it still reads requests from it.
+      // After this answer, the server closes the connection, and it is uncertain whether it still reads
+      // requests from it.
       this.reconnect('ZooKeeper 3.4 does not support the request')
       return this.#createWithoutStat(path, body)
     }
@@ -406,7 +407,7 @@ export class ZooKeeper extends SessionClient {
     }
   }
 
-  // ---- watches -------------------------------------------------------------------------------------------------------
+  // ---- watches --------------------------------------------------------------------------------------------
 
   /**
    * Adds a watch that stays until it is removed. The mode `persistent` reports changes to the znode and its

@@ -52,7 +52,10 @@ export class VirtualClock implements Clock {
     return this.#timers.length
   }
 
-  /** Advances the time by `ms` and runs the timers in order. Everything that a timer starts completes before the next one. */
+  /**
+   * Advances the time by `ms` and runs the timers in order. Everything that a timer starts completes before
+   * the next one.
+   */
   async elapse(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms
     await settled()

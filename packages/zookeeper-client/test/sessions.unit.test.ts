@@ -1,4 +1,5 @@
-// Tests the client with servers that are slow, send invalid data or fail. The test plays the servers, in virtual time.
+// Tests the client with servers that are slow, send invalid data or fail. The test plays the servers, in
+// virtual time.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

@@ -49,7 +49,9 @@ export class SimulatedClients {
     this.world.network.heal()
   }
 
-  /** Lets the server apply the client's next multi, but cuts the client off for `ms` before it gets the reply. */
+  /**
+   * Lets the server apply the client's next multi, but cuts the client off for `ms` before it gets the reply.
+   */
   loseReplyToNextMulti(zk: ZooKeeper, ms = 200, { skipped = 0 } = {}): void {
     const { multi } = zk
     let calls = 0
@@ -58,7 +60,8 @@ export class SimulatedClients {
       zk.multi = multi
       this.world.network.block(this.#ensemble.members[0]!.host, this.#addresses.get(zk)!)
       void this.pass(50).then(() => {
-        // A blocked direction would make the next attempt to connect wait for its timeout. A refused attempt ends at once.
+        // A blocked direction would make the next attempt to connect wait for its timeout. A refused attempt
+        // ends at once.
         zk.leaveServer('the test breaks the connection')
         this.world.network.heal()
         this.world.network.reject(this.#addresses.get(zk)!, this.#ensemble.members[0]!.host)

@@ -40,7 +40,10 @@ export const opCode = {
  * if `extensions.enabled` is set (docs/reference/extensions.md).
  */
 export const extensionOpCode = {
-  /** Contains another read request. Its result is at least as new as the moment at which this request was sent. */
+  /**
+   * Contains another read request. Its result is at least as new as the moment at which this request was
+   * sent.
+   */
   linearizableRead: 10_001,
   getChildrenPage: 10_002,
   /** Deletes a znode and everything below it in one transaction. */

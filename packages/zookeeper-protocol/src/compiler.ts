@@ -11,7 +11,8 @@ const widths: Readonly<Record<string, number>> = { int: 4, long: 8, boolean: 1 }
  *     const v1 = r.int64At(p0 + 4)
  *     return { version: v0, time: v1 }
  *
- * Fields of fixed size share one check of the length. `interpreted` in jute.ts does the same without generated code.
+ * Fields of fixed size share one check of the length. `interpreted` in jute.ts does the same without
+ * generated code.
  */
 export function compileReader(name: string, fields: Fields): (reader: ByteReader) => unknown {
   const types: Type<unknown>[] = []
@@ -56,7 +57,10 @@ function readerCode(fields: Fields, types: Type<unknown>[]): string {
   return [...lines, `return ${literal}`].join('\n')
 }
 
-/** Returns the object literal of a record, and adds its fields to `leaves` in the order in which they are sent. */
+/**
+ * Returns the object literal of a record, and adds its fields to `leaves` in the order in which they are
+ * sent.
+ */
 function literalOf(fields: Fields, leaves: Leaf[]): string {
   const properties = Object.entries(fields).map(([field, type]) => {
     if (type.shape.kind === 'record') return `${field}: ${literalOf(type.shape.fields, leaves)}`

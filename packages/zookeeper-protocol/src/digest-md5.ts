@@ -1,5 +1,6 @@
 /**
- * SASL DIGEST-MD5 (RFC 2831), as far as ZooKeeper uses it: both sides prove that they know the password, and nothing is encrypted.
+ * SASL DIGEST-MD5 (RFC 2831), as far as ZooKeeper uses it: both sides prove that they know the password, and
+ * nothing is encrypted.
  *
  *     server ──► realm="zk-sasl-md5",nonce="…",qop="auth",charset=utf-8,algorithm=md5-sess
  *     client ──► username="anna",realm="zk-sasl-md5",nonce="…",cnonce="…",nc=00000001,…,response=…
@@ -99,7 +100,10 @@ export class DigestClient {
     this.#cnonce = cnonce
   }
 
-  /** Takes the server's message and returns the response; null once the authentication is complete. Throws a DigestError. */
+  /**
+   * Takes the server's message and returns the response; null once the authentication is complete. Throws a
+   * DigestError.
+   */
   take(message: Buffer | null): Buffer | null {
     const given = message === null ? null : directivesIn(message)
     if (this.#expected !== null) {
@@ -173,7 +177,10 @@ function quoted(text: string): string {
 
 const directive = /\s*([a-z-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s",]+))\s*(?:,|$)/iy
 
-/** Reads `name=value,name="value"`. Null if the message is too long, has another form, or names something twice. */
+/**
+ * Reads `name=value,name="value"`. Null if the message is too long, has another form, or names something
+ * twice.
+ */
 function directivesIn(message: Buffer): ReadonlyMap<string, string> | null {
   if (message.length > maxMessageBytes) return null
   const text = message.toString('utf8')

@@ -88,7 +88,10 @@ export const ustring: Type<string> = {
   write: nullableString.write,
 }
 
-/** Bytes with their length, or null, which differs from empty. They share memory with the bytes from which they were read. */
+/**
+ * Bytes with their length, or null, which differs from empty. They share memory with the bytes from which
+ * they were read.
+ */
 export const buffer: Type<Buffer | null> = {
   shape: { kind: 'buffer' },
   minBytes: 4,
@@ -106,7 +109,10 @@ export const buffer: Type<Buffer | null> = {
   },
 }
 
-/** Elements with their count, or null. The count is checked against the remaining bytes before memory is allocated. */
+/**
+ * Elements with their count, or null. The count is checked against the remaining bytes before memory is
+ * allocated.
+ */
 export function nullableVector<T>(element: Type<T>): Type<T[] | null> {
   return {
     shape: { kind: 'nullable vector', element },
@@ -177,7 +183,9 @@ export function record<F extends Fields>(name: string, fields: F): JuteRecord<F>
   return made as JuteRecord<F>
 }
 
-/** Returns the same record, but reads and writes it field by field. Tests compare the generated code with it. */
+/**
+ * Returns the same record, but reads and writes it field by field. Tests compare the generated code with it.
+ */
 export function interpreted<F extends Fields>({ name, fields, minBytes }: JuteRecord<F>): JuteRecord<F> {
   const entries = Object.entries(fields).map(([field, type]) => [field, plain(type)] as const)
   return {

@@ -12,9 +12,10 @@ import {
   vector,
 } from './jute.ts'
 
-// All records of ZooKeeper 3.9, in the order of Apache's file zookeeper.jute. Comments mark those that are missing there.
+// All records of ZooKeeper 3.9, in the order of Apache's file zookeeper.jute. Comments mark those that are
+// missing there.
 
-// ---- data ----------------------------------------------------------------------------------------------------------
+// ---- data -------------------------------------------------------------------------------------------------
 
 export const id = record('Id', { scheme: nullableString, id: nullableString })
 /** An identity: a scheme such as `world`, `digest` or `ip`, and an id of that scheme. */
@@ -54,7 +55,7 @@ export type StatPersisted = Infer<typeof statPersisted>
 export const clientInfo = record('ClientInfo', { authScheme: ustring, user: ustring })
 export type ClientInfo = Infer<typeof clientInfo>
 
-// ---- proto: sessions ----------------------------------------------------------------------------------------------
+// ---- proto: sessions --------------------------------------------------------------------------------------
 
 /** Clients before 3.4 do not send the last byte, `readOnly`. */
 const connectRequestHead = record('ConnectRequest', {
@@ -101,7 +102,7 @@ export function readConnectResponse(frame: Buffer): ConnectResponse {
   return { ...head, readOnly: reader.remaining > 0 && reader.boolean() }
 }
 
-// ---- proto: requests and replies -----------------------------------------------------------------------------------
+// ---- proto: requests and replies --------------------------------------------------------------------------
 
 export const requestHeader = record('RequestHeader', { xid: int, type: int })
 export type RequestHeader = Infer<typeof requestHeader>
@@ -217,11 +218,12 @@ export const whoAmIResponse = record('WhoAmIResponse', { clientInfo: vector(clie
 /** Body of opcode 20. Not in zookeeper.jute. */
 export const deleteContainerRequest = record('DeleteContainerRequest', { path: ustring })
 
-// ---- extensions ----------------------------------------------------------------------------------------------------------
+// ---- extensions -------------------------------------------------------------------------------------------
 
 /**
- * Asks for up to `limit` children in the order of their creation. `after` has the last children of the previous page, the last
- * one first. The page starts after the first of them that still exists, or at the beginning.
+ * Asks for up to `limit` children in the order of their creation. `after` has the last children of the
+ * previous page, the last one first. The page starts after the first of them that still exists, or at the
+ * beginning.
  */
 export const getChildrenPageRequest = record('GetChildrenPageRequest', {
   path: ustring,
@@ -236,7 +238,7 @@ export const getChildrenPageResponse = record('GetChildrenPageResponse', {
 })
 export const deleteRecursiveRequest = record('DeleteRecursiveRequest', { path: ustring })
 
-// ---- server.quorum ---------------------------------------------------------------------------------------------------
+// ---- server.quorum ----------------------------------------------------------------------------------------
 
 export const learnerInfo = record('LearnerInfo', {
   serverid: long,
@@ -255,7 +257,7 @@ export type QuorumPacket = Infer<typeof quorumPacket>
 
 export const quorumAuthPacket = record('QuorumAuthPacket', { magic: long, status: int, token: buffer })
 
-// ---- server.persistence ------------------------------------------------------------------------------------------------
+// ---- server.persistence -----------------------------------------------------------------------------------
 
 export const fileHeader = record('FileHeader', { magic: int, version: int, dbid: long })
 export type FileHeader = Infer<typeof fileHeader>
@@ -265,7 +267,7 @@ export const zxidDigest = record('ZxidDigest', { zxid: long, digestVersion: int,
 /** A znode in a snapshot, which follows its path. Not in zookeeper.jute. */
 export const dataNode = record('DataNode', { data: buffer, acl: long, stat: statPersisted })
 
-// ---- txn ---------------------------------------------------------------------------------------------------------------
+// ---- txn --------------------------------------------------------------------------------------------------
 
 export const txnDigest = record('TxnDigest', { version: int, treeDigest: long })
 export type TxnDigest = Infer<typeof txnDigest>
@@ -312,7 +314,7 @@ export const txn = record('Txn', { type: int, data: buffer })
 export type Txn = Infer<typeof txn>
 export const multiTxn = record('MultiTxn', { txns: vector(txn) })
 
-// ---- multi: not in zookeeper.jute --------------------------------------------------------------------------------------
+// ---- multi: not in zookeeper.jute -------------------------------------------------------------------------
 
 /** An operation of a multi request, with its encoded body. */
 export interface MultiOp {
@@ -333,7 +335,10 @@ export const multiBodies = {
   8: getChildrenRequest,
 } as const
 
-/** Splits a multi or multiRead request into its operations. Throws a MalformedBytesError if one of them is not allowed. */
+/**
+ * Splits a multi or multiRead request into its operations. Throws a MalformedBytesError if one of them is not
+ * allowed.
+ */
 export function readMultiRequest(reader: ByteReader): MultiOp[] {
   const ops: MultiOp[] = []
   for (;;) {

@@ -70,7 +70,8 @@ test('arbitrary bytes cause the same value or error with and without generated c
     word.writeInt32BE(n)
     return word
   })
-  // Mix small numbers, which look like lengths, with random bytes, so that most inputs get past the first field.
+  // Mix small numbers, which look like lengths, with random bytes, so that most inputs get past the first
+  // field.
   const bytes = fc
     .array(fc.oneof(smallWord, fc.uint8Array({ maxLength: 6 })), { maxLength: 30 })
     .map(parts => Buffer.concat(parts))

@@ -4,12 +4,15 @@ const pauseMs = 1_000
 /** Interval at which the warning about an unresolvable host name is repeated. */
 const warnEvery = 30
 
-/** Errors for a host name that does not resolve. It may resolve later: a container often starts before its DNS record exists. */
+/**
+ * Errors for a host name that does not resolve. It may resolve later: a container often starts before its DNS
+ * record exists.
+ */
 const unresolvedCodes: ReadonlySet<string> = new Set(['ENOTFOUND', 'EAI_AGAIN'])
 
 /**
- * Retries `listen` every second while the server's own host name does not resolve. After other errors, gives up after `maxAttempts`
- * attempts (0: never). Rejects with the last error.
+ * Retries `listen` every second while the server's own host name does not resolve. After other errors, gives
+ * up after `maxAttempts` attempts (0: never). Rejects with the last error.
  */
 export async function listenWithRetries<T>(
   listen: () => Promise<T>,

@@ -15,7 +15,10 @@ const problems: Record<string, readonly [problem: string, fix: (key: string, fil
   ],
 }
 
-/** Explains to an operator why this server cannot listen at an address. `key` is the setting in `file` that names it. */
+/**
+ * Explains to an operator why this server cannot listen at an address. `key` is the setting in `file` that
+ * names it.
+ */
 export function cannotBind(
   error: NodeJS.ErrnoException,
   { host, port }: { host: string; port: number },

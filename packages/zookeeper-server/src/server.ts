@@ -29,8 +29,8 @@ import type { DataTree } from './tree/data-tree.ts'
 import type { ServerWorld } from './world.ts'
 
 /**
- * A ZooKeeper server: standalone, or a member of an ensemble if its settings name others. Builds the parts, starts and stops
- * them. Holds no state outside itself, so that one process can run several servers.
+ * A ZooKeeper server: standalone, or a member of an ensemble if its settings name others. Builds the parts,
+ * starts and stops them. Holds no state outside itself, so that one process can run several servers.
  */
 export class ZooKeeperServer {
   readonly stats: ServerStats = new ServerStats()
@@ -51,8 +51,8 @@ export class ZooKeeperServer {
   #restoring: Promise<unknown> = Promise.resolve()
 
   /**
-   * `onFailure` is called once if the server cannot continue, for example because its disk has failed. The server must then be
-   * stopped.
+   * `onFailure` is called once if the server cannot continue, for example because its disk has failed. The
+   * server must then be stopped.
    */
   constructor(settings: ServerSettings, world: ServerWorld, onFailure: (error: Error) => void) {
     this.#settings = settings
@@ -74,7 +74,10 @@ export class ZooKeeperServer {
     this.#renewals.push(renewCertificates({ clock, log: log.named('X509Util') }, tls.identity, tls.reload))
   }
 
-  /** Loads the data, then serves clients: a standalone server immediately, a member of an ensemble after an election. */
+  /**
+   * Loads the data, then serves clients: a standalone server immediately, a member of an ensemble after an
+   * election.
+   */
   async start(): Promise<void> {
     const { directories, values, logins, memberLogins } = this.#settings
     try {
@@ -107,7 +110,10 @@ export class ZooKeeperServer {
     this.#purging = this.#world.clock.every(purgeHours * 3_600_000, () => this.#purge())
   }
 
-  /** Returns whether the data on disk is valid. If not, rejects on a standalone server, which cannot get the data from others. */
+  /**
+   * Returns whether the data on disk is valid. If not, rejects on a standalone server, which cannot get the
+   * data from others.
+   */
   async #openDatabase(isMember: boolean): Promise<boolean> {
     try {
       return await this.#openOrAwaitLeader(isMember)
@@ -124,7 +130,10 @@ export class ZooKeeperServer {
     }
   }
 
-  /** With `db.autocreate=false`, an empty member counts as one that has lost its data: its vote could elect a leader that lacks writes. */
+  /**
+   * With `db.autocreate=false`, an empty member counts as one that has lost its data: its vote could elect a
+   * leader that lacks writes.
+   */
   async #openOrAwaitLeader(isMember: boolean): Promise<boolean> {
     const { disk, log } = this.#world
     const { values, directories } = this.#settings
@@ -161,8 +170,8 @@ export class ZooKeeperServer {
   }
 
   /**
-   * With `sslQuorum`, members use TLS between each other, and each must have a certificate. With `portUnification`, they may also
-   * connect without TLS.
+   * With `sslQuorum`, members use TLS between each other, and each must have a certificate. With
+   * `portUnification`, they may also connect without TLS.
    */
   #quorumWorld(): ServerWorld {
     const { quorumTls, values } = this.#settings
@@ -196,8 +205,8 @@ export class ZooKeeperServer {
   }
 
   /**
-   * Replaces all znodes of a standalone server with those of a snapshot, and returns the zxid of that change. All sessions end.
-   * Rejects with UnusableSnapshot before changing anything.
+   * Replaces all znodes of a standalone server with those of a snapshot, and returns the zxid of that change.
+   * All sessions end. Rejects with UnusableSnapshot before changing anything.
    */
   async restore(snapshot: AsyncIterable<Buffer>): Promise<bigint> {
     assert(this.#peer === null, 'members of an ensemble change only together')
@@ -262,7 +271,7 @@ export class ZooKeeperServer {
     })
   }
 
-  // ---- for operators and tests --------------------------------------------------------------------------------------
+  // ---- for operators and tests ----------------------------------------------------------------------------
 
   get tree(): DataTree {
     return this.database.tree

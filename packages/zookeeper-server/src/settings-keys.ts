@@ -3,7 +3,10 @@ import { accessKeys } from './access/keys.ts'
 
 const { boolean, string } = config
 
-/** For settings that are JVM system properties, Apache ZooKeeper also accepts hexadecimal numbers, such as 0xfffff. */
+/**
+ * For settings that are JVM system properties, Apache ZooKeeper also accepts hexadecimal numbers, such as
+ * 0xfffff.
+ */
 const withHexadecimals = <T>(key: ConfigKey<T>): ConfigKey<T> => ({
   ...key,
   parse: text => key.parse(/^(0x|#)[\da-f]{1,13}$/i.test(text) ? `${Number(text.replace('#', '0x'))}` : text),
@@ -29,7 +32,10 @@ export type SnapshotPacking = (typeof snapshotPackings)[number]
 /** A boolean whose value is the text `true` or `false`, because its released type is a string. */
 const booleanText = (value: boolean, about: string): ConfigKey<string> =>
   string({ default: `${value}`, oneOf: ['true', 'false'], ignoresCase: true, about })
-/** An Apache ZooKeeper key that has no meaning for this server. If it is set, the server logs the reason at startup. */
+/**
+ * An Apache ZooKeeper key that has no meaning for this server. If it is set, the server logs the reason at
+ * startup.
+ */
 const meaningless = (about: string, unsupported: string) => string({ default: null, about, unsupported })
 /** A key for threads or caches of Apache ZooKeeper that do not exist here. */
 const moot = (what: string) =>
@@ -48,7 +54,9 @@ export const prometheusProvider = 'org.apache.zookeeper.metrics.prometheus.Prome
 
 const yesNo = (extra: { default: 'yes' | 'no'; about: string }) => string({ oneOf: ['yes', 'no'], ...extra })
 
-/** Every key of `zoo.cfg` but the `server.N`, `group.N` and `weight.N` lines, as ZooKeeper 3.9 spells them. */
+/**
+ * Every key of `zoo.cfg` but the `server.N`, `group.N` and `weight.N` lines, as ZooKeeper 3.9 spells them.
+ */
 export const keys = {
   dataDir: string({ default: null, about: 'Directory for snapshots, the epoch files and myid.' }),
   dataLogDir: string({ default: null, about: 'Directory for transaction logs; default: dataDir.' }),

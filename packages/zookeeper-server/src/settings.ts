@@ -56,7 +56,10 @@ export interface ServerSettings {
   quorum: {
     sid: bigint
     members: Configuration
-    /** The configuration that was proposed but not committed when this server stopped; `members` if there is none. */
+    /**
+     * The configuration that was proposed but not committed when this server stopped; `members` if there is
+     * none.
+     */
     lastSeen: Configuration
     /** Stores changed configurations; null if they cannot change (`reconfigEnabled=false`). */
     files: ConfigurationFiles | null
@@ -73,8 +76,9 @@ export interface ServerSettings {
 }
 
 /**
- * Reads `zoo.cfg` and the files to which it refers (dynamic configuration, myid). Properties from the JVM's flags are used for keys
- * that the file lacks. Rejects with a ConfigError that names file, line, key, problem and fix.
+ * Reads `zoo.cfg` and the files to which it refers (dynamic configuration, myid). Properties from the JVM's
+ * flags are used for keys that the file lacks. Rejects with a ConfigError that names file, line, key, problem
+ * and fix.
  */
 export async function readSettings(
   disk: Disk,
@@ -261,8 +265,8 @@ async function readQuorum(
 }
 
 /**
- * Rejects wildcard addresses if the configuration is exchanged between servers: each would take 0.0.0.0 for itself, so none would
- * find the leader.
+ * Rejects wildcard addresses if the configuration is exchanged between servers: each would take 0.0.0.0 for
+ * itself, so none would find the leader.
  */
 function refuseWildcards({ peers }: Configuration, file: string): void {
   const peer = peers.find(({ endpoints }) => endpoints.some(({ host }) => isWildcard(host)))
@@ -277,7 +281,10 @@ function refuseWildcards({ peers }: Configuration, file: string): void {
   })
 }
 
-/** Returns the server's own line. If it stopped while it was joining, that line is only in the last seen configuration. */
+/**
+ * Returns the server's own line. If it stopped while it was joining, that line is only in the last seen
+ * configuration.
+ */
 export function ownPeer({ sid, members, lastSeen }: NonNullable<ServerSettings['quorum']>): Peer {
   const own = peerOf(members, sid) ?? peerOf(lastSeen, sid)
   assert(own !== null, 'the settings were checked')

@@ -72,7 +72,10 @@ export class ServerStats {
   proposals = 0
   /** Time from a transaction's proposal until a quorum had it, measured by the leader. */
   readonly quorumAckLatency: Quantiles = new Quantiles()
-  /** Times from a transaction's proposal by the leader until this server received it, learned of its commit, and applied it. */
+  /**
+   * Times from a transaction's proposal by the leader until this server received it, learned of its commit,
+   * and applied it.
+   */
   readonly proposalLatency: Quantiles = new Quantiles()
   readonly commitPropagationLatency: Quantiles = new Quantiles()
   readonly propagationLatency: Quantiles = new Quantiles()
@@ -81,7 +84,10 @@ export class ServerStats {
   /** Learners that this leader synchronised with a DIFF, and the time that took. */
   diffs = 0
   readonly syncsUnderWay: { diff: number; snap: number } = { diff: 0, snap: 0 }
-  /** Number of learners that were synchronised concurrently, sampled at the beginning and end of each synchronisation. */
+  /**
+   * Number of learners that were synchronised concurrently, sampled at the beginning and end of each
+   * synchronisation.
+   */
   readonly inflightDiffs: Summary = new Summary()
   readonly inflightSnaps: Summary = new Summary()
   readonly followerSyncMs: Summary = new Summary()
@@ -135,7 +141,10 @@ export class ServerStats {
   }
 }
 
-/** Returns the time since `leadersMs`, a time from the leader's clock. Never negative, although the clocks may differ. */
+/**
+ * Returns the time since `leadersMs`, a time from the leader's clock. Never negative, although the clocks may
+ * differ.
+ */
 export function msSince(leadersMs: bigint, clock: Clock): number {
   return Math.max(0, clock.wallMs() - Number(leadersMs))
 }

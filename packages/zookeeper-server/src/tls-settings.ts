@@ -34,7 +34,10 @@ const clientAuths: Readonly<Record<string, TlsSettings['clientAuth']>> = {
   need: 'required',
 }
 
-/** Reads the key stores that the settings name. Rejects with a ConfigError if one is missing or cannot be used. */
+/**
+ * Reads the key stores that the settings name. Rejects with a ConfigError if one is missing or cannot be
+ * used.
+ */
 export async function readTls(
   disk: Disk,
   file: string,

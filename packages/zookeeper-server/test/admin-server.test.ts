@@ -74,8 +74,8 @@ test('mntr has the keys of Apache’s server, and the Prometheus endpoint the sa
 })
 
 /**
- * The series in public Grafana dashboards for ZooKeeper: Confluent's and Grafana's "ZooKeeper". Series about the process come from
- * the same code as a broker's.
+ * The series in public Grafana dashboards for ZooKeeper: Confluent's and Grafana's "ZooKeeper". Series about
+ * the process come from the same code as a broker's.
  */
 const dashboardSeries = `
 avg_latency max_latency min_latency num_alive_connections outstanding_requests watch_count znode_count

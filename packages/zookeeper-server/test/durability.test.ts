@@ -193,7 +193,10 @@ test('damage that looks like the end of an older file aborts startup, even if th
   })
 })
 
-/** Returns the log of a stopped server, without its last record if `isCut`, and after it a log of the next epoch. */
+/**
+ * Returns the log of a stopped server, without its last record if `isCut`, and after it a log of the next
+ * epoch.
+ */
 async function withNextEpoch(options: { isCut: boolean; isNamed: boolean; isBegunOnly?: boolean }) {
   const folder = await stoppedServer()
   const log = await readFile(folder.log)
@@ -322,8 +325,8 @@ test('a log with a gap aborts startup, and the error names the transactions arou
 })
 
 test('transactions that are in a log twice are applied only once, and do not look like a gap', async () => {
-  // One of Apache's followers (3.8) that lost its leader during a synchronisation logged transactions again, and a part of them a
-  // third time (ZOOKEEPER-4541). One file had 4…0x125, 4…0xeb, 4…0xb2, 0xec…
+  // One of Apache's followers (3.8) that lost its leader during a synchronisation logged transactions again,
+  // and a part of them a third time (ZOOKEEPER-4541). One file had 4…0x125, 4…0xeb, 4…0xb2, 0xec…
   await using folder = await temporaryFolder()
   const zookeeper = await startServer({ folder: folder.path })
   {
@@ -441,7 +444,10 @@ test('snapshots are written while the server works, and are complete', async () 
   assert.equal(again.server.tree.ephemeralCount, 200)
 })
 
-/** A disk whose syncs fail after `break` was called. `syncs` counts the failed ones with records, but not those with padding. */
+/**
+ * A disk whose syncs fail after `break` was called. `syncs` counts the failed ones with records, but not
+ * those with padding.
+ */
 function breakingDisk(): { disk: Disk; break: () => void; syncs: () => number } {
   let isBroken = false
   let failedSyncs = 0

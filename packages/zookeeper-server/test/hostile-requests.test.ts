@@ -7,7 +7,8 @@ import { Processes } from '../../test-support/src/quorum-processes.ts'
 import { WireClient } from '../../test-support/src/wire-client.ts'
 import { multi, oddRequest } from './fuzz/odd-requests.ts'
 
-// Every logged transaction must be applicable, now and at every later start. So requests that cannot be applied are refused first.
+// Every logged transaction must be applicable, now and at every later start. So requests that cannot be
+// applied are refused first.
 
 /** A create whose list of ACLs is null. */
 function withoutAcl(path: string): Buffer {
@@ -58,7 +59,8 @@ function spoilt(body: Buffer, chance: Chance): Buffer {
 for (const seed of [1, 2, 3]) {
   test(`odd and damaged requests, seed ${seed}: each gets a reply or closes its connection, and the log can be replayed`, async () => {
     const chance = new Chance(seed)
-    // No session may expire: that write could reach the log while the server stops, and be missing from its tree.
+    // No session may expire: that write could reach the log while the server stops, and be missing from its
+    // tree.
     const timeoutMs = 600_000
     await using zookeeper = await startServer({
       config: { extendedTypesEnabled: 'true', snapCount: 200, maxSessionTimeout: timeoutMs },

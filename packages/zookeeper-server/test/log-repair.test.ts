@@ -13,7 +13,9 @@ import { encodeEntry } from '../src/tree/txn.ts'
 
 const epoch = (number: number, counter: number) => (BigInt(number) << 32n) | BigInt(counter)
 
-/** Creates a directory with log files of setData transactions of equal length. Returns the path of the first. */
+/**
+ * Creates a directory with log files of setData transactions of equal length. Returns the path of the first.
+ */
 async function logOf(t: TestContext, ...files: readonly bigint[][]) {
   const folder = await mkdtemp(join(tmpdir(), 'log-repair-'))
   t.after(() => rm(folder, { recursive: true }))

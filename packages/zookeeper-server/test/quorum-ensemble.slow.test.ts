@@ -28,7 +28,8 @@ class Writer {
           if ((await client.create(path)) === path) this.acknowledged.push(path)
         }
       } catch {
-        // The server is down or has no leader. The result of the last write is unknown, so try the next server.
+        // The server is down or has no leader. The result of the last write is unknown, so try the next
+        // server.
       }
       await delay(5)
     }
@@ -175,7 +176,8 @@ async function comeBackWithUncommitted(writesMeanwhile: boolean): Promise<void> 
     await using client = await WireClient.connect(ensemble.port(leader), { timeoutMs })
     assert.equal(await client.create('/before'), '/before')
     epoch = await epochOf(client, '/before')
-    // Suspended followers keep their connections, so the leader continues proposing. Its proposals get no quorum.
+    // Suspended followers keep their connections, so the leader continues proposing. Its proposals get no
+    // quorum.
     for (const id of others) ensemble.signal(id, 'SIGSTOP')
     for (const name of ['/alone-1', '/alone-2', '/alone-3']) {
       const body = encode(createRequest, { path: name, data: null, acl: [...openAcl], flags: 0 })

@@ -270,7 +270,8 @@ test('a znode is found by the bytes of its path, even if they are decoded as oth
     const bytes = Buffer.from(path as string)
     return store.getAt(Buffer.concat([Buffer.from('xyz'), bytes, bytes]), 3, bytes.length)?.path
   }
-  // Paths of every length that differ in one byte. The data after each looks like the continuation of a longer path.
+  // Paths of every length that differ in one byte. The data after each looks like the continuation of a
+  // longer path.
   const paths = ['/a\ufffd', '/größe', ...Array.from({ length: 12 }, (_, i) => `/${'n'.repeat(i)}`).slice(1)]
   const changed = paths.map(path => `${path.slice(0, -1)}m`)
   for (const path of paths) store.add(path, root, { ...plain, data: Buffer.from('nnnnnnnn') })

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { getRawAsset } from 'node:sea'
 
 /**
- * Loads a library with native code from the assets of the executable. The system loads libraries only from files, so it is written to
- * one, which is deleted as soon as it is loaded.
+ * Loads a library with native code from the assets of the executable. The system loads libraries only from
+ * files, so it is written to one, which is deleted as soon as it is loaded.
  */
 export function loadAddon(asset: string): unknown {
   const folder = mkdtempSync(join(tmpdir(), 'vivarium-'))

@@ -2,8 +2,8 @@ import { mkdirSync, symlinkSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 
 /**
- * Starts the program that the arguments ask for: a server, or a command of `vivarium`. Called through a link, the executable runs the
- * command that the link is named after, such as `kafka-topics.sh`.
+ * Starts the program that the arguments ask for: a server, or a command of `vivarium`. Called through a link,
+ * the executable runs the command that the link is named after, such as `kafka-topics.sh`.
  */
 export async function start(
   vivarium: () => Promise<unknown>,

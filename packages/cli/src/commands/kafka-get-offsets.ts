@@ -63,7 +63,10 @@ const namedTimes: ReadonlyMap<string, number> = new Map([
   ['latest-tiered', latestTiered],
 ])
 
-/** Apache's kafka-get-offsets. Prints `topic:partition:offset` lines. The offset is empty if all records are older. */
+/**
+ * Apache's kafka-get-offsets. Prints `topic:partition:offset` lines. The offset is empty if all records are
+ * older.
+ */
 export const run = tool<Name>(spec, async (options, io, out) => {
   const time = timeOf(options.value('time') ?? 'latest')
   if (options.has('topic-partitions') && (options.has('topic') || options.has('partitions')))
@@ -100,7 +103,10 @@ function timeOf(text: string): number {
   return Number(text)
 }
 
-/** Reads rules such as `orders:0,orders:2-4,:7`: a topic pattern and a partition or range. Either may be missing. */
+/**
+ * Reads rules such as `orders:0,orders:2-4,:7`: a topic pattern and a partition or range. Either may be
+ * missing.
+ */
 function partitionFilter(list: string | null, numbers: string | null): (tp: TopicPartition) => boolean {
   if (list === null && numbers === null) return () => true
   const rules =

@@ -1,4 +1,5 @@
-// The two lists of commands: `vivarium --help`, which fits on one screen, and `vivarium commands`, which has them all.
+// The two lists of commands: `vivarium --help`, which fits on one screen, and `vivarium commands`, which has
+// them all.
 import { tool } from '../tool/tool.ts'
 
 type Groups = Readonly<

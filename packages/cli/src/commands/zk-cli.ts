@@ -137,7 +137,8 @@ async function isConnected(shell: Shell, given: Given, io: CommandIo): Promise<b
 async function runLines(shell: Shell, given: Given, io: CommandIo): Promise<number> {
   const isTyped = io.isTty && (io.stdin as NodeJS.ReadStream).isTTY === true
   if (!given.isJson) io.stdout.write('Welcome to ZooKeeper!\n')
-  // In a terminal, the prompt shows the state of the connection, and commands such as help or connect work without one.
+  // In a terminal, the prompt shows the state of the connection, and commands such as help or connect work
+  // without one.
   if ((!isTyped || given.waitsForConnection) && !(await isConnected(shell, given, io))) return 1
   const typed = isTyped
     ? createInterface({ input: io.stdin, output: io.stdout, completer: completer(shell), historySize: 500 })

@@ -36,7 +36,10 @@ export function metadataOf(cluster: Cluster, names: readonly string[] | null): P
   return cluster.any(metadata, { topics, allowAutoTopicCreation: false })
 }
 
-/** Throws an error that says how to reach the brokers, if the server at this address is not a plaintext broker. */
+/**
+ * Throws an error that says how to reach the brokers, if the server at this address is not a plaintext
+ * broker.
+ */
 async function explain(address: Address): Promise<void> {
   const name = formatAddress(address)
   if (await speaksTls(address))
@@ -55,7 +58,9 @@ async function isZooKeeper(address: Address): Promise<boolean> {
   return /^Zookeeper version|^srvr is not executed/.test(answer)
 }
 
-/** Parses `host:port,…`, with IPv6 addresses in brackets. Semicolons are accepted, too. Throws a ToolError. */
+/**
+ * Parses `host:port,…`, with IPv6 addresses in brackets. Semicolons are accepted, too. Throws a ToolError.
+ */
 export function parseAddresses(text: string): Address[] {
   const entries = splitList(text, /[,;]/)
   if (entries.length === 0) throw new ToolError('--bootstrap-server names no broker')

@@ -62,7 +62,10 @@ export function printNewOffsets(
   paddedTable(out, [30, 30, 10, 15], ['GROUP', 'TOPIC', 'PARTITION', 'NEW-OFFSET'], rows, '\n')
 }
 
-/** Prints what `--delete` or `--delete-offsets` would remove. Returns the exit code: 1 if the deletion would fail for a group. */
+/**
+ * Prints what `--delete` or `--delete-offsets` would remove. Returns the exit code: 1 if the deletion would
+ * fail for a group.
+ */
 export function printDryRun(
   planned: readonly { group: string; topics?: readonly string[]; problem: string | null }[],
   out: Output,

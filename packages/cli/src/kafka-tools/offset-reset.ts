@@ -14,8 +14,9 @@ export type ResetTarget =
   | { to: 'given'; offsets: readonly PartitionOffset[] }
 
 /**
- * Computes the new offset of each partition. An offset outside the log is replaced by the log's start or end offset, with a
- * warning. For partitions without a committed offset, `current` means the log end offset, and `shift` is an error.
+ * Computes the new offset of each partition. An offset outside the log is replaced by the log's start or end
+ * offset, with a warning. For partitions without a committed offset, `current` means the log end offset, and
+ * `shift` is an error.
  */
 export async function resetOffsets(
   cluster: Cluster,
@@ -85,8 +86,9 @@ export function parseDuration(text: string): number {
 }
 
 /**
- * Parses lines of `topic,partition,offset`, or `group,topic,partition,offset` for several groups. Spreadsheets also write semicolons or tabs,
- * empty cells at the end of a line, and a first line that names the separator.
+ * Parses lines of `topic,partition,offset`, or `group,topic,partition,offset` for several groups.
+ * Spreadsheets also write semicolons or tabs, empty cells at the end of a line, and a first line that names
+ * the separator.
  */
 export function parseCsv(text: string, groups: readonly string[]): Map<string, PartitionOffset[]> {
   const result = new Map<string, PartitionOffset[]>()

@@ -39,8 +39,8 @@ export async function leadersOf(cluster: Cluster, topics: Iterable<string>): Pro
 }
 
 /**
- * Returns the first offset at or after a timestamp for each partition, by `topic-partition`; −1 if all records are older. Also
- * takes `latest` and `earliest`. Retries while leaders change.
+ * Returns the first offset at or after a timestamp for each partition, by `topic-partition`; −1 if all
+ * records are older. Also takes `latest` and `earliest`. Retries while leaders change.
  */
 export async function offsetsAt(
   cluster: Cluster,

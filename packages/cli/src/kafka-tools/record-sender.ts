@@ -23,7 +23,9 @@ export function senderTo(topic: string, cluster: Cluster, producer: Producer): R
   }
 }
 
-/** Counts the partitions of a topic. Like Apache's tools, sends a request that lets brokers create the topic. */
+/**
+ * Counts the partitions of a topic. Like Apache's tools, sends a request that lets brokers create the topic.
+ */
 export async function countPartitions(cluster: Cluster, topic: string): Promise<number> {
   const known = (await cluster.refresh([topic]))[0]
   if (known !== undefined) return known.partitions.length

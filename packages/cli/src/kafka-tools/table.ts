@@ -67,7 +67,10 @@ export function printTable<Item>(out: Output, items: readonly Item[], all: (Colu
   )
 }
 
-/** Prints a table whose columns are as wide as their widest cell and are separated by tabs, as Apache's newer tools do. */
+/**
+ * Prints a table whose columns are as wide as their widest cell and are separated by tabs, as Apache's newer
+ * tools do.
+ */
 export function tabTable(out: Output, headings: readonly string[], rows: readonly Entry[]): void {
   if (out.isForTerminal)
     return out.text(

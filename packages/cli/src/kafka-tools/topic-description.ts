@@ -39,7 +39,9 @@ export function topicLine(topic: TopicDescription): string {
   return `${cells.join('\t')}\n`
 }
 
-/** `withElr` adds the columns for eligible leader replicas (KIP-966), which are always empty with ZooKeeper. */
+/**
+ * `withElr` adds the columns for eligible leader replicas (KIP-966), which are always empty with ZooKeeper.
+ */
 export function partitionLine(
   topic: TopicDescription,
   partition: PartitionDescription,

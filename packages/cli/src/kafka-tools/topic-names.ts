@@ -16,7 +16,8 @@ export function mayCollide(name: string): boolean {
 }
 
 /**
- * Returns the filter for `--topic`, a regular expression for whole names in which a comma means "or". Null matches all topics.
+ * Returns the filter for `--topic`, a regular expression for whole names in which a comma means "or". Null
+ * matches all topics.
  */
 export function topicFilter(pattern: string | null, excludesInternal: boolean): (name: string) => boolean {
   const matcher = pattern === null ? null : wholeName(pattern)

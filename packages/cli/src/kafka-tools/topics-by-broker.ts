@@ -89,7 +89,9 @@ export async function describeTopics(
 type Reassignments = ReadonlyMap<string, OngoingReassignment>
 const noReassignments: Reassignments = new Map()
 
-/** Returns no reassignments if the brokers do not support the request, or do not allow this user to see them. */
+/**
+ * Returns no reassignments if the brokers do not support the request, or do not allow this user to see them.
+ */
 async function reassignments(cluster: Cluster, names: readonly string[]): Promise<Reassignments> {
   if (names.length === 0) return noReassignments
   try {
@@ -105,7 +107,9 @@ async function reassignments(cluster: Cluster, names: readonly string[]): Promis
   }
 }
 
-/** Increases the number of partitions to `count`. `assignment` has the replicas of all partitions, or is null. */
+/**
+ * Increases the number of partitions to `count`. `assignment` has the replicas of all partitions, or is null.
+ */
 export async function addPartitions(
   cluster: Cluster,
   topics: MetadataResponse['topics'],

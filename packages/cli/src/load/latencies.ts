@@ -1,4 +1,6 @@
-/** Counts latencies in steps of 0.1 ms below 1 s, and of 1 ms above, so that a long run needs little memory. */
+/**
+ * Counts latencies in steps of 0.1 ms below 1 s, and of 1 ms above, so that a long run needs little memory.
+ */
 export class Latencies {
   readonly #counts = new Map<number, number>()
   count = 0

@@ -36,7 +36,10 @@ function pathIn(dataDirectory: string): string {
 
 const writeAgainMs = 1_000
 
-/** The supervisor's own entry in the data directory. While the disk is full, the old entry stays, and the new one is retried. */
+/**
+ * The supervisor's own entry in the data directory. While the disk is full, the old entry stays, and the new
+ * one is retried.
+ */
 export class ClusterRecord {
   readonly #path: string
   readonly #now: () => ClusterFile
@@ -103,8 +106,8 @@ function lastCluster(dataDirectory: string): ClusterFile | null {
 }
 
 /**
- * Checks an entry; null if it is corrupt. A library for that would take more time than all the rest of a command such as `vivarium
- * topics list`.
+ * Checks an entry; null if it is corrupt. A library for that would take more time than all the rest of a
+ * command such as `vivarium topics list`.
  */
 function clusterIn(entry: Partial<ClusterFile> | null): ClusterFile | null {
   const { supervisorPid, startedAt, isProtected = false, stopping, watch, processes } = entry ?? {}

@@ -1,4 +1,5 @@
-// Tells whether the process ids in `cluster.json` still mean what they meant. After a kill or a reboot, other programs get them.
+// Tells whether the process ids in `cluster.json` still mean what they meant. After a kill or a reboot, other
+// programs get them.
 import { closeSync, existsSync, openSync, readdirSync, realpathSync, rmSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isLocked } from '@vivarium/platform/internal'
@@ -7,7 +8,10 @@ import { readProc } from '../process-list.ts'
 
 const lockOf = (dataDirectory: string, pid: number) => join(dataDirectory, `.supervisor-${pid}`)
 
-/** Locks a file that is named after this process, until it exits. Call it only while no other supervisor can use the directory. */
+/**
+ * Locks a file that is named after this process, until it exits. Call it only while no other supervisor can
+ * use the directory.
+ */
 export async function becomeSupervisor(dataDirectory: string): Promise<void> {
   for (const name of readdirSync(dataDirectory))
     if (/^\.supervisor-\d+$/.test(name)) rmSync(join(dataDirectory, name), { force: true })
@@ -23,7 +27,8 @@ export function isSupervisor(dataDirectory: string, pid: number): boolean {
   if (access === 'none') return false
   const isHolder = isLocked(lockOf(dataDirectory, pid))
   if (isHolder !== null) return isHolder
-  // The supervisor is another user's, or of a version without that lock. Without /proc, trust only an id that we cannot signal anyway.
+  // The supervisor is another user's, or of a version without that lock. Without /proc, trust only an id that
+  // we cannot signal anyway.
   if (!existsSync('/proc/self')) return access === 'denied'
   // Identify the supervisor by its child processes. Its command line is not enough: any program can have
   // "vivarium" in its path, and the supervisor of another cluster looks the same.

@@ -50,9 +50,14 @@ type Given = Options<keyof typeof monitorOptions | 'cluster'>
 export interface FoundMonitor {
   /** Null if the monitor's settings are not on this machine. */
   config: MonitorConfig | null
-  /** Talks to the monitor without Kafka. Null if the monitor has no HTTP port, or if its settings are not on this machine. */
+  /**
+   * Talks to the monitor without Kafka. Null if the monitor has no HTTP port, or if its settings are not on
+   * this machine.
+   */
   client: MonitorClient | null
-  /** Connects to the brokers that have the monitor's topics. Rejects with a ToolError if they lack `topic`. */
+  /**
+   * Connects to the brokers that have the monitor's topics. Rejects with a ToolError if they lack `topic`.
+   */
   connect(topic: string): Promise<Cluster>
 }
 

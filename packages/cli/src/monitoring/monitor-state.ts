@@ -70,7 +70,10 @@ async function newestSamples(cluster: Cluster): Promise<Samples> {
   return { servers: [...servers.values()], brokers: [...brokers.values()] }
 }
 
-/** The newest value of each key among the last records of a topic. A tombstone, or a value that is not JSON, removes its key. */
+/**
+ * The newest value of each key among the last records of a topic. A tombstone, or a value that is not JSON,
+ * removes its key.
+ */
 async function newestByKey<T>(cluster: Cluster, topic: string, last: number): Promise<Map<string, T>> {
   const values = new Map<string, T>()
   if ((await cluster.refresh([topic])).length === 0) return values

@@ -1,4 +1,5 @@
-// Options that mean the same in every command. CONTRIBUTING.md lists the conventions, and test/conventions.unit.test.ts checks them.
+// Options that mean the same in every command. CONTRIBUTING.md lists the conventions, and
+// test/conventions.unit.test.ts checks them.
 import type { Options } from './options.ts'
 import { type DurationUnit, type Quantity, quantityHelp } from './quantities.ts'
 import { UsageError } from './usage-error.ts'

@@ -33,7 +33,9 @@ export interface OptionSpec {
   default?: string
 }
 
-/** Bare words that stand for options. Without them, and without `words`, a positional argument is an error. */
+/**
+ * Bare words that stand for options. Without them, and without `words`, a positional argument is an error.
+ */
 export interface PlainWords<Name extends string = string> {
   /** Switches that may be given as a word. The first such word counts. */
   actions?: readonly Name[]
@@ -57,21 +59,28 @@ export interface ToolSpec<Name extends string = string> {
   /** Whether the tool does something when it is started without options. Others print their help. */
   runsBare?: boolean
   /**
-   * The cluster to ask if none is named. `local`: the one of `vivarium up` on this machine. `own choice`: the tool reads `--cluster`
-   * itself. Without it, as for Apache's tools, a missing address is an error.
+   * The cluster to ask if none is named. `local`: the one of `vivarium up` on this machine. `own choice`: the
+   * tool reads `--cluster` itself. Without it, as for Apache's tools, a missing address is an error.
    */
   defaultCluster?: 'local' | 'own choice'
-  /** Whether a repeated option replaces the earlier one, as scripts with defaults need it. Apache's tools reject it. */
+  /**
+   * Whether a repeated option replaces the earlier one, as scripts with defaults need it. Apache's tools
+   * reject it.
+   */
   lastOptionWins?: boolean
   /** Exit code after invalid options. Default: 1, as for Apache's tools. */
   misuseExitCode?: number
   /** Meanings of exit codes, where they differ from the usual ones or add to them. */
   exitCodes?: Readonly<Record<number, string>>
-  /** Whether the tool looks for the cluster of `vivarium up` by itself, and exits with 3 if that is not running. */
+  /**
+   * Whether the tool looks for the cluster of `vivarium up` by itself, and exits with 3 if that is not
+   * running.
+   */
   findsLocalCluster?: boolean
   /**
-   * Whether the tool exits, with 0, when nobody reads its output any more, as in `… | head`. Only for tools that print until they are
-   * stopped. All other tools run to their end, because their exit code is a verdict or their work must not stop halfway.
+   * Whether the tool exits, with 0, when nobody reads its output any more, as in `… | head`. Only for tools
+   * that print until they are stopped. All other tools run to their end, because their exit code is a verdict
+   * or their work must not stop halfway.
    */
   endsWithReader?: boolean
   /** Three command lines to copy. */
@@ -146,7 +155,9 @@ export class Options<Name extends string = string> {
     return this.#values.get(name) ?? []
   }
 
-  /** Returns the option's value as an integer, or null. Throws a UsageError if it is invalid or out of bounds. */
+  /**
+   * Returns the option's value as an integer, or null. Throws a UsageError if it is invalid or out of bounds.
+   */
   integer(name: Name, bounds: { min?: number; max?: number } = {}): number | null {
     const text = this.value(name)
     if (text === null) return null
@@ -212,8 +223,8 @@ export class Options<Name extends string = string> {
 }
 
 /**
- * Parses a command line as Apache's tools do: `--name value` or `--name=value`. Names may be shortened if they stay unambiguous,
- * and a value may begin with a dash.
+ * Parses a command line as Apache's tools do: `--name value` or `--name=value`. Names may be shortened if
+ * they stay unambiguous, and a value may begin with a dash.
  */
 export function parseOptions<Name extends string>(
   spec: ToolSpec<Name>,
@@ -312,7 +323,10 @@ function fullWord(word: string, specs: Record<string, OptionSpec>): string {
   return counted === undefined ? word : `--${counted}=${word.slice(2)}`
 }
 
-/** Completes a shortened name. Options that only our tools have do not make a name ambiguous that is unique in Apache's tools. */
+/**
+ * Completes a shortened name. Options that only our tools have do not make a name ambiguous that is unique in
+ * Apache's tools.
+ */
 function fullName(given: string, own: object, specs: Record<string, OptionSpec>): string {
   if (Object.hasOwn(specs, given)) return given
   const renamed = Object.keys(specs).find(name => specs[name]!.deprecatedNames?.includes(given))

@@ -5,8 +5,8 @@ import { formatSize } from './quantities.ts'
 import { type Row, terminalTable } from './tables.ts'
 
 /**
- * The results of a command. Each has a text for users and for scripts written for Apache's tools. With `--json`, the command
- * prints the data instead of the texts.
+ * The results of a command. Each has a text for users and for scripts written for Apache's tools. With
+ * `--json`, the command prints the data instead of the texts.
  */
 export class Output {
   readonly isJson: boolean
@@ -20,8 +20,8 @@ export class Output {
   #hasLostReader = false
   readonly #results: unknown[] = []
   /**
-   * Whether results are printed one by one, as soon as they are known. Set by `event`, and by commands that may have no
-   * results.
+   * Whether results are printed one by one, as soon as they are known. Set by `event`, and by commands that
+   * may have no results.
    */
   printsEvents = false
 
@@ -44,7 +44,10 @@ export class Output {
     this.#print(this.isJson ? `${JSON.stringify(data)}\n` : text)
   }
 
-  /** Waits until a slow reader has caught up, so that a long output needs little memory. Does not wait for a reader that has gone. */
+  /**
+   * Waits until a slow reader has caught up, so that a long output needs little memory. Does not wait for a
+   * reader that has gone.
+   */
   async drained(): Promise<void> {
     if (this.#hasLostReader || !(this.#stream as Partial<NodeJS.WriteStream>).writableNeedDrain) return
     // A stream error only ends the wait here. The error handler in main.ts decides whether the process exits.
@@ -56,7 +59,9 @@ export class Output {
     if (!this.isJson) this.#print(text)
   }
 
-  /** Tells the user something that is not part of the answer. It goes to standard error, also with `--json`. */
+  /**
+   * Tells the user something that is not part of the answer. It goes to standard error, also with `--json`.
+   */
   notice(text: string): void {
     clearProgress(this.#notices)
     this.#notices.write(`${text}\n`)

@@ -89,7 +89,9 @@ async function localProfile(): Promise<Profile> {
   return { ...found, commandConfig: client, zkTlsConfigFile: zookeeper }
 }
 
-/** Options that take the addresses of brokers, and those that take the file with the properties of the client. */
+/**
+ * Options that take the addresses of brokers, and those that take the file with the properties of the client.
+ */
 export const optionsOf = {
   bootstrapServers: ['bootstrap-server', 'broker-list'],
   commandConfig: [...configOptions, 'consumer.config', 'producer.config'],
@@ -99,9 +101,9 @@ export const optionsOf = {
 const addressOptions = [...optionsOf.bootstrapServers, 'zookeeper']
 
 /**
- * Adds the addresses of the cluster that `--cluster` or the environment variable VIVARIUM_CLUSTER names, or, if `asksLocalCluster`,
- * of the one on this machine. Does nothing for a command line that has addresses, unless it also has `--cluster`, which is an
- * error.
+ * Adds the addresses of the cluster that `--cluster` or the environment variable VIVARIUM_CLUSTER names, or,
+ * if `asksLocalCluster`, of the one on this machine. Does nothing for a command line that has addresses,
+ * unless it also has `--cluster`, which is an error.
  */
 export async function addProfile<Name extends string>(
   spec: ToolSpec<Name>,

@@ -18,8 +18,8 @@ export function clearProgress(stderr: CommandIo['stderr']): void {
 }
 
 /**
- * Shows the progress of a long operation on standard error. A terminal gets one line that is redrawn; a log file gets a line now and then,
- * and only for an operation that is slow.
+ * Shows the progress of a long operation on standard error. A terminal gets one line that is redrawn; a log
+ * file gets a line now and then, and only for an operation that is slow.
  */
 export class Progress {
   readonly #stream: CommandIo['stderr']

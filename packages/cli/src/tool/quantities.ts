@@ -4,7 +4,10 @@ import { UsageError } from './usage-error.ts'
 
 const dayMs = 86_400_000
 
-/** A month has 31 days and a year 366, so that a rule such as "keep for 6mo" never keeps less than the calendar's six months. */
+/**
+ * A month has 31 days and a year 366, so that a rule such as "keep for 6mo" never keeps less than the
+ * calendar's six months.
+ */
 const unitMs = {
   ms: 1,
   s: 1_000,
@@ -21,7 +24,10 @@ export type DurationUnit = keyof typeof unitMs
 
 const durationPart = /(\d{1,9}(?:\.\d{1,9})?) ?(min|mo|ms|[smhdwy])/g
 
-/** Reads a duration such as `90s`, `1.5h` or `1h30m`. Returns milliseconds, or null if the text is not a duration. */
+/**
+ * Reads a duration such as `90s`, `1.5h` or `1h30m`. Returns milliseconds, or null if the text is not a
+ * duration.
+ */
 export function parseDuration(text: string): number | null {
   if (text === '' || text.replace(durationPart, '') !== '') return null
   const parts = [...text.matchAll(durationPart)]
@@ -30,7 +36,10 @@ export function parseDuration(text: string): number | null {
   )
 }
 
-/** Reads a size such as `1000`, `50MB`, `50M` or `1.5GiB`. A kB has 1,000 bytes, and a KiB 1,024. Returns null for other texts. */
+/**
+ * Reads a size such as `1000`, `50MB`, `50M` or `1.5GiB`. A kB has 1,000 bytes, and a KiB 1,024. Returns null
+ * for other texts.
+ */
 export function parseSize(text: string): number | null {
   const [, count, prefix, binary] = /^(\d{1,16}(?:\.\d{1,9})?) ?(?:([kmgt])(i)?)?b?$/i.exec(text) ?? []
   if (count === undefined) return null
@@ -39,7 +48,10 @@ export function parseSize(text: string): number | null {
   return Math.round(Number(count) * (binary === undefined ? 1000 : 1024) ** exponent)
 }
 
-/** Reads a time: a distance from now such as `10m`, or a date with or without a time of day, in this machine's time zone. */
+/**
+ * Reads a time: a distance from now such as `10m`, or a date with or without a time of day, in this machine's
+ * time zone.
+ */
 export function parseTime(text: string, nowMs: number): number | null {
   const ageMs = parseDuration(text)
   if (ageMs !== null) return Math.max(0, nowMs - ageMs)

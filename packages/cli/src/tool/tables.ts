@@ -6,7 +6,10 @@ import { styleText } from 'node:util'
 import Table from 'cli-table3'
 import type { CommandIo } from '../io.ts'
 
-/** Shortens a path relative to the working directory for users. Programs that read the output get the whole path. */
+/**
+ * Shortens a path relative to the working directory for users. Programs that read the output get the whole
+ * path.
+ */
 export function shownPath(path: string, { isTty }: CommandIo): string {
   const fromHere = relative(process.cwd(), path)
   return isTty && !fromHere.startsWith('..') ? fromHere : path
@@ -23,8 +26,8 @@ export function ownTable(headings: readonly string[], rows: readonly Row[], io: 
 }
 
 /**
- * Formats a table with bold capital headings and two spaces between the columns. If it is too wide for the terminal, the last column, which
- * holds the longest texts, moves to separate lines.
+ * Formats a table with bold capital headings and two spaces between the columns. If it is too wide for the
+ * terminal, the last column, which holds the longest texts, moves to separate lines.
  */
 export function terminalTable(
   headings: readonly string[],

@@ -26,8 +26,9 @@ type ExitCode = number | void
 export type Given<Spec extends ToolSpec> = Options<(keyof Spec['options'] & string) | CommonOption>
 
 /**
- * Creates the command for a tool, and handles `--help`, `--version` and invalid options. `run` may return an exit code. If it throws
- * a UsageError, ToolError or KafkaError, the command prints the message and exits with 1, as Apache's tools do.
+ * Creates the command for a tool, and handles `--help`, `--version` and invalid options. `run` may return an
+ * exit code. If it throws a UsageError, ToolError or KafkaError, the command prints the message and exits
+ * with 1, as Apache's tools do.
  */
 export function tool<Name extends string>(
   spec: ToolSpec<Name>,

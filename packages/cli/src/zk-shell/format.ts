@@ -53,7 +53,10 @@ function permissionLetters(perms: number): string {
   return permissions.map(([letter, bit]) => ((perms & bit) === 0 ? '' : letter)).join('')
 }
 
-/** Parses `world:anyone:cdrwa,digest:user:hash:rw`. The id may contain colons. Throws an Error that names the invalid part. */
+/**
+ * Parses `world:anyone:cdrwa,digest:user:hash:rw`. The id may contain colons. Throws an Error that names the
+ * invalid part.
+ */
 export function parseAcl(text: string): Acl[] {
   return text.split(',').map(entry => {
     const first = entry.indexOf(':')

@@ -19,7 +19,10 @@ export function splitLine(line: string): string[] {
   )
 }
 
-/** Parses options, which may be anywhere. Switches may be joined, as in `-sw`. After `--`, everything is a word. */
+/**
+ * Parses options, which may be anywhere. Switches may be joined, as in `-sw`. After `--`, everything is a
+ * word.
+ */
 export function parseArguments(
   given: readonly string[],
   { switches = [], values = [] }: OptionNames,

@@ -129,8 +129,8 @@ export class Shell {
   }
 
   /**
-   * Waits for the watch that these words have set, if any: until it fires or, if it is persistent, forever. Resolves to false if
-   * the session ends first.
+   * Waits for the watch that these words have set, if any: until it fires or, if it is persistent, forever.
+   * Resolves to false if the session ends first.
    */
   async awaitWatch([name, ...rest]: readonly string[]): Promise<boolean> {
     const isPersistent = name === 'addWatch'
@@ -262,7 +262,7 @@ export class Shell {
     }
   }
 
-  // ---- commands about the shell itself -------------------------------------------------------------------------------
+  // ---- commands about the shell itself --------------------------------------------------------------------
 
   #own(): ShellCommand[] {
     const plain = { minWords: 0, takesPath: false, usage: '' }

@@ -23,7 +23,10 @@ export interface TxnLog {
   transactions: AsyncGenerator<LoggedTransaction>
 }
 
-/** Opens a transaction log. Its transactions end at the padding, or with an error if the last one is incomplete. */
+/**
+ * Opens a transaction log. Its transactions end at the padding, or with an error if the last one is
+ * incomplete.
+ */
 export async function openTxnLog(path: string): Promise<TxnLog> {
   const stream = ByteStream.open(path)
   let head: Buffer

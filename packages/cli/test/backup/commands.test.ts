@@ -390,7 +390,8 @@ test('a restore leaves other Kafka clusters in the ensemble alone, and lists the
   await using ensemble = await startCluster({ brokers: 0 })
   await using site = await open({ zookeeper: `${ensemble.zookeeperConnect}/kafka` })
   const { zk } = site
-  // The backup shows that /neighbour and the root are clusters. Only the ensemble shows that /later is a cluster.
+  // The backup shows that /neighbour and the root are clusters. Only the ensemble shows that /later is a
+  // cluster.
   const removed = [
     '/neighbour/brokers/topics/deleted',
     '/neighbour/kafka-acl/Topic/revoked',

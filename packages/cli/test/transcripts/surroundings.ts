@@ -10,7 +10,10 @@ import { crc32c } from '../../../bytes/src/crc32c.ts'
 import { longTimeouts } from '../../../test-support/src/long-timeouts.ts'
 import type { Places } from './transcript.ts'
 
-/** Everything that transcripts refer to: a fresh cluster of three brokers, and files that Apache's servers wrote. */
+/**
+ * Everything that transcripts refer to: a fresh cluster of three brokers, and files that Apache's servers
+ * wrote.
+ */
 export class Surroundings implements AsyncDisposable {
   readonly places: Places
   readonly #cluster: TestCluster
@@ -44,7 +47,8 @@ function makeKafkaFiles(folder: string): void {
   const data = fixture('log-storage/test/fixtures/apache-3.9-kafka-data.tar.gz')
   execFileSync('tar', ['xzf', data, '-C', folder])
   const first = '00000000000000000000'
-  // The logs of the fixture are too short for index entries, so two copies get some: one with correct entries, one with wrong ones.
+  // The logs of the fixture are too short for index entries, so two copies get some: one with correct
+  // entries, one with wrong ones.
   for (const [name, error] of [
     ['indexed-0', 0],
     ['wrong-0', 1],

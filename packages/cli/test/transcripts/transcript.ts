@@ -16,7 +16,10 @@ export interface Outcome {
 export type Runner = (name: string, argv: readonly string[]) => Promise<Outcome>
 
 interface Step {
-  /** The line of the transcript. It starts with `$ ` for a command, `> ` for a file to write, or `#` for a comment. */
+  /**
+   * The line of the transcript. It starts with `$ ` for a command, `> ` for a file to write, or `#` for a
+   * comment.
+   */
   line: string
   expected: string
 }
@@ -25,9 +28,9 @@ interface Step {
 export type Places = Readonly<Record<string, string>>
 
 /**
- * Replays a transcript. Its lines `$ command arguments` are followed by the output that Apache's command printed, and by `exit
- * N` if it failed. A command after `~ ` is repeated until it prints this. `> name content` writes a file. With `UPDATE=1`, the
- * output of `run` replaces the expected one.
+ * Replays a transcript. Its lines `$ command arguments` are followed by the output that Apache's command
+ * printed, and by `exit N` if it failed. A command after `~ ` is repeated until it prints this.
+ * `> name content` writes a file. With `UPDATE=1`, the output of `run` replaces the expected one.
  */
 export async function replay(file: string, places: Places, run: Runner): Promise<void> {
   const steps = parse(readFileSync(file, 'utf8'))
@@ -52,7 +55,10 @@ function parse(text: string): Step[] {
   return steps
 }
 
-/** Repeats a command until it prints the expected text, or, if that is unknown, until it prints the same for a while. */
+/**
+ * Repeats a command until it prints the expected text, or, if that is unknown, until it prints the same for a
+ * while.
+ */
 async function repeat(attempt: () => Promise<string>, expected: string | null): Promise<string> {
   let last = await attempt()
   for (let same = 0, left = 100; same < 10 && left > 0 && last !== expected; left--) {
@@ -98,7 +104,10 @@ const differing: readonly (readonly [RegExp, string])[] = [
   [/"size":\d+/g, '"size":N'],
 ]
 
-/** Leaves out the stack traces after errors, and the lists of all options after wrong ones, which Apache's tools print. */
+/**
+ * Leaves out the stack traces after errors, and the lists of all options after wrong ones, which Apache's
+ * tools print.
+ */
 const leftOut = process.env.ALL
   ? /^xx$/
   : /^\s+(at |\.\.\. \d+ more|Suppressed: )|^(Caused by: )?([a-z]\w*\.)+[\w$]+(Exception|Error)\b|^(log4j|SLF4J)|^Run \S+ --help/

@@ -84,7 +84,10 @@ export class Admin {
 
   // Topics and records
 
-  /** Returns the sorted names of all topics. `listInternal` includes Kafka's own, such as `__consumer_offsets`. */
+  /**
+   * Returns the sorted names of all topics. `listInternal` includes Kafka's own, such as
+   * `__consumer_offsets`.
+   */
   async listTopics({ listInternal = false } = {}): Promise<string[]> {
     const found = await this.#cluster.refresh(null)
     return found.flatMap(({ name, isInternal }) => (isInternal && !listInternal ? [] : [name])).sort()

@@ -58,7 +58,8 @@ export interface GroupFilter {
   states?: readonly string[]
   types?: readonly GroupType[]
   /**
-   * Whether to leave out brokers that do not answer, instead of waiting until others have taken over their groups. Default: false.
+   * Whether to leave out brokers that do not answer, instead of waiting until others have taken over their
+   * groups. Default: false.
    */
   mayBePartial?: boolean
 }
@@ -156,7 +157,10 @@ function partitionsIn(assignment: Buffer): readonly TopicPartition[] {
   }
 }
 
-/** Returns null if the group does not exist. Metadata and assignments have the form that classic members give them. */
+/**
+ * Returns null if the group does not exist. Metadata and assignments have the form that classic members give
+ * them.
+ */
 async function describeNewGroup(cluster: Cluster, groupId: string): Promise<GroupInfo | null> {
   if ((await anyBroker(cluster)).versionOf(consumerGroupDescribe) === null) return null
   const answer = await cluster.coordinator(
@@ -227,7 +231,9 @@ function describedGroup(group: DescribedGroup): Pick<GroupInfo, 'state' | 'proto
 /** In this version and later ones, members can be removed by others. */
 const firstForOthers = 3
 
-/** Removes members, for example after a crash, so that others get their partitions at once. Needs Kafka 2.4. */
+/**
+ * Removes members, for example after a crash, so that others get their partitions at once. Needs Kafka 2.4.
+ */
 export async function removeMembers(
   cluster: Cluster,
   groupId: string,
@@ -264,8 +270,8 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
 }
 
 /**
- * Deletes the offsets that a group has committed for some partitions. No member may read their topics. If it rejects with a
- * PartitionsError, the offsets of the other partitions are deleted.
+ * Deletes the offsets that a group has committed for some partitions. No member may read their topics. If it
+ * rejects with a PartitionsError, the offsets of the other partitions are deleted.
  */
 export async function deleteOffsets(
   cluster: Cluster,

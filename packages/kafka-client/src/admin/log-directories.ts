@@ -52,8 +52,8 @@ export async function logDirectories(
 }
 
 /**
- * Moves replicas of a broker to another of its log directories. If it rejects with a PartitionsError, the others move. The copies are
- * listed as `isFuture` until they are complete.
+ * Moves replicas of a broker to another of its log directories. If it rejects with a PartitionsError, the
+ * others move. The copies are listed as `isFuture` until they are complete.
  */
 export async function moveToDirectory(
   cluster: Cluster,

@@ -8,11 +8,12 @@ const timeoutMs = 5_000
 const recheckBackoff = { initialMs: 5, maxMs: 200 }
 
 /**
- * Waits until `hasIt` holds for each broker. A controller confirms a change when it has stored it, and brokers learn of it later:
- * until then they act on the old state, and accept records for a deleted topic, for example.
+ * Waits until `hasIt` holds for each broker. A controller confirms a change when it has stored it, and
+ * brokers learn of it later: until then they act on the old state, and accept records for a deleted topic,
+ * for example.
  *
- * The change is stored, so this never rejects. It warns of a broker that cannot be asked or stays behind. The latter also happens if
- * somebody else has changed the same thing again.
+ * The change is stored, so this never rejects. It warns of a broker that cannot be asked or stays behind. The
+ * latter also happens if somebody else has changed the same thing again.
  */
 export async function untilPropagated(
   cluster: Cluster,

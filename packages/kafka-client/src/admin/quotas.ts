@@ -2,7 +2,10 @@ import { alterClientQuotas, describeClientQuotas } from '@vivarium/kafka-protoco
 import type { Cluster } from '../cluster/cluster.ts'
 import { check } from '../common/errors.ts'
 
-/** The clients to which a quota applies. The name null means the default for all that have no quota of their own. */
+/**
+ * The clients to which a quota applies. The name null means the default for all that have no quota of their
+ * own.
+ */
 export type QuotaEntity = { readonly [type in 'user' | 'client-id' | 'ip']?: string | null }
 
 export interface Quota {

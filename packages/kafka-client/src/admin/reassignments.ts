@@ -25,8 +25,8 @@ export interface OngoingReassignment extends TopicPartition {
 const types = { preferred: 0, unclean: 1 } as const
 
 /**
- * Starts to reassign partitions. `listReassignments` lists those that have not ended. If it rejects with a PartitionsError, the
- * others are reassigned.
+ * Starts to reassign partitions. `listReassignments` lists those that have not ended. If it rejects with a
+ * PartitionsError, the others are reassigned.
  */
 export async function reassignPartitions(
   cluster: Cluster,
@@ -76,8 +76,8 @@ export interface Election extends TopicPartition {
 }
 
 /**
- * Makes the first replica the leader of partitions, or of all (null), if it is in sync. With `isUnclean`, elects any replica for those
- * without a leader; records that it lacks are lost.
+ * Makes the first replica the leader of partitions, or of all (null), if it is in sync. With `isUnclean`,
+ * elects any replica for those without a leader; records that it lacks are lost.
  */
 export async function electLeaders(
   cluster: Cluster,

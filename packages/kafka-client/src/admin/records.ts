@@ -11,8 +11,8 @@ interface Refused {
 }
 
 /**
- * Deletes all records before the given offsets; −1 stands for the end. Returns the first offset that each partition has now. If it rejects
- * with a PartitionsError, the records of the other partitions are deleted.
+ * Deletes all records before the given offsets; −1 stands for the end. Returns the first offset that each
+ * partition has now. If it rejects with a PartitionsError, the records of the other partitions are deleted.
  */
 export async function deleteRecordsBefore(
   cluster: Cluster,

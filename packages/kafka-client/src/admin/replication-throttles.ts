@@ -63,7 +63,9 @@ export class ReplicationThrottles {
     for (const name of await this.among(topics)) await this.#alter({ type: 'topic', name }, topicKeys, null)
   }
 
-  /** Partitions often move because a broker is slow. Waiting for it once for each topic would take too long. */
+  /**
+   * Partitions often move because a broker is slow. Waiting for it once for each topic would take too long.
+   */
   #alter(owner: ConfigResource, keys: readonly string[], value: string | null): Promise<void> {
     const changes = Object.fromEntries(keys.map(key => [key, value]))
     return this.#admin.alterConfigs(owner, changes, { awaitsBrokers: owner.type === 'broker' })

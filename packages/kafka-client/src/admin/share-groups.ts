@@ -112,8 +112,8 @@ export async function shareGroupProgress(cluster: Cluster, groupId: string): Pro
 }
 
 /**
- * Lets a share group without members begin at other offsets, to repeat jobs or to skip them. `offsetsOf` finds the first or last offset, or
- * that for a time.
+ * Lets a share group without members begin at other offsets, to repeat jobs or to skip them. `offsetsOf`
+ * finds the first or last offset, or that for a time.
  */
 export async function resetShareGroup(
   cluster: Cluster,
@@ -138,7 +138,10 @@ export async function resetShareGroup(
       check(code, `resetting share group ${groupId} in ${topicName}-${partitionIndex}`, errorMessage)
 }
 
-/** Makes a share group without members forget its progress with some topics. `deleteGroup` deletes the whole group. */
+/**
+ * Makes a share group without members forget its progress with some topics. `deleteGroup` deletes the whole
+ * group.
+ */
 export async function deleteShareGroupOffsets(
   cluster: Cluster,
   groupId: string,

@@ -24,7 +24,10 @@ export interface DelegationToken {
   maxMs: number
 }
 
-/** Creates a token for this client's user, or for another `owner`. Without `maxLifetimeMs`, it lives as long as the brokers allow. */
+/**
+ * Creates a token for this client's user, or for another `owner`. Without `maxLifetimeMs`, it lives as long
+ * as the brokers allow.
+ */
 export async function createDelegationToken(
   cluster: Cluster,
   { owner = null as string | null, renewers = [] as readonly string[], maxLifetimeMs = -1 } = {},
@@ -68,7 +71,10 @@ export async function listDelegationTokens(
   }))
 }
 
-/** Lets a token live for `periodMs` from now; −1: as long as the brokers allow. Returns the time at which it ends. */
+/**
+ * Lets a token live for `periodMs` from now; −1: as long as the brokers allow. Returns the time at which it
+ * ends.
+ */
 export async function renewDelegationToken(cluster: Cluster, hmac: Buffer, periodMs = -1): Promise<number> {
   const answer = await cluster.any(renewTokenApi, { hmac, renewPeriodMs: periodMs })
   check(answer.errorCode, 'renewing a delegation token')

@@ -41,7 +41,10 @@ const newTopicNames: OptionNames<NewTopic> = {
 }
 
 export interface CreateOptions {
-  /** Whether to reject with TOPIC_ALREADY_EXISTS if one of the topics exists. By default, existing topics stay as they are. */
+  /**
+   * Whether to reject with TOPIC_ALREADY_EXISTS if one of the topics exists. By default, existing topics stay
+   * as they are.
+   */
   mustBeNew?: boolean
   /** Whether to wait until all partitions have leaders, and the brokers know them. Default: true. */
   awaitsLeaders?: boolean
@@ -77,7 +80,8 @@ export async function createTopics(
     checkSettings(topic.configs ?? {})
   }
   if (validateOnly) return cluster.retry(() => create(cluster, topics, mustBeNew, true))
-  // Brokers report that a topic exists until its deletion has ended. So a topic that is missing afterwards is created again.
+  // Brokers report that a topic exists until its deletion has ended. So a topic that is missing afterwards is
+  // created again.
   let missing = topics
   let isRetry = false
   await cluster.retry(async () => {
@@ -94,7 +98,10 @@ export async function createTopics(
   if (awaitsLeaders) await untilKnown(cluster, 'the creation', names, partitions => partitions > 0)
 }
 
-/** Waits until the number of partitions that each broker reports for each of the topics is right. A missing topic has none. */
+/**
+ * Waits until the number of partitions that each broker reports for each of the topics is right. A missing
+ * topic has none.
+ */
 function untilKnown(
   cluster: Cluster,
   change: string,
@@ -113,7 +120,10 @@ function untilKnown(
 const firstWithDefaults = 4
 const settings = { partitions: 'num.partitions', replicationFactor: 'default.replication.factor' } as const
 
-/** The counts that stand for the brokers' defaults: −1, or the defaults themselves if the brokers do not understand that. */
+/**
+ * The counts that stand for the brokers' defaults: −1, or the defaults themselves if the brokers do not
+ * understand that.
+ */
 async function defaultCounts(cluster: Cluster) {
   const broker = await anyBroker(cluster)
   if ((broker.versionOf(createTopicsApi) ?? 0) >= firstWithDefaults)
@@ -171,8 +181,9 @@ async function create(
 }
 
 /**
- * Raises the number of partitions of a topic to `count`, and waits until the brokers know them. Keys may then go to other partitions
- * than before. `replicas` has the brokers of the new partitions; by default, the controller chooses them.
+ * Raises the number of partitions of a topic to `count`, and waits until the brokers know them. Keys may then
+ * go to other partitions than before. `replicas` has the brokers of the new partitions; by default, the
+ * controller chooses them.
  */
 export async function addPartitions(
   cluster: Cluster,
@@ -192,7 +203,10 @@ export async function addPartitions(
   await cluster.refresh([topic])
 }
 
-/** Deletes topics with all their records, and waits until the brokers no longer list them. Ignores those that do not exist. */
+/**
+ * Deletes topics with all their records, and waits until the brokers no longer list them. Ignores those that
+ * do not exist.
+ */
 export async function deleteTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
   checkNames(names, 'topic names')
   if (names.length === 0) return

@@ -40,7 +40,10 @@ export interface ProducerInfo extends TopicPartition {
   openSince: number | null
 }
 
-/** Lists transactional ids with their last transactions. `olderThanMs` finds only those that have been open for longer (Kafka 3.8). */
+/**
+ * Lists transactional ids with their last transactions. `olderThanMs` finds only those that have been open
+ * for longer (Kafka 3.8).
+ */
 export async function listTransactions(
   cluster: Cluster,
   filter: { states?: readonly string[]; producerIds?: readonly number[]; olderThanMs?: number } = {},
@@ -68,7 +71,10 @@ export async function listTransactions(
   return found.flat().sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
 }
 
-/** Describes the last transaction of a transactional id. Rejects with TRANSACTIONAL_ID_NOT_FOUND if no producer has used it. */
+/**
+ * Describes the last transaction of a transactional id. Rejects with TRANSACTIONAL_ID_NOT_FOUND if no
+ * producer has used it.
+ */
 export async function describeTransaction(
   cluster: Cluster,
   transactionalId: string,
@@ -96,7 +102,9 @@ export async function describeTransaction(
   }
 }
 
-/** Lists the producers that partitions remember: those of their leaders, or of another replica on `broker`. */
+/**
+ * Lists the producers that partitions remember: those of their leaders, or of another replica on `broker`.
+ */
 export async function describeProducers(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -141,8 +149,8 @@ async function producersAt(cluster: Cluster, broker: number, partitions: readonl
 }
 
 /**
- * Ends an open transaction in one partition, without its coordinator. This is for transactions that the coordinator has forgotten: they
- * hold up consumers indefinitely. `describeProducers` shows the producer.
+ * Ends an open transaction in one partition, without its coordinator. This is for transactions that the
+ * coordinator has forgotten: they hold up consumers indefinitely. `describeProducers` shows the producer.
  */
 export async function abortTransaction(
   cluster: Cluster,

@@ -303,7 +303,9 @@ class Undelete {
     }
   }
 
-  /** Waits until every broker knows the leaders of the topic. Resolves to the brokers that have its replicas. */
+  /**
+   * Waits until every broker knows the leaders of the topic. Resolves to the brokers that have its replicas.
+   */
   async #untilKnown(): Promise<number[]> {
     const { name } = this.#kept
     const [replicas = []] = await askAll(this.#cluster, async id => {

@@ -9,8 +9,8 @@ export interface SaslMechanism {
   /** Its name in the brokers' `sasl.enabled.mechanisms`. */
   mechanism: string
   /**
-   * Authenticates one connection. `exchange` sends a message to the broker and resolves to its reply. An error is final, unless it is a
-   * `KafkaError` with `isRetriable`.
+   * Authenticates one connection. `exchange` sends a message to the broker and resolves to its reply. An
+   * error is final, unless it is a `KafkaError` with `isRetriable`.
    */
   authenticate(
     exchange: (message: Buffer) => Promise<Buffer>,
@@ -36,14 +36,20 @@ export function checkSasl(sasl: Sasl | SaslMechanism): void {
     throw new KafkaError(`${sasl.mechanism} needs the strings sasl.username and sasl.password`)
 }
 
-/** Returns the mechanism for one connection. Gets an OAuth token first, so that a slow provider does not keep the broker waiting. */
+/**
+ * Returns the mechanism for one connection. Gets an OAuth token first, so that a slow provider does not keep
+ * the broker waiting.
+ */
 export async function mechanismOf(sasl: Sasl | SaslMechanism, clock: Clock): Promise<SaslMechanism> {
   if ('authenticate' in sasl) return sasl
   const credentials = await withToken(sasl, clock)
   return { mechanism: sasl.mechanism, authenticate: exchange => saslLogin(credentials, exchange) }
 }
 
-/** Runs a mechanism. Rejects only with a KafkaError, whose cause is a `SaslError` if the mechanism itself has failed. */
+/**
+ * Runs a mechanism. Rejects only with a KafkaError, whose cause is a `SaslError` if the mechanism itself has
+ * failed.
+ */
 export async function authenticate(
   sasl: SaslMechanism,
   exchange: (message: Buffer) => Promise<Buffer>,

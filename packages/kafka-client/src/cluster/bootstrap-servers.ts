@@ -3,7 +3,10 @@ import type { Address } from './connection.ts'
 
 const example = "such as 'localhost:9092'"
 
-/** Parses addresses in an array or separated by commas; people also write semicolons. IPv6 addresses need brackets, such as `[::1]:9092`. */
+/**
+ * Parses addresses in an array or separated by commas; people also write semicolons. IPv6 addresses need
+ * brackets, such as `[::1]:9092`.
+ */
 export function parseBootstrapServers(options: { bootstrapServers: string | readonly string[] }): Address[] {
   const { bootstrapServers: servers } = options ?? {}
   if (typeof servers !== 'string' && !Array.isArray(servers)) {
@@ -20,7 +23,10 @@ export function parseBootstrapServers(options: { bootstrapServers: string | read
   return addresses
 }
 
-/** Like Java's client, ignores a protocol such as `PLAINTEXT://`, because people copy addresses from a broker's `listeners`. */
+/**
+ * Like Java's client, ignores a protocol such as `PLAINTEXT://`, because people copy addresses from a
+ * broker's `listeners`.
+ */
 function parseAddress(entry: string): Address {
   const [, host, port] = /^(?:\w+:\/\/)?\[?([^[\]/@\s]+?)\]?:(\d{1,5})$/.exec(entry) ?? []
   if (host === undefined || Number(port) < 1 || Number(port) > 65_535)

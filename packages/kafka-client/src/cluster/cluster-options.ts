@@ -43,9 +43,15 @@ export interface ClusterOptions {
   retryForMs?: number
   /** Age at which metadata is refreshed, which shows new topics and partitions. Default: 5 minutes. */
   metadataMaxAgeMs?: number
-  /** A connection that was idle for longer is replaced before its next request: a firewall may have dropped it. Default: 9 minutes. */
+  /**
+   * A connection that was idle for longer is replaced before its next request: a firewall may have dropped
+   * it. Default: 9 minutes.
+   */
   connectionsMaxIdleMs?: number
-  /** Opens the connections, for example through a proxy. With `tls`, it must return a `TLSSocket` and apply those options itself. */
+  /**
+   * Opens the connections, for example through a proxy. With `tls`, it must return a `TLSSocket` and apply
+   * those options itself.
+   */
   openSocket?: ((broker: { host: string; port: number }) => Promise<Socket>) | undefined
   /** Replace the built-in compression codecs, for example to choose a level. */
   codecs?: Codecs | undefined
@@ -122,7 +128,10 @@ function refuseWeaker(source: string, asked: readonly (keyof Protections)[], pro
   )
 }
 
-/** Picks the options of a `Cluster` out of wider ones. Keeps unknown ones that ask for protection, so that they are refused. */
+/**
+ * Picks the options of a `Cluster` out of wider ones. Keeps unknown ones that ask for protection, so that
+ * they are refused.
+ */
 export function clusterOptionsOf(options: ClusterOptions): ClusterOptions {
   const isKept = ([name, value]: [string, unknown]) =>
     Object.hasOwn(clusterOptionNames, name) || protectionsAskedBy(name, value).length > 0

@@ -158,7 +158,10 @@ export class Cluster implements AsyncDisposable {
     await this.#askMetadata([], { retryForMs: 0 })
   }
 
-  /** Reads the metadata of some topics, or of all (null). Omits topics that do not exist, and does not create them. */
+  /**
+   * Reads the metadata of some topics, or of all (null). Omits topics that do not exist, and does not create
+   * them.
+   */
   refresh(names: readonly string[] | null): Promise<TopicInfo[]> {
     const key = names === null ? '*' : [...names].sort().join(' ')
     const running = this.#refreshing.get(key)
@@ -247,9 +250,9 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Reads the metadata of some topics, or of all (null), as `refresh` does, but does not assume at once that a missing topic is
-   * deleted: a broker that has just started does not know all topics. Consumers compare these answers to notice new topics and
-   * partitions.
+   * Reads the metadata of some topics, or of all (null), as `refresh` does, but does not assume at once that
+   * a missing topic is deleted: a broker that has just started does not know all topics. Consumers compare
+   * these answers to notice new topics and partitions.
    */
   async topics(names: readonly string[] | null): Promise<TopicInfo[]> {
     for (;;) {
@@ -264,7 +267,10 @@ export class Cluster implements AsyncDisposable {
     return this.#topics.get(name)
   }
 
-  /** Whether a topic was described recently enough to trust its number of partitions. Looks it up again before it gets too old. */
+  /**
+   * Whether a topic was described recently enough to trust its number of partitions. Looks it up again before
+   * it gets too old.
+   */
   isCurrent(name: string): boolean {
     const nowMs = this.clock.monotonicMs()
     if (this.#topics.isDueForRenewal(name, nowMs))
@@ -285,8 +291,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * The epoch of a partition's leader from the last metadata. Requests name it, so that a replica that no longer leads does not answer
-   * them (KIP-320). -1 if it is unknown.
+   * The epoch of a partition's leader from the last metadata. Requests name it, so that a replica that no
+   * longer leads does not answer them (KIP-320). -1 if it is unknown.
    */
   leaderEpochOf(topic: string, partition: number): number {
     return this.known(topic)?.partitions[partition]?.leaderEpoch ?? -1
@@ -372,8 +378,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Sends a request to the controller, and retries while another broker takes that role. `codesOf` returns a response's error
-   * codes.
+   * Sends a request to the controller, and retries while another broker takes that role. `codesOf` returns a
+   * response's error codes.
    */
   controller<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
@@ -398,8 +404,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Sends a request to the coordinator of a group or transactional id. If the response says that the coordinator has moved, looks
-   * for the new one and retries. Other errors are left to the caller.
+   * Sends a request to the coordinator of a group or transactional id. If the response says that the
+   * coordinator has moved, looks for the new one and retries. Other errors are left to the caller.
    */
   coordinator<Q extends Fields, R extends Fields>(
     kind: 'group' | 'transaction',

@@ -8,8 +8,8 @@ import {
 } from './connection.ts'
 
 /**
- * Each lane uses its own connection to a broker, because brokers answer the requests of a connection in order: a slow one delays
- * the rest.
+ * Each lane uses its own connection to a broker, because brokers answer the requests of a connection in
+ * order: a slow one delays the rest.
  */
 export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'join' | 'jobs'} ${string}`
 
@@ -89,7 +89,9 @@ export class ConnectionPool {
     return this.#suspects.has(formatAddress(address))
   }
 
-  /** Returns the connection if it is open and usable, which spares most requests the waiting for `connect`. */
+  /**
+   * Returns the connection if it is open and usable, which spares most requests the waiting for `connect`.
+   */
   usable({ host, port }: Address, lane: Lane): BrokerConnection | null {
     const connecting = this.#connections.get(`${host}:${port} ${lane}`)
     const open = connecting && this.#opened.get(connecting)

@@ -40,15 +40,19 @@ export interface ConnectionSettings extends Pick<ClusterOptions, 'openSocket' | 
 }
 
 const maxResponseBytes = 256 * 1024 * 1024
-/** Brokers with this version of Produce answer at once and expect the client to wait, instead of waiting themselves (KIP-219). */
+/**
+ * Brokers with this version of Produce answer at once and expect the client to wait, instead of waiting
+ * themselves (KIP-219).
+ */
 const firstQuietProduce = 6
 const longestQuietMs = 60_000
 /** Part of a SASL session's lifetime in which its connection is used (KIP-368). */
 const usableShare = 0.85
 
 /**
- * Highest versions this package uses, unless a caller asks for others. Later ones name topics by id (Fetch 13, OffsetCommit
- * 10), contain several groups (OffsetFetch 8, FindCoordinator 4, LeaveGroup 3), or belong to transaction version 2.
+ * Highest versions this package uses, unless a caller asks for others. Later ones name topics by id (Fetch
+ * 13, OffsetCommit 10), contain several groups (OffsetFetch 8, FindCoordinator 4, LeaveGroup 3), or belong to
+ * transaction version 2.
  */
 const highestVersions: Readonly<Record<string, number>> = {
   Produce: 11,
@@ -66,7 +70,10 @@ const highestVersions: Readonly<Record<string, number>> = {
   TxnOffsetCommit: 3,
 }
 
-/** Extensions that all brokers of a cluster have, and their levels (KIP-584). The epoch grows with each change. */
+/**
+ * Extensions that all brokers of a cluster have, and their levels (KIP-584). The epoch grows with each
+ * change.
+ */
 export interface ClusterFeatures {
   readonly epoch: number
   readonly levels: ReadonlyMap<string, number>
@@ -108,7 +115,10 @@ export class BrokerConnection {
   #quietUntilMs = 0
   /** Callbacks that end the waiting of requests. */
   readonly #quiet = new Set<() => void>()
-  /** Brokers close connections whose SASL session has ended. So after this time, new requests use another connection. */
+  /**
+   * Brokers close connections whose SASL session has ended. So after this time, new requests use another
+   * connection.
+   */
   #replaceAfterMs = Number.POSITIVE_INFINITY
 
   private constructor(address: Address, connection: Connection, settings: ConnectionSettings) {
@@ -172,7 +182,10 @@ export class BrokerConnection {
     return this.#closed !== null
   }
 
-  /** Whether to open another connection, because this one has been idle for too long, or its SASL session ends soon. */
+  /**
+   * Whether to open another connection, because this one has been idle for too long, or its SASL session ends
+   * soon.
+   */
   get isOutdated(): boolean {
     const limitMs = Math.min(this.#replaceAfterMs, this.#lastUsedMs + this.#settings.maxIdleMs)
     return this.#waiting.size === 0 && this.#clock.monotonicMs() > limitMs
@@ -246,7 +259,10 @@ export class BrokerConnection {
     })
   }
 
-  /** Sends no requests for the time that the broker asks for. Older brokers wait themselves before they answer. */
+  /**
+   * Sends no requests for the time that the broker asks for. Older brokers wait themselves before they
+   * answer.
+   */
   #obey(answer: { throttleTimeMs?: number }): void {
     const { throttleTimeMs = 0 } = answer
     if (throttleTimeMs <= 0 || (this.versions.get(produce.key)?.[1] ?? 0) < firstQuietProduce) return
@@ -283,7 +299,8 @@ export class BrokerConnection {
     const { tls, sasl } = this.#settings
     if (this.versions.size === 0)
       return ` before it answered${tls === undefined ? '; it may expect TLS (option `tls`)' : ''}`
-    // Produce is never the first request of a client, so the brokers have served it without authentication before.
+    // Produce is never the first request of a client, so the brokers have served it without authentication
+    // before.
     const mayNeedSasl =
       sasl === undefined && this.#waiting.values().every(({ apiKey }) => apiKey !== produce.key)
     return mayNeedSasl ? ' after the first request; it may expect authentication (option `sasl`)' : ''
@@ -401,8 +418,8 @@ async function connect(address: Address, settings: ConnectionSettings): Promise<
 }
 
 /**
- * A server that expects TLS answers other bytes with an alert. Its first byte is 21, the second is the protocol's major
- * version.
+ * A server that expects TLS answers other bytes with an alert. Its first byte is 21, the second is the
+ * protocol's major version.
  */
 function isTlsAlert(bytes: Buffer): boolean {
   return bytes[0] === 21 && bytes[1] === 3

@@ -18,7 +18,10 @@ export interface Assignment {
   userData: Buffer | null
 }
 
-/** The partitions that a member keeps during a cooperative rebalance, and the generation in which it got them (KIP-429). */
+/**
+ * The partitions that a member keeps during a cooperative rebalance, and the generation in which it got them
+ * (KIP-429).
+ */
 export interface Holding {
   owned: readonly TopicPartition[]
   generationId: number
@@ -64,7 +67,10 @@ export function encodeCooperativeSubscription(topics: readonly string[], holding
   })
 }
 
-/** Ignores the version: later ones only append fields, and assignors for kafkajs put a version of their own there. */
+/**
+ * Ignores the version: later ones only append fields, and assignors for kafkajs put a version of their own
+ * there.
+ */
 export function decodeSubscription(bytes: Buffer): Subscription {
   const { topics, userData } = decodeStored(consumerProtocolSubscription, withVersion(bytes, 0)).value
   return { topics, userData }

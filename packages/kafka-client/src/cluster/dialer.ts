@@ -15,7 +15,10 @@ export class Dialer {
   readonly #rebootstrap: ClusterOptions['rebootstrap']
   readonly #pool: ConnectionPool
   readonly #log: ClientLog
-  /** Addresses that the program gave, or that have accepted a connection. Others are known only because a broker advertises them. */
+  /**
+   * Addresses that the program gave, or that have accepted a connection. Others are known only because a
+   * broker advertises them.
+   */
   readonly #provenAddresses: Set<string>
 
   constructor(
@@ -58,7 +61,10 @@ export class Dialer {
     }
   }
 
-  /** Connects, and explains at once the most common mistake: a broker that advertises an address which clients cannot reach. */
+  /**
+   * Connects, and explains at once the most common mistake: a broker that advertises an address which clients
+   * cannot reach.
+   */
   async connect(address: KnownAddress, lane: Lane): Promise<BrokerConnection> {
     const name = formatAddress(address)
     try {

@@ -7,8 +7,9 @@ const lengthBytes = 4
 const shortBytes = 16 * 1024
 
 /**
- * Divides the bytes of a connection into frames of `int32 length` + payload. A long frame is read into memory of its own, which the
- * program's records then share: nothing is copied, and no other data keeps that memory in use.
+ * Divides the bytes of a connection into frames of `int32 length` + payload. A long frame is read into memory
+ * of its own, which the program's records then share: nothing is copied, and no other data keeps that memory
+ * in use.
  */
 export class Frames implements Receiver {
   readonly #maxFrameBytes: number

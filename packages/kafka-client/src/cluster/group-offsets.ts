@@ -4,12 +4,18 @@ import { check, ServerError } from '../common/errors.ts'
 import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
 import type { Cluster } from './cluster.ts'
 
-/** An offset with the leader epoch of the record before it, which lets the next reader notice a truncation (KIP-320). */
+/**
+ * An offset with the leader epoch of the record before it, which lets the next reader notice a truncation
+ * (KIP-320).
+ */
 export interface EpochOffset extends PartitionOffset {
   lastEpoch?: number
 }
 
-/** A coordinator writes the offsets of a request as one batch, which must stay well below `message.max.bytes` (1 MiB). */
+/**
+ * A coordinator writes the offsets of a request as one batch, which must stay well below `message.max.bytes`
+ * (1 MiB).
+ */
 const maxCommitBytes = 256 * 1024
 const bytesPerOffset = 64
 /** kafkajs resets a group by committing this offset. */
@@ -52,8 +58,8 @@ export async function commitOffsets(
 }
 
 /**
- * Commits offsets. A broker that has just started may not know a topic yet, and refuses only its partitions. Returns these,
- * with the error. Throws if it refuses others.
+ * Commits offsets. A broker that has just started may not know a topic yet, and refuses only its partitions.
+ * Returns these, with the error. Throws if it refuses others.
  */
 export async function commitOnce(
   cluster: Cluster,
@@ -97,9 +103,9 @@ export function firstCommitError(answer: {
 }
 
 /**
- * Reads a group's committed offsets. Omits partitions without one. Waits for open transactions that contain offsets of the same
- * partitions, unless `awaitsTransactions` is false: members need the final offsets, whereas others only want to see the group's
- * progress.
+ * Reads a group's committed offsets. Omits partitions without one. Waits for open transactions that contain
+ * offsets of the same partitions, unless `awaitsTransactions` is false: members need the final offsets,
+ * whereas others only want to see the group's progress.
  */
 export async function committedOffsets(
   cluster: Cluster,

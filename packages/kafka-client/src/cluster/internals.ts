@@ -35,7 +35,10 @@ export function logOf(cluster: AnyCluster): ClientLog {
   return internalsOf(cluster).log
 }
 
-/** Warns of options that `subject` does not have. Throws if one asks for a protection that the connections lack. */
+/**
+ * Warns of options that `subject` does not have. Throws if one asks for a protection that the connections
+ * lack.
+ */
 export function checkOptionNames(cluster: AnyCluster, subject: string, options: object, known: object): void {
   const { log, protections } = internalsOf(cluster)
   checkProtections(options, known, protections)

@@ -33,8 +33,8 @@ interface Known {
 }
 
 /**
- * A known topic counts as deleted after brokers have reported it missing for this long. Brokers that have just started learn of
- * other brokers first, and of topics later.
+ * A known topic counts as deleted after brokers have reported it missing for this long. Brokers that have
+ * just started learn of other brokers first, and of topics later.
  */
 export const disbeliefMs = 5_000
 /** Topics in use are looked up again at this share of their greatest age, so that callers never wait. */
@@ -76,7 +76,10 @@ export class KnownTopics {
     for (const notify of this.onRecreated) notify()
   }
 
-  /** Whether brokers report one of these topics, or any (null), as missing, but not for long enough to believe it. */
+  /**
+   * Whether brokers report one of these topics, or any (null), as missing, but not for long enough to believe
+   * it.
+   */
   hasDoubts(names: readonly string[] | null): boolean {
     const isDenied = (known: Known | undefined) => known !== undefined && known.deniedSinceMs !== null
     return (names === null ? [...this.#topics.values()] : names.map(name => this.#topics.get(name))).some(
@@ -85,8 +88,8 @@ export class KnownTopics {
   }
 
   /**
-   * Processes an answer, which describes all topics if `isWhole`. Returns those that exist. Throws at the end if the client may
-   * not see one of them.
+   * Processes an answer, which describes all topics if `isWhole`. Returns those that exist. Throws at the end
+   * if the client may not see one of them.
    */
   learn(answer: MetadataResponse, isWhole: boolean, nowMs: number): TopicInfo[] {
     const found: TopicInfo[] = []

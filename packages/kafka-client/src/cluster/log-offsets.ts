@@ -17,7 +17,10 @@ export function missingPartition(cluster: Cluster, { topic, partition }: TopicPa
   return new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no ${what}`)
 }
 
-/** Waits a little for partitions that were just created. Returns those that still do not exist, with an error for each. */
+/**
+ * Waits a little for partitions that were just created. Returns those that still do not exist, with an error
+ * for each.
+ */
 export async function findMissing(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -49,10 +52,12 @@ async function needAll(cluster: Cluster, partitions: readonly TopicPartition[]):
 const debuggingConsumer = -2
 
 /**
- * Returns the first or last offset of partitions, or the offset of the first record since a time (the last offset, if there is
- * none). With `isReadCommitted`, the last offset is that before the first open transaction.
+ * Returns the first or last offset of partitions, or the offset of the first record since a time (the last
+ * offset, if there is none). With `isReadCommitted`, the last offset is that before the first open
+ * transaction.
  *
- * `latest` is the end for consumers, which excludes records that only the leader has. `written` includes these.
+ * `latest` is the end for consumers, which excludes records that only the leader has. `written` includes
+ * these.
  */
 export async function offsetsOf(
   cluster: Cluster,
@@ -104,12 +109,15 @@ const specialTimes = {
   latestTiered: -5,
 } as const
 
-/** An offset to look up: one of Kafka's special ones, or the first at or after a timestamp in milliseconds. */
+/**
+ * An offset to look up: one of Kafka's special ones, or the first at or after a timestamp in milliseconds.
+ */
 export type OffsetSpec = keyof typeof specialTimes | number
 
 /**
- * Like `offsetsOf`, but omits partitions without such an offset: all their records are older, or none is in remote storage. Also finds the
- * record with the highest timestamp, the first on the leader's disk, and the last in remote storage.
+ * Like `offsetsOf`, but omits partitions without such an offset: all their records are older, or none is in
+ * remote storage. Also finds the record with the highest timestamp, the first on the leader's disk, and the
+ * last in remote storage.
  */
 export async function listOffsets(
   cluster: Cluster,

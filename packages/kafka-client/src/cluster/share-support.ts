@@ -3,7 +3,9 @@ import { KafkaError } from '../common/errors.ts'
 import { anyBroker } from './any-broker.ts'
 import type { Cluster } from './cluster.ts'
 
-/** Lowest and highest version of the requests for share groups since Kafka 4.1. Older ones were for previews. */
+/**
+ * Lowest and highest version of the requests for share groups since Kafka 4.1. Older ones were for previews.
+ */
 export const shareGroupVersions = [1, 99] as const
 
 /** Throws an error that says what to do if the cluster is too old for share groups. */

@@ -15,16 +15,25 @@ const assigningMs = 3_000
  */
 const recreationMs = 60_000
 
-/** Tracks the topics that a consumer reads, and their numbers of partitions. Topics are given by name or by a pattern. */
+/**
+ * Tracks the topics that a consumer reads, and their numbers of partitions. Topics are given by name or by a
+ * pattern.
+ */
 export class TopicWatch {
   readonly #cluster: Cluster
   readonly #named: ReadonlySet<string>
   readonly #patterns: readonly RegExp[]
   readonly #onChange: (mustAssign: boolean) => void
   #counts: ReadonlyMap<string, number> | null = null
-  /** Numbers of partitions that this member has assigned, by topic. Includes topics that only other members read. */
+  /**
+   * Numbers of partitions that this member has assigned, by topic. Includes topics that only other members
+   * read.
+   */
   #assigned: ReadonlyMap<string, number> = new Map()
-  /** The topics at the start of the program. Partitions added later contain only records that are newer than the program. */
+  /**
+   * The topics at the start of the program. Partitions added later contain only records that are newer than
+   * the program.
+   */
   #first: ReadonlyMap<string, TopicInfo> = new Map()
   #timer: Timer | null = null
   #fastRefreshUntilMs = Number.NEGATIVE_INFINITY
@@ -34,8 +43,8 @@ export class TopicWatch {
     cluster: Cluster,
     wanted: readonly (string | RegExp)[],
     /**
-     * Called when topics were added or deleted, or have more partitions. `mustAssign`: a group needs this member to join again, because
-     * its own topics have other names, or it has not assigned all partitions.
+     * Called when topics were added or deleted, or have more partitions. `mustAssign`: a group needs this
+     * member to join again, because its own topics have other names, or it has not assigned all partitions.
      */
     onChange: (mustAssign: boolean) => void,
   ) {
@@ -72,7 +81,10 @@ export class TopicWatch {
       : 0
   }
 
-  /** Notes which partitions this member has assigned to its group, which depends on it to notice new ones. None: another did. */
+  /**
+   * Notes which partitions this member has assigned to its group, which depends on it to notice new ones.
+   * None: another did.
+   */
   assigned(counts: ReadonlyMap<string, number>): void {
     this.#assigned = counts
     if (this.#counts !== null) this.#refreshLater()

@@ -1,6 +1,7 @@
 import { KafkaError } from './errors.ts'
 
-// Type checkers find most wrong arguments, but not those that come from JSON, from the environment or from JavaScript.
+// Type checkers find most wrong arguments, but not those that come from JSON, from the environment or from
+// JavaScript.
 
 /** Describes a wrong value in an error. */
 export function describe(value: unknown): string {
@@ -17,8 +18,8 @@ export function checkChoice(option: string, value: unknown, choices: readonly (s
 }
 
 /**
- * Throws a KafkaError if an option is less than its value in `least`, or is not a number. `Number(process.env.UNSET)` would otherwise
- * switch off a limit, or stall the program without a word.
+ * Throws a KafkaError if an option is less than its value in `least`, or is not a number.
+ * `Number(process.env.UNSET)` would otherwise switch off a limit, or stall the program without a word.
  */
 export function checkNumbers<T extends object>(options: T, least: { [Option in keyof T]?: number }): void {
   for (const [option, limit] of Object.entries(least) as [keyof T & string, number][]) {
@@ -44,7 +45,10 @@ export function checkReader(
   checkChoice('startAt', startAt, ['earliest', 'latest'])
 }
 
-/** Throws a KafkaError unless `list` is an array of objects that have this text. `example` shows the right form. */
+/**
+ * Throws a KafkaError unless `list` is an array of objects that have this text. `example` shows the right
+ * form.
+ */
 export function checkList(list: unknown, key: string, example: string): void {
   const hasText = (item: unknown) =>
     typeof (item as Record<string, unknown> | null | undefined)?.[key] === 'string'
@@ -55,7 +59,9 @@ export function checkList(list: unknown, key: string, example: string): void {
     throw new KafkaError(`expected an array such as ${example}; item ${at} is ${describe(list[at])}`)
 }
 
-/** Throws a KafkaError unless `names` is an array of strings. A single string would be taken letter by letter. */
+/**
+ * Throws a KafkaError unless `names` is an array of strings. A single string would be taken letter by letter.
+ */
 export function checkNames(names: unknown, what: string): void {
   if (!Array.isArray(names) || names.some(name => typeof name !== 'string'))
     throw new KafkaError(`expected an array of ${what}, not ${describe(names)}`)

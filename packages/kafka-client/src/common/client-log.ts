@@ -16,7 +16,10 @@ interface Problem {
   loggedMs: number
 }
 
-/** A temporary error becomes a warning when it has lasted this long. Shorter ones are routine, such as a leader change. */
+/**
+ * A temporary error becomes a warning when it has lasted this long. Shorter ones are routine, such as a
+ * leader change.
+ */
 const lastingMs = 3_000
 const publishIntervalMs = 5_000
 const logIntervalMs = 30_000
@@ -25,7 +28,10 @@ const overMs = 15_000
 const maxProblems = 1_000
 const never = Number.NEGATIVE_INFINITY
 
-/** Reports a client's problems to its logger and to the `warning` channel: one that lasts at intervals, not with each attempt. */
+/**
+ * Reports a client's problems to its logger and to the `warning` channel: one that lasts at intervals, not
+ * with each attempt.
+ */
 export class ClientLog {
   readonly #clientId: string
   readonly #clock: Clock

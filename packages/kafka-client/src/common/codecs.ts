@@ -4,7 +4,10 @@ import { asError } from './errors.ts'
 
 export type Compression = (typeof compressionTypes)[number]
 
-/** Replaces a built-in compression codec. It must write the same format, because brokers and other clients read it. */
+/**
+ * Replaces a built-in compression codec. It must write the same format, because brokers and other clients
+ * read it.
+ */
 export interface Codec {
   compress(records: Buffer): Buffer | Promise<Buffer>
   decompress(compressed: Buffer): Buffer | Promise<Buffer>
@@ -19,7 +22,10 @@ export function codecOf(codecs: Codecs | undefined, compression: Compression | u
   return compression === 'none' || compression === undefined ? undefined : codecs?.[compression]
 }
 
-/** Decompresses the batches that have a custom codec. A failure counts as damage when a reader gets to its batch. */
+/**
+ * Decompresses the batches that have a custom codec. A failure counts as damage when a reader gets to its
+ * batch.
+ */
 export async function decompressAll(bytes: Buffer, codecs: Codecs): Promise<Decompressed> {
   const results = new Map<number, Buffer | MalformedBytesError>()
   for (const batch = new BatchCursor(bytes); batch.next(); ) {

@@ -1,6 +1,9 @@
 import type { Clock } from '@vivarium/platform'
 
-/** A condition variable. Code that changes the state calls `notify`, and waiters then check their predicates again. */
+/**
+ * A condition variable. Code that changes the state calls `notify`, and waiters then check their predicates
+ * again.
+ */
 export class Condition {
   readonly #clock: Clock
   #changed: PromiseWithResolvers<void> | null = null

@@ -59,7 +59,10 @@ export interface JobAttempt {
   error: Error | null
 }
 
-/** A call of `send`. Subscribers to its start may replace the headers of its records, for example to add `traceparent`. */
+/**
+ * A call of `send`. Subscribers to its start may replace the headers of its records, for example to add
+ * `traceparent`.
+ */
 export interface SendTrace {
   clientId: string
   records: OutgoingRecord[]
@@ -91,7 +94,10 @@ export interface CommitOutcome extends GroupEvent {
   error: Error | null
 }
 
-/** A change of a consumer's partitions. `assigned` lists all that it has now; `lost` ones were taken without a last commit. */
+/**
+ * A change of a consumer's partitions. `assigned` lists all that it has now; `lost` ones were taken without a
+ * last commit.
+ */
 export interface Rebalance extends GroupEvent {
   type: 'assigned' | 'revoked' | 'lost'
   partitions: readonly TopicPartition[]

@@ -14,8 +14,8 @@ export class KafkaError extends Error {
 }
 
 /**
- * Records that no consumer can read, because their producer encoded them incorrectly or the disk has damaged them. To skip
- * them, continue at `nextOffset`.
+ * Records that no consumer can read, because their producer encoded them incorrectly or the disk has damaged
+ * them. To skip them, continue at `nextOffset`.
  */
 export class DamagedRecordsError extends KafkaError {
   override name = 'DamagedRecordsError'
@@ -45,15 +45,23 @@ export class ConnectionError extends KafkaError {
 /** A broker did not answer in time, so its connection was closed. */
 export class RequestTimeoutError extends ConnectionError {}
 
-/** No OAuth token or Kerberos ticket could be obtained for a new connection. Its issuer may only be down for a moment. */
+/**
+ * No OAuth token or Kerberos ticket could be obtained for a new connection. Its issuer may only be down for a
+ * moment.
+ */
 export class TokenError extends ConnectionError {}
 
-/** Throw it from a handler if no retry can succeed: the record goes to the dead-letter topic at once, or ends the loop. */
+/**
+ * Throw it from a handler if no retry can succeed: the record goes to the dead-letter topic at once, or ends
+ * the loop.
+ */
 export class NonRetriableError extends Error {
   override name = 'NonRetriableError'
 }
 
-/** A producer holds `maxBufferedBytes` already, and has taken none of the records. `ready()` waits for room. */
+/**
+ * A producer holds `maxBufferedBytes` already, and has taken none of the records. `ready()` waits for room.
+ */
 export class BufferFullError extends KafkaError {
   override name = 'BufferFullError'
 
@@ -85,7 +93,10 @@ export interface Refusal {
   readonly error: ServerError
 }
 
-/** Brokers did what was asked for some partitions, and refused it for others. `code` is that of the first refusal. */
+/**
+ * Brokers did what was asked for some partitions, and refused it for others. `code` is that of the first
+ * refusal.
+ */
 export class PartitionsError extends ServerError {
   override name = 'PartitionsError'
   readonly refusals: readonly Refusal[]

@@ -11,7 +11,9 @@ import type { Decompressed } from './codecs.ts'
 import { DamagedRecordsError } from './errors.ts'
 import type { Header, TimestampType } from './records.ts'
 
-/** An aborted transaction. Records of this producer from `firstOffset` up to the abort marker must be skipped. */
+/**
+ * An aborted transaction. Records of this producer from `firstOffset` up to the abort marker must be skipped.
+ */
 export interface AbortedTransaction {
   producerId: number
   firstOffset: number
@@ -21,9 +23,9 @@ const maxBatchBytes = 256 * 1024 * 1024
 const noHeaders: readonly Header[] = []
 
 /**
- * Iterates over fetched records without an object per record. `next` moves to the next one, whose values are then in the
- * fields. Key and value are in `buffer`, which may be kept. Skips control records, records of aborted transactions, and records
- * before `from`, which brokers send as part of whole batches.
+ * Iterates over fetched records without an object per record. `next` moves to the next one, whose values are
+ * then in the fields. Key and value are in `buffer`, which may be kept. Skips control records, records of
+ * aborted transactions, and records before `from`, which brokers send as part of whole batches.
  */
 export class RecordCursor {
   buffer: Buffer = Buffer.alloc(0)
@@ -72,8 +74,8 @@ export class RecordCursor {
   }
 
   /**
-   * Moves to the next record. Returns false at the end. Throws a DamagedRecordsError if a batch cannot be read; the next call
-   * continues after it. Throws a CorruptBatchError if the next batch cannot be found.
+   * Moves to the next record. Returns false at the end. Throws a DamagedRecordsError if a batch cannot be
+   * read; the next call continues after it. Throws a CorruptBatchError if the next batch cannot be found.
    */
   next(): boolean {
     for (;;) {
@@ -100,7 +102,10 @@ export class RecordCursor {
     return new DamagedRecordsError('', { firstOffset, nextOffset: lastOffset + 1 }, error)
   }
 
-  /** @internal The batch of the current record. Its `buffer` holds all fetched batches, control batches included. */
+  /**
+   * @internal The batch of the current record. Its `buffer` holds all fetched batches, control batches
+   * included.
+   */
   get batch(): BatchCursor {
     return this.#batches
   }
@@ -162,8 +167,8 @@ export class RecordCursor {
   }
 
   /**
-   * Brokers do not convert messages that were written before Kafka 0.11. Such a message contains one record, or several that
-   * are compressed.
+   * Brokers do not convert messages that were written before Kafka 0.11. Such a message contains one record,
+   * or several that are compressed.
    */
   #openMessage({ buffer, start, sizeBytes, isLogAppendTime, maxTimestampMs }: BatchCursor): void {
     const records = [...decodeRecords(buffer.subarray(start, start + sizeBytes))]

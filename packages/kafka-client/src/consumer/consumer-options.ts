@@ -13,7 +13,10 @@ import type { GroupMemberOptions } from './membership/classic-member.ts'
 export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   /** Names of topics, or patterns for names. Includes topics that are created later. */
   topics: readonly (string | RegExp)[]
-  /** Where to start without a committed offset. Partitions added later start at their first record. Default: `latest`. */
+  /**
+   * Where to start without a committed offset. Partitions added later start at their first record. Default:
+   * `latest`.
+   */
   startAt?: 'earliest' | 'latest'
   /** Replaces `startAt` for some topics. */
   startAtByTopic?: ReadonlyMap<string, 'earliest' | 'latest'>
@@ -25,30 +28,45 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   /** Most records to return at once. Default: all that have been fetched. */
   maxRecords?: number
   /**
-   * Longest time that the program may work on records without asking for more. After that, other members get its partitions,
-   * until it asks again. A rebalance waits this long for the work. Default: 5 minutes; with `poll`, only a rebalance enforces that.
+   * Longest time that the program may work on records without asking for more. After that, other members get
+   * its partitions, until it asks again. A rebalance waits this long for the work. Default: 5 minutes; with
+   * `poll`, only a rebalance enforces that.
    */
   maxPollIntervalMs?: number
-  /** This machine's rack. Records come from a replica there, if the brokers have a `replica.selector.class` (KIP-392). */
+  /**
+   * This machine's rack. Records come from a replica there, if the brokers have a `replica.selector.class`
+   * (KIP-392).
+   */
   rackId?: string
   /**
-   * Assigns the partitions to the members. With `range`, the default, and `roundrobin`, all members stop while the group rebalances.
-   * With `cooperative-sticky`, they stop only for partitions that move. The consumer also offers `range`, `roundrobin` and kafkajs's
-   * `RoundRobinAssigner`, so that it can join groups of other clients.
+   * Assigns the partitions to the members. With `range`, the default, and `roundrobin`, all members stop
+   * while the group rebalances. With `cooperative-sticky`, they stop only for partitions that move. The
+   * consumer also offers `range`, `roundrobin` and kafkajs's `RoundRobinAssigner`, so that it can join groups
+   * of other clients.
    */
   assignor?: AssignorName
   /** Instead of `assignor`: exactly the assignors to offer, the preferred one first. */
   assignors?: readonly (AssignorName | CustomAssignor)[]
   /**
-   * `consumer` lets the coordinator assign the partitions, so that a rebalance stops no member (KIP-848). Needs Kafka 4 or
-   * brokers of Vivarium. While a group changes its protocol, it may have members of both kinds. Default: `classic`.
+   * `consumer` lets the coordinator assign the partitions, so that a rebalance stops no member (KIP-848).
+   * Needs Kafka 4 or brokers of Vivarium. While a group changes its protocol, it may have members of both
+   * kinds. Default: `classic`.
    */
   protocol?: 'classic' | 'consumer'
-  /** Called after each rebalance with all partitions of this consumer. Records wait for its promise, so it can `seek`. */
+  /**
+   * Called after each rebalance with all partitions of this consumer. Records wait for its promise, so it can
+   * `seek`.
+   */
   onAssigned?: (partitions: readonly TopicPartition[]) => void
-  /** Called before partitions are given up: after their records are processed, and before their offsets are committed. */
+  /**
+   * Called before partitions are given up: after their records are processed, and before their offsets are
+   * committed.
+   */
   onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>
-  /** Called instead of `onRevoked` for partitions that may already have other owners. Their offsets cannot be committed. */
+  /**
+   * Called instead of `onRevoked` for partitions that may already have other owners. Their offsets cannot be
+   * committed.
+   */
   onLost?: (partitions: readonly TopicPartition[]) => void
   /** Called for joins, heartbeats and fetches. It must not throw. */
   onEvent?: (event: ConsumerEvent) => void
@@ -94,7 +112,10 @@ const optionNames: OptionNames<GroupConsumerOptions> = {
 }
 
 export const defaultMaxPollIntervalMs = 300_000
-/** Part of the rebalance timeout in which the program may finish its work. The rest is for the commit and for joining. */
+/**
+ * Part of the rebalance timeout in which the program may finish its work. The rest is for the commit and for
+ * joining.
+ */
 export const shareForWork = 0.8
 /** Leaves time for the commit even if handlers are quick. */
 const minRebalanceTimeoutMs = 60_000

@@ -8,7 +8,9 @@ export interface FetchOptions {
   fetchMinBytes?: number
   /** Default: 250. */
   fetchMaxWaitMs?: number
-  /** Most bytes in one response. Fetching also stops while this many wait for the program. Default: 50 MiB. */
+  /**
+   * Most bytes in one response. Fetching also stops while this many wait for the program. Default: 50 MiB.
+   */
   fetchMaxBytes?: number
   /** The same for each partition. A larger batch is still read. Default: 1 MiB. */
   maxPartitionFetchBytes?: number
@@ -43,11 +45,14 @@ export interface ReaderOptions {
   /** Most bytes in one response, and most that wait for `poll` before fetching stops. */
   maxBytes?: number | undefined
   maxPartitionBytes?: number | undefined
-  /** Where to continue if the next offset no longer exists, because old records were deleted. Without it, `poll` throws. */
+  /**
+   * Where to continue if the next offset no longer exists, because old records were deleted. Without it,
+   * `poll` throws.
+   */
   outOfRange?: 'earliest' | 'latest' | ((topic: string) => 'earliest' | 'latest') | undefined
   /**
-   * This machine's rack. Records then come from a replica there, if the brokers' `replica.selector.class` chooses one
-   * (KIP-392).
+   * This machine's rack. Records then come from a replica there, if the brokers' `replica.selector.class`
+   * chooses one (KIP-392).
    */
   rackId?: string | undefined
   /** Whether to wait for partitions that do not exist yet. Without it, `poll` throws after some seconds. */

@@ -50,8 +50,8 @@ export async function fetchFrom(
 }
 
 /**
- * Puts first the partitions that have waited longest, so a topic may appear several times. Brokers fill a response in this order, and
- * exceed their limits only for the first records.
+ * Puts first the partitions that have waited longest, so a topic may appear several times. Brokers fill a
+ * response in this order, and exceed their limits only for the first records.
  */
 function inFairOrder(list: readonly Reading[]): { topic: string; partitions: Reading[] }[] {
   const runs: { topic: string; partitions: Reading[] }[] = []

@@ -72,7 +72,9 @@ export class Fetcher {
     this.#reader.wake()
   }
 
-  /** Resolves to the next records of at most `partitions` partitions, or to an empty array after `timeoutMs`. */
+  /**
+   * Resolves to the next records of at most `partitions` partitions, or to an empty array after `timeoutMs`.
+   */
   async take(timeoutMs: number, partitions = Number.POSITIVE_INFINITY): Promise<Batch[]> {
     this.#isInterrupted = false
     const { cluster, options, events } = this.#context

@@ -276,7 +276,9 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#polled = positions === null ? null : watchdog.begin(positions)
   }
 
-  /** Returns the records before the first that cannot be decoded now. The next `poll` gets the others again. */
+  /**
+   * Returns the records before the first that cannot be decoded now. The next `poll` gets the others again.
+   */
   async #decode(
     decoder: Decoder,
     records: readonly ReceivedRecord[],
@@ -415,8 +417,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Leaves the group like `close`, but does not count the records of the last `poll` as processed: the block may have ended with an
-   * error.
+   * Leaves the group like `close`, but does not count the records of the last `poll` as processed: the block
+   * may have ended with an error.
    */
   [Symbol.asyncDispose](): Promise<void> {
     const { positions, options, events } = this.#context

@@ -5,21 +5,30 @@ import { diagnostics, type PartitionLag, type Rebalance } from '../common/diagno
 import { KafkaError } from '../common/errors.ts'
 import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
 
-/** A step of a consumer, for its option `onEvent`. Only the classic protocol reports `joined`, `rebalancing` and `heartbeat`. */
+/**
+ * A step of a consumer, for its option `onEvent`. Only the classic protocol reports `joined`, `rebalancing`
+ * and `heartbeat`.
+ */
 export type ConsumerEvent =
   | {
       type: 'joined'
       membership: Membership
       leaderId: string
       assignor: string
-      /** The partitions that the leader has assigned. The consumer ignores those of topics to which it has not subscribed. */
+      /**
+       * The partitions that the leader has assigned. The consumer ignores those of topics to which it has not
+       * subscribed.
+       */
       partitions: readonly TopicPartition[]
     }
   | { type: 'rebalancing' | 'heartbeat'; membership: Membership }
   | { type: 'fetching'; brokerId: number }
   /** `partitions` is the number of partitions with records in the response. */
   | { type: 'fetched'; brokerId: number; partitions: number; durationMs: number }
-  /** The offsets from `offset` to before `nextOffset` have no records for the program, only markers or aborted ones. */
+  /**
+   * The offsets from `offset` to before `nextOffset` have no records for the program, only markers or aborted
+   * ones.
+   */
   | {
       type: 'skipped'
       topic: string

@@ -28,7 +28,10 @@ export class Inbox {
   readonly #suspects = new WeakMap<Position, number>()
   #failure: KafkaError | null = null
 
-  /** `fetchAgain` is called for a partition whose records are damaged from `next` on, and `onSkipped` for one without records before `next`. */
+  /**
+   * `fetchAgain` is called for a partition whose records are damaged from `next` on, and `onSkipped` for one
+   * without records before `next`.
+   */
   constructor(
     positions: Positions,
     fetchAgain: (position: Position) => void,
@@ -58,8 +61,8 @@ export class Inbox {
   }
 
   /**
-   * Turns records into objects. Keeps those of partitions that are being given up, are paused, or are still being processed.
-   * Throws DamagedRecordsError if records are damaged in the log, not only in transit.
+   * Turns records into objects. Keeps those of partitions that are being given up, are paused, or are still
+   * being processed. Throws DamagedRecordsError if records are damaged in the log, not only in transit.
    */
   take(max: Portion): Batch[] {
     if (this.#failure !== null) {
@@ -81,7 +84,8 @@ export class Inbox {
       }
       left -= records.length
       if (records.length > 0 && records[0]!.offset < position.done) {
-        // The log was truncated, or the topic is new, with the name of an old one. So these records are not processed yet.
+        // The log was truncated, or the topic is new, with the name of an old one. So these records are not
+        // processed yet.
         position.done = records[0]!.offset
         position.committed = null
       }

@@ -8,7 +8,10 @@ interface Entry {
 /** A log is rarely truncated by more than one epoch. */
 const maxEntries = 32
 
-/** The leader epochs of the records that were read from a partition. They show where its log was truncated (KIP-320). */
+/**
+ * The leader epochs of the records that were read from a partition. They show where its log was truncated
+ * (KIP-320).
+ */
 export class LeaderEpochs {
   /**
    * Identifies the log that these leader epochs belong to (see `logIdOf`); null if the log is unknown.

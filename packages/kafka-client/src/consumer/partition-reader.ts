@@ -26,7 +26,10 @@ import {
   validate,
 } from './reading.ts'
 
-/** The records of one partition from one response. It can be empty; `records.nextOffset` is still the reader's new position. */
+/**
+ * The records of one partition from one response. It can be empty; `records.nextOffset` is still the reader's
+ * new position.
+ */
 export interface Fetched extends TopicPartition {
   records: RecordCursor
   /** The offset after the last record that can be read now. */
@@ -42,17 +45,24 @@ export interface Fetched extends TopicPartition {
 
 const retryBackoffMs = 100
 const shortestWaitMs = 10
-/** An answer that is this much too late may never arrive: the broker may hang, and its partitions may have new leaders. */
+/**
+ * An answer that is this much too late may never arrive: the broker may hang, and its partitions may have new
+ * leaders.
+ */
 const lateMs = 1_000
 
 /**
- * Reads chosen partitions, and fetches the next records while the caller processes the last ones. Follows partitions to new
- * leaders. Memory is limited: a partition is not fetched again before its records are taken by `poll`.
+ * Reads chosen partitions, and fetches the next records while the caller processes the last ones. Follows
+ * partitions to new leaders. Memory is limited: a partition is not fetched again before its records are taken
+ * by `poll`.
  */
 export class PartitionReader {
   readonly #cluster: Cluster
   readonly #options: ReturnType<typeof withDefaults>
-  /** Connections of its own: a broker answers nothing else on a connection while a fetch waits there for records. */
+  /**
+   * Connections of its own: a broker answers nothing else on a connection while a fetch waits there for
+   * records.
+   */
   readonly #lane: Lane
   readonly #timeSlicer: TimeSlicer
   #isReadCommitted: boolean
@@ -77,7 +87,10 @@ export class PartitionReader {
     this.#isReadCommitted = this.#options.isReadCommitted
   }
 
-  /** Starts to read a partition at an offset. If it is being read already, moves to that offset. `epochs` are those of the records before it. */
+  /**
+   * Starts to read a partition at an offset. If it is being read already, moves to that offset. `epochs` are
+   * those of the records before it.
+   */
   add({ topic, partition }: TopicPartition, offset: number, epochs = new LeaderEpochs()): void {
     this.remove({ topic, partition })
     // Tag the leader epochs with the topic's current id. If the caller passes the same epochs again after the
@@ -115,7 +128,10 @@ export class PartitionReader {
     this.#pumpSoon()
   }
 
-  /** Stops fetching a partition until it is resumed with `isPaused: false`. `poll` still returns records fetched before. */
+  /**
+   * Stops fetching a partition until it is resumed with `isPaused: false`. `poll` still returns records
+   * fetched before.
+   */
   pause({ topic, partition }: TopicPartition, isPaused = true): void {
     const reading = this.#reading.get(`${topic} ${partition}`)
     if (reading === undefined || reading.isPaused === isPaused) return
@@ -126,7 +142,10 @@ export class PartitionReader {
     this.#pumpSoon()
   }
 
-  /** Returns the end of a partition that a broker named last, with or without records; null before its first answer. */
+  /**
+   * Returns the end of a partition that a broker named last, with or without records; null before its first
+   * answer.
+   */
   knownEndOf({ topic, partition }: TopicPartition): KnownEnd | null {
     return this.#reading.get(`${topic} ${partition}`)?.knownEnd ?? null
   }
@@ -171,8 +190,8 @@ export class PartitionReader {
   }
 
   /**
-   * Leaves out records of open and aborted transactions from now on. The caller must add all partitions again, to replace
-   * records that are already fetched.
+   * Leaves out records of open and aborted transactions from now on. The caller must add all partitions
+   * again, to replace records that are already fetched.
    */
   readCommitted(): void {
     this.#isReadCommitted = true
@@ -192,7 +211,10 @@ export class PartitionReader {
     this.wake()
   }
 
-  /** Pumps once after all calls of this turn. A pump for each of thousands of partitions would take quadratic time. */
+  /**
+   * Pumps once after all calls of this turn. A pump for each of thousands of partitions would take quadratic
+   * time.
+   */
   #pumpSoon(): void {
     if (this.#isPumpDue) return
     this.#isPumpDue = true
@@ -233,7 +255,8 @@ export class PartitionReader {
         pushTo(byLeader, leader, reading)
       }
     }
-    // While some partitions wait for `poll`, fetches for the others return sooner, so that these can be added to the next one.
+    // While some partitions wait for `poll`, fetches for the others return sooner, so that these can be added
+    // to the next one.
     const { maxWaitMs } = this.#options
     const waitMs = hasFull ? Math.min(this.#shortWaitMs, maxWaitMs) : maxWaitMs
     if (hasFull && byLeader.size > 0) this.#shortWaitMs = Math.min(this.#shortWaitMs * 2, maxWaitMs)
@@ -327,7 +350,10 @@ export class PartitionReader {
     }
   }
 
-  /** Goes back to where the new leader's log differs. It has other records at the offsets that were read since. */
+  /**
+   * Goes back to where the new leader's log differs. It has other records at the offsets that were read
+   * since.
+   */
   #rewind(reading: Reading, offset: number): void {
     const { topic, partition, position } = reading
     logOf(this.#cluster).warn(
@@ -464,7 +490,8 @@ export class PartitionReader {
         `offset ${position} of ${topic}-${partition} is out of range; reading continues at the ${side} offset, ${offset}`,
       ),
     )
-    // At the end, no record follows that would show the new position. A caller that reads up to an offset would wait forever.
+    // At the end, no record follows that would show the new position. A caller that reads up to an offset
+    // would wait forever.
     if (isAtEnd || offset < position) return this.#skipTo(reading, offset)
     reading.position = offset
     reading.epochs = reading.epochs.before(0)

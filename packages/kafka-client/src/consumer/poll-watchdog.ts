@@ -13,8 +13,8 @@ const partsOfLimit = 4
 const resting = Number.NEGATIVE_INFINITY
 
 /**
- * Notices a program that hangs. Counts quarters of the timeout, so that a machine that was suspended does not look like a
- * hanging program.
+ * Notices a program that hangs. Counts quarters of the timeout, so that a machine that was suspended does not
+ * look like a hanging program.
  */
 export class PollWatchdog {
   readonly #clock: Clock
@@ -48,7 +48,10 @@ export class PollWatchdog {
     return work
   }
 
-  /** The program has finished a part of the work. It gets the next one later, for example after the end of a transaction. */
+  /**
+   * The program has finished a part of the work. It gets the next one later, for example after the end of a
+   * transaction.
+   */
   rest(work: Work): void {
     work.idleParts = resting
     if (this.#isStuck) this.#compare()

@@ -130,7 +130,10 @@ export function isReplicaExpired(reading: Reading, nowMs: number, maxAgeMs: numb
   return nowMs - reading.replicaActiveMs > idleReplicaMs || nowMs - reading.replicaChosenMs > leaseMs
 }
 
-/** Whether a partition has a leader that may lack records which were already read, as after an unclean election. */
+/**
+ * Whether a partition has a leader that may lack records which were already read, as after an unclean
+ * election.
+ */
 export function needsValidation(reading: Reading, leaderEpoch: number): boolean {
   if (leaderEpoch <= reading.validatedEpoch) return false
   const lastEpoch = reading.epochs.epochBefore(reading.position)
@@ -177,7 +180,8 @@ export async function validate(
       const { position, epochs } = validation.reading
       if (code !== errorCode.NONE)
         validation.error = new ServerError(code, `validating the position in ${topic}-${partition}`)
-      // A leader that does not know the epoch names no offset. The next fetch then shows whether the position is in range.
+      // A leader that does not know the epoch names no offset. The next fetch then shows whether the position
+      // is in range.
       else if (endOffset >= 0) validation.commonEnd = Math.min(position, endOffset, epochs.endOf(leaderEpoch))
     }
   return [...validations.values()]

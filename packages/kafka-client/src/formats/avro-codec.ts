@@ -22,7 +22,10 @@ interface Tap {
   writeLong(value: number): void
 }
 
-/** avsc doubles a long to encode it, which rounds those beyond ±2⁵² although it accepts them. This type leaves them to `largeLong`. */
+/**
+ * avsc doubles a long to encode it, which rounds those beyond ±2⁵² although it accepts them. This type leaves
+ * them to `largeLong`.
+ */
 class SmallLong extends avsc.types.LongType {
   _read(tap: Tap): number {
     return small(tap.readLong())
@@ -73,7 +76,8 @@ export class AvroCodec {
     try {
       this.#type = typeOf(schema, smallLong)
     } catch {
-      // Either a default is a long beyond 2^53, or the schema is invalid. In the second case this throws with the reason.
+      // Either a default is a long beyond 2^53, or the schema is invalid. In the second case this throws with
+      // the reason.
       this.#type = this.#large
     }
   }

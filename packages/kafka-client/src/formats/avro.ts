@@ -13,10 +13,10 @@ import { hasId, headBytes, readId, withId } from './wire-format.ts'
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * Avro with a schema registry, as Confluent's serializers write it. `subject` is `<topic>-value` or `<topic>-key`. Writing registers
- * `schema`; reading never does. Without a schema, the newest one of the subject is used. Records with older and newer schemas are
- * converted to the one in use. A long beyond ±2⁵³ is a bigint. The type of the values follows from the schema, or is given:
- * `avro<Order>(…)`.
+ * Avro with a schema registry, as Confluent's serializers write it. `subject` is `<topic>-value` or
+ * `<topic>-key`. Writing registers `schema`; reading never does. Without a schema, the newest one of the
+ * subject is used. Records with older and newer schemas are converted to the one in use. A long beyond ±2⁵³
+ * is a bigint. The type of the values follows from the schema, or is given: `avro<Order>(…)`.
  *
  * @example topic('orders', { value: avro<Order>(schemaRegistry('http://localhost:8081'), 'orders-value') })
  */

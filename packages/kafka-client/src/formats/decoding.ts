@@ -43,8 +43,8 @@ export class Decoder {
   }
 
   /**
-   * Loads the schemas of records. Returns null if they are all known. The promise rejects with a retriable KafkaError if the
-   * registry is down, which is not the fault of a record.
+   * Loads the schemas of records. Returns null if they are all known. The promise rejects with a retriable
+   * KafkaError if the registry is down, which is not the fault of a record.
    */
   prepare(records: readonly ReceivedRecord[]): Promise<unknown> | null {
     let loading: Promise<void>[] | null = null

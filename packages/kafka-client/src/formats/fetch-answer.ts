@@ -11,7 +11,10 @@ export interface FetchRequest {
   readonly ca?: string | undefined
 }
 
-/** fetch-now.ts runs the source text of this function in another thread, so it must use no other name of this module. */
+/**
+ * fetch-now.ts runs the source text of this function in another thread, so it must use no other name of this
+ * module.
+ */
 export async function fetchAnswer(request: FetchRequest, timeoutMs: number): Promise<FetchAnswer> {
   const { url, method, headers, body, ca } = request
   const signal = AbortSignal.timeout(timeoutMs)

@@ -14,8 +14,8 @@ Promise.resolve()
   })`
 
 /**
- * Fetches in another thread while this one waits. Only a format that is used without `prepareSerialize` or `prepareDeserialize`
- * comes here.
+ * Fetches in another thread while this one waits. Only a format that is used without `prepareSerialize` or
+ * `prepareDeserialize` comes here.
  */
 export function fetchNow(request: FetchRequest, timeoutMs: number): FetchAnswer {
   const { port1, port2 } = new MessageChannel()

@@ -6,13 +6,13 @@ export interface Format<T> extends WriteFormat<T> {
   /** Reads the value in `bytes` from `start` to `end`. `bytes` must not be changed. */
   readonly deserialize: (bytes: Buffer, start: number, end: number) => T
   /**
-   * Loads what `deserialize` needs for these bytes, such as the writer's schema, so that it will not block. Returns undefined if
-   * there is nothing to load. Rejects with a retriable error while the registry is down.
+   * Loads what `deserialize` needs for these bytes, such as the writer's schema, so that it will not block.
+   * Returns undefined if there is nothing to load. Rejects with a retriable error while the registry is down.
    */
   readonly prepareDeserialize?: (bytes: Buffer, start: number, end: number) => Promise<void> | undefined
   /**
-   * Returns the format in which a stream application keeps values that it has read with this one. Writing them must not make the
-   * reader's schema a version of the topic's subject.
+   * Returns the format in which a stream application keeps values that it has read with this one. Writing
+   * them must not make the reader's schema a version of the topic's subject.
    */
   readonly forState?: (applicationId: string) => Format<T>
 }

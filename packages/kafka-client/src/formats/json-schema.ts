@@ -11,9 +11,9 @@ import { headBytes, readId, withId } from './wire-format.ts'
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * JSON with a schema registry, as Confluent's serializers write it. The type of the values follows from the schema, or is given:
- * `jsonSchema<Order>(…)`. An integer beyond ±2⁵³ is a bigint; give the type if yours can be that large. Values are not validated: use
- * `json(validator)` for that.
+ * JSON with a schema registry, as Confluent's serializers write it. The type of the values follows from the
+ * schema, or is given: `jsonSchema<Order>(…)`. An integer beyond ±2⁵³ is a bigint; give the type if yours can
+ * be that large. Values are not validated: use `json(validator)` for that.
  *
  * @example topic('notes', { value: jsonSchema(registry, 'notes-value', { type: 'object', properties: { text: { type: 'string' } } }) })
  */

@@ -8,8 +8,8 @@ const place = Symbol.for('@vivarium/kafka-client local registries')
 const shared = globalThis as { [place]?: Map<string, LocalAnswer> }
 
 /**
- * Announces a schema registry inside this process, such as that of a test cluster. Formats wait for their schemas, and a thread that waits
- * cannot serve them over HTTP. Returns a function that takes it back.
+ * Announces a schema registry inside this process, such as that of a test cluster. Formats wait for their
+ * schemas, and a thread that waits cannot serve them over HTTP. Returns a function that takes it back.
  */
 export function announceRegistry(url: string, answer: LocalAnswer): () => void {
   shared[place] ??= new Map()

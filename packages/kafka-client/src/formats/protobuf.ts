@@ -12,9 +12,9 @@ import { hasId, headBytes, readId, withId } from './wire-format.ts'
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * Protocol Buffers with a schema registry, as Confluent's serializers write them. `message` comes from the code that
- * `protoc-gen-es` generates. Writing registers the file of the message, with those that it imports. Reading refuses a record whose
- * message indexes name another type.
+ * Protocol Buffers with a schema registry, as Confluent's serializers write them. `message` comes from the
+ * code that `protoc-gen-es` generates. Writing registers the file of the message, with those that it imports.
+ * Reading refuses a record whose message indexes name another type.
  *
  * @example topic('orders', { value: protobuf(schemaRegistry('http://localhost:8081'), 'orders-value', OrderSchema) })
  */
@@ -73,7 +73,10 @@ function formatOf<D extends DescMessage>(
 /** The files that every registry knows. */
 const builtIn = /^(google\/protobuf\/|confluent\/(meta|type\/decimal)$)/
 
-/** Registers the imports of a file under their own names, and returns the file as it is registered. `versions` holds those done. */
+/**
+ * Registers the imports of a file under their own names, and returns the file as it is registered. `versions`
+ * holds those done.
+ */
 function* withReferences(
   session: RegistrySession,
   subject: string,

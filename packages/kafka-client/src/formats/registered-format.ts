@@ -3,7 +3,10 @@ import { type SchemaRegistry, sessionOf } from './registry.ts'
 import { inContextOf } from './registry-requests.ts'
 import type { RegistrySession } from './registry-session.ts'
 
-/** Builds a format whose schemas are in a registry, together with its variants for the state of stream applications. */
+/**
+ * Builds a format whose schemas are in a registry, together with its variants for the state of stream
+ * applications.
+ */
 export function registeredFormat<T>(
   registry: SchemaRegistry,
   subject: string,
@@ -21,7 +24,10 @@ export function registeredFormat<T>(
   }
 }
 
-/** Returns a session that adds no version to `subject`. A schema that it lacks goes to a subject of the application. */
+/**
+ * Returns a session that adds no version to `subject`. A schema that it lacks goes to a subject of the
+ * application.
+ */
 function sparing(session: RegistrySession, subject: string, applicationId: string): RegistrySession {
   const context = inContextOf(subject, '')
   const own = `${context}${applicationId}-${subject.slice(context.length)}`

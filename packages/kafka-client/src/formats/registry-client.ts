@@ -35,7 +35,10 @@ export class RegistryClient {
     this.#requests = new RegistryRequests(url, options)
   }
 
-  /** Returns the schema with this id, or null. Each context has its own ids, so give the `subject` that the record was written for. */
+  /**
+   * Returns the schema with this id, or null. Each context has its own ids, so give the `subject` that the
+   * record was written for.
+   */
   async find(id: number, subject = ''): Promise<StoredSchema | null> {
     const found = await this.#find(this.#requests.byId<StoredSchema>(id, subject))
     return found && { ...withContext(found, subject), id }

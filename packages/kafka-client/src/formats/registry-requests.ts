@@ -23,7 +23,10 @@ export class RefusedError extends Error {
   }
 }
 
-/** Requests to a registry with Confluent's HTTP interface, which Vivarium, Karapace, Apicurio and Redpanda offer. */
+/**
+ * Requests to a registry with Confluent's HTTP interface, which Vivarium, Karapace, Apicurio and Redpanda
+ * offer.
+ */
 export class RegistryRequests {
   readonly #instances: { readonly base: string; readonly headers: Readonly<Record<string, string>> }[]
   /**
@@ -34,7 +37,9 @@ export class RegistryRequests {
   /** The instance that answered last. */
   #current = 0
 
-  /** `urls` are the addresses of all instances, separated by commas. They may contain a user and a password. */
+  /**
+   * `urls` are the addresses of all instances, separated by commas. They may contain a user and a password.
+   */
   constructor(urls: string, options: RegistryOptions = {}) {
     const { headers = {} } = options
     this.#options = options
@@ -54,8 +59,8 @@ export class RegistryRequests {
   }
 
   /**
-   * Asks one instance after the other until one answers. Throws a retriable KafkaError if a later attempt may succeed, an
-   * UnknownSchemaError, or a RefusedError.
+   * Asks one instance after the other until one answers. Throws a retriable KafkaError if a later attempt may
+   * succeed, an UnknownSchemaError, or a RefusedError.
    */
   *ask<T>(path: string, body?: object): Steps<T> {
     const first = this.#current
@@ -105,7 +110,9 @@ function isTransient(answer: FetchAnswer): boolean {
   return 'problem' in answer || answer.status >= 500 || answer.status === 408 || answer.status === 429
 }
 
-/** Returns `name` in the context of `subject`, unless it names a context itself, as `:.staging:orders` does. */
+/**
+ * Returns `name` in the context of `subject`, unless it names a context itself, as `:.staging:orders` does.
+ */
 export function inContextOf(subject: string, name: string): string {
   return name.startsWith(':.') ? name : `${/^:\.[^:]*:/.exec(subject)?.[0] ?? ''}${name}`
 }

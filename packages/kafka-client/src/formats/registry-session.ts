@@ -21,7 +21,9 @@ export type SchemaDetails = Omit<SchemaWithReferences, 'schema'>
 
 /** The operations that formats need from a registry. */
 export interface RegistrySession {
-  /** `subject` tells the context that the id is from. `serialized` asks for the descriptor of a `.proto` file. */
+  /**
+   * `subject` tells the context that the id is from. `serialized` asks for the descriptor of a `.proto` file.
+   */
   find(id: number, subject?: string, format?: 'serialized'): Steps<string>
   latest(subject: string): Steps<RegisteredSchema>
   register(subject: string, schema: string, details?: SchemaDetails): Steps<number>
@@ -94,7 +96,9 @@ export class HttpSession implements RegistrySession {
     }
   }
 
-  /** Returns an Avro schema with the types that it refers to. Readers of other formats do not need references. */
+  /**
+   * Returns an Avro schema with the types that it refers to. Readers of other formats do not need references.
+   */
   *#whole(found: Answer, subject: string): Steps<string> {
     if ((found.schemaType ?? 'AVRO') !== 'AVRO') return found.schema
     const used = new Map<string, Answer>()

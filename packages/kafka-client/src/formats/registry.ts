@@ -12,11 +12,17 @@ export type { RegisteredSchema }
 
 /** Stores schemas. Formats request each schema once. */
 export interface SchemaRegistry {
-  /** Returns the schema with this id. Each context has its own ids, so give the `subject` that the record was written for. */
+  /**
+   * Returns the schema with this id. Each context has its own ids, so give the `subject` that the record was
+   * written for.
+   */
   find(id: number, subject?: string): string
   /** Returns the newest schema of a subject. Topics have the subjects `<topic>-key` and `<topic>-value`. */
   latest(subject: string): RegisteredSchema
-  /** Returns the id of a schema of this subject, which is added if it is new. Without `more`, it is one of Avro. */
+  /**
+   * Returns the id of a schema of this subject, which is added if it is new. Without `more`, it is one of
+   * Avro.
+   */
   register(subject: string, schema: string, more?: Omit<SchemaWithReferences, 'schema'>): number
 }
 
@@ -40,7 +46,10 @@ export function schemaRegistry(url: string, options: RegistryOptions = {}): Sche
   return registry
 }
 
-/** Returns the way to use a registry without blocking. One that does not come from `schemaRegistry` is called as it is. */
+/**
+ * Returns the way to use a registry without blocking. One that does not come from `schemaRegistry` is called
+ * as it is.
+ */
 export function sessionOf(registry: SchemaRegistry): RegistrySession {
   if (!sessions.has(registry)) sessions.set(registry, adapted(registry))
   return sessions.get(registry)!

@@ -11,8 +11,8 @@ interface Primitives {
 }
 
 /**
- * The type of the values that an Avro schema describes, as far as the schema is written in place. Types that it only names are unknown,
- * and so is a schema whose type is as wide as avsc's `Schema`.
+ * The type of the values that an Avro schema describes, as far as the schema is written in place. Types that
+ * it only names are unknown, and so is a schema whose type is as wide as avsc's `Schema`.
  */
 export type AvroValue<S, Namespace extends string = ''> = string extends S
   ? unknown
@@ -43,7 +43,10 @@ type FieldValue<F, Namespace extends string> = F extends { type: infer Type }
   ? AvroValue<Type, Namespace>
   : unknown
 
-/** If two branches have values of the same JavaScript type, each value is wrapped in the name of its branch: `{ 'shop.Paid': … }`. */
+/**
+ * If two branches have values of the same JavaScript type, each value is wrapped in the name of its branch:
+ * `{ 'shop.Paid': … }`.
+ */
 type UnionValue<
   Branches extends readonly unknown[],
   Namespace extends string,

@@ -1,4 +1,5 @@
-// Work with a registry is written once, as a generator of requests, and runs either blocking or asynchronously.
+// Work with a registry is written once, as a generator of requests, and runs either blocking or
+// asynchronously.
 import { type FetchAnswer, type FetchRequest, fetchAnswer } from './fetch-answer.ts'
 import { fetchNow } from './fetch-now.ts'
 import { localRegistry } from './local-registries.ts'

@@ -29,7 +29,8 @@ export interface WritableTopic<K, V> {
 }
 
 /**
- * Declares a topic once, for producers, consumers, queues and stream applications. Keys are strings unless `key` is given.
+ * Declares a topic once, for producers, consumers, queues and stream applications. Keys are strings unless
+ * `key` is given.
  *
  * @example const orders = topic('orders', { value: json<Order>() })
  */

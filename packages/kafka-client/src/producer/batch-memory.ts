@@ -6,8 +6,8 @@ const smallestBytes = 16 * 1024
 const maxKeptBytes = 16 * 1024 * 1024
 
 /**
- * Reuses the memory of written batches. New memory costs more than writing records to it: the system clears it, and Node
- * collects garbage as often as for objects.
+ * Reuses the memory of written batches. New memory costs more than writing records to it: the system clears
+ * it, and Node collects garbage as often as for objects.
  */
 export class BatchMemory {
   readonly #free = new Map<number, Buffer[]>()

@@ -5,7 +5,10 @@ import { KafkaError } from '../common/errors.ts'
 import type { Content, OutgoingHeader } from '../common/records.ts'
 import { BatchMemory } from './batch-memory.ts'
 
-/** Identifies the producer of a batch, so that brokers can drop duplicates. All fields are −1 if it is not idempotent. */
+/**
+ * Identifies the producer of a batch, so that brokers can drop duplicates. All fields are −1 if it is not
+ * idempotent.
+ */
 export interface ProducerStamp {
   producerId: number
   producerEpoch: number
@@ -22,7 +25,8 @@ const maxRecordBytes = 2 ** 30
 const lastTimestampMs = 8.64e15
 
 /**
- * Throws unless a record can be written. Types alone do not ensure that: `JSON.stringify(undefined)` is a string for the type checker.
+ * Throws unless a record can be written. Types alone do not ensure that: `JSON.stringify(undefined)` is a
+ * string for the type checker.
  */
 export function checkRecord(
   key: Content,
@@ -63,7 +67,10 @@ export class BatchWriter {
   #baseTimestampMs = -1
   #maxTimestampMs = -1
 
-  /** With `expectedBytes`, a large batch gets enough memory at once, so that it need not be copied when it grows. */
+  /**
+   * With `expectedBytes`, a large batch gets enough memory at once, so that it need not be copied when it
+   * grows.
+   */
   constructor(memory: BatchMemory = new BatchMemory(), expectedBytes = 0) {
     this.#memory = memory
     this.#buffer = memory.take(Math.max(firstCapacity, expectedBytes))
@@ -132,13 +139,19 @@ export class BatchWriter {
     this.#buffer = grown
   }
 
-  /** Releases the memory for other batches. The result of `finish` is then invalid, and no record can be added. */
+  /**
+   * Releases the memory for other batches. The result of `finish` is then invalid, and no record can be
+   * added.
+   */
   release(): void {
     this.#memory.give(this.#buffer)
     this.#buffer = noMemory
   }
 
-  /** Returns the finished batch. Can be called again with another stamp. `compressed` are its records from a custom codec. */
+  /**
+   * Returns the finished batch. Can be called again with another stamp. `compressed` are its records from a
+   * custom codec.
+   */
   finish(stamp: ProducerStamp, compression: number, compressed: Buffer | null = null): Buffer {
     const batch =
       compressed === null

@@ -6,7 +6,9 @@ import type { BatchMemory } from './batch-memory.ts'
 import { BatchWriter } from './batch-writer.ts'
 import type { Waiter } from './delivery.ts'
 
-/** Records of a batch from one call: those up to the index `end`. `waiter` is null if no call waits for them. */
+/**
+ * Records of a batch from one call: those up to the index `end`. `waiter` is null if no call waits for them.
+ */
 interface Share {
   readonly waiter: Waiter | null
   end: number
@@ -25,8 +27,8 @@ export class Batch {
   compressed: Buffer | null = null
   #isSealed = false
   /**
-   * Number of attempts to send it. After the first one it must not change, because brokers recognise a retry by its
-   * records.
+   * Number of attempts to send it. After the first one it must not change, because brokers recognise a retry
+   * by its records.
    */
   attempts = 0
   /** Whether brokers may have written it although no response confirms it. */

@@ -60,7 +60,10 @@ export class BufferLimit {
     )
   }
 
-  /** Resolves when there is room. The caller's next records are then admitted, even if another caller fills the buffer first. */
+  /**
+   * Resolves when there is room. The caller's next records are then admitted, even if another caller fills
+   * the buffer first.
+   */
   async ready(): Promise<void> {
     if (this.#maxBytes === Number.POSITIVE_INFINITY) return
     while (this.isFull) {

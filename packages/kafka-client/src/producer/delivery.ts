@@ -9,7 +9,10 @@ export interface RecordMetadata extends Omit<PartitionOffset, 'metadata'> {
   timestampMs: number
 }
 
-/** Where the records of one call were written in one partition. Each number is −1 if the broker has not reported it. */
+/**
+ * Where the records of one call were written in one partition. Each number is −1 if the broker has not
+ * reported it.
+ */
 export interface PartitionResult extends TopicPartition {
   /** Offset of the first record. */
   baseOffset: number

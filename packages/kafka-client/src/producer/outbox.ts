@@ -30,12 +30,15 @@ const forgotten: ReadonlySet<number> = new Set([
   errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
 ])
 
-/** Result of an answer: the batch is written, must be sent again, must be divided first, or is finally refused. */
+/**
+ * Result of an answer: the batch is written, must be sent again, must be divided first, or is finally
+ * refused.
+ */
 export type Verdict = 'written' | 'again' | 'split' | 'refused'
 
 /**
- * The batches of one partition, in the order in which they must be written. Only the first one is ever sent, so its sequence
- * number is always the next one, even if it is sent again. All methods are synchronous.
+ * The batches of one partition, in the order in which they must be written. Only the first one is ever sent,
+ * so its sequence number is always the next one, even if it is sent again. All methods are synchronous.
  */
 export class Outbox {
   readonly topic: string
@@ -139,8 +142,8 @@ export class Outbox {
   }
 
   /**
-   * Removes the first batch. If brokers may have written it, its numbers may be in use, so the next batches get a new epoch.
-   * Brokers then also refuse the old batch if it arrives late.
+   * Removes the first batch. If brokers may have written it, its numbers may be in use, so the next batches
+   * get a new epoch. Brokers then also refuse the old batch if it arrives late.
    */
   giveUp(): Batch {
     const batch = this.queue.shift()!
@@ -149,7 +152,10 @@ export class Outbox {
     return batch
   }
 
-  /** Changes the sequence numbers only of this partition: in others, brokers would treat a retried batch as a new one. */
+  /**
+   * Changes the sequence numbers only of this partition: in others, brokers would treat a retried batch as a
+   * new one.
+   */
   #renumber(): void {
     const { producerId, producerEpoch } = this.identity!
     this.startOver({ producerId, producerEpoch: producerEpoch + 1 })

@@ -116,7 +116,10 @@ export function checkDestination(topic: string, partition: number): void {
     throw new KafkaError(`a record for ${topic} has the partition ${partition}; it takes a number from 0`)
 }
 
-/** Copies a record with its bytes, because the program may reuse both while the record waits for its partition. */
+/**
+ * Copies a record with its bytes, because the program may reuse both while the record waits for its
+ * partition.
+ */
 export function copyOf({
   topic,
   partition,

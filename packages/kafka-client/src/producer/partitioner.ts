@@ -15,7 +15,10 @@ export function partitionOf(key: Uint8Array, partitionCount: number): number {
   return (murmur2(key) & 0x7fff_ffff) % partitionCount
 }
 
-/** Chooses the partition of a record that names none. Key and value are already serialized. Undefined leaves it to the default. */
+/**
+ * Chooses the partition of a record that names none. Key and value are already serialized. Undefined leaves
+ * it to the default.
+ */
 export type Partitioner = (record: OutgoingRecord, partitions: readonly PartitionInfo[]) => number | undefined
 
 /** Each returns the partition of a key, or null if any will do. */

@@ -7,21 +7,35 @@ import { hashPartitioners, type Partitioner } from './partitioner.ts'
 export interface ProducerOptions {
   compression?: (typeof compressionTypes)[number]
   /**
-   * Replicas that must have a record before it is acknowledged: all in-sync ones, which other clients call −1, or only the
-   * leader. 0: send without acknowledgement.
+   * Replicas that must have a record before it is acknowledged: all in-sync ones, which other clients call
+   * −1, or only the leader. 0: send without acknowledgement.
    */
   acks?: 'all' | -1 | 1 | 0
-  /** Idempotence: whether to prevent retries from writing records twice or out of order. Needs `acks: 'all'`. */
+  /**
+   * Idempotence: whether to prevent retries from writing records twice or out of order. Needs `acks: 'all'`.
+   */
   isIdempotent?: boolean
   /** Time for which a record is retried before `send` and `flush` reject. Default: 2 minutes. */
   deliveryTimeoutMs?: number
-  /** Time for which a batch that is not full waits for more records. Default: 0; records still gather during each request. */
+  /**
+   * Time for which a batch that is not full waits for more records. Default: 0; records still gather during
+   * each request.
+   */
   lingerMs?: number
-  /** While this many bytes are unacknowledged, `send` rejects with a BufferFullError, and `ready` waits. Default: no limit. */
+  /**
+   * While this many bytes are unacknowledged, `send` rejects with a BufferFullError, and `ready` waits.
+   * Default: no limit.
+   */
   maxBufferedBytes?: number
-  /** Most bytes in one request. A larger record is refused. Default: 100 MiB, like the brokers' `socket.request.max.bytes`. */
+  /**
+   * Most bytes in one request. A larger record is refused. Default: 100 MiB, like the brokers'
+   * `socket.request.max.bytes`.
+   */
   maxRequestBytes?: number
-  /** Maps keys to partitions: `murmur2` like Java's client and kafkajs (the default), `consistent_random` like librdkafka. */
+  /**
+   * Maps keys to partitions: `murmur2` like Java's client and kafkajs (the default), `consistent_random` like
+   * librdkafka.
+   */
   partitioner?: keyof typeof hashPartitioners | Partitioner
 }
 

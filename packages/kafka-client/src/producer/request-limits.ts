@@ -12,8 +12,8 @@ const usualBytes = 1024 * 1024
 const recheckMs = 60_000
 
 /**
- * The sizes of requests that brokers accept. A broker answers a larger one only by closing the connection, so after a failed request,
- * this reads that broker's setting.
+ * The sizes of requests that brokers accept. A broker answers a larger one only by closing the connection, so
+ * after a failed request, this reads that broker's setting.
  */
 export class RequestLimits {
   readonly #cluster: Cluster

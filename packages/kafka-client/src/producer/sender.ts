@@ -47,7 +47,10 @@ const zstdVersion = 7
 const fullRequestBytes = 16 * 1024 * 1024
 const recheckMs = 50
 
-/** Holds the batches of all partitions, sends them to the leaders with one request in flight for each, and retries them. */
+/**
+ * Holds the batches of all partitions, sends them to the leaders with one request in flight for each, and
+ * retries them.
+ */
 export class Sender {
   /** The error after which a transaction cannot continue. */
   failure: Error | null = null
@@ -173,7 +176,10 @@ export class Sender {
     return outbox
   }
 
-  /** Waits for the records added so far. Returns their first error, or an earlier error that was not reported yet. */
+  /**
+   * Waits for the records added so far. Returns their first error, or an earlier error that was not reported
+   * yet.
+   */
   async flush(turn: number = this.#turn): Promise<Error | null> {
     const batches = [...this.#busy].flatMap(({ queue }) => queue.filter(batch => batch.turn <= turn))
     for (const batch of batches) batch.lingerUntilMs = 0
@@ -184,7 +190,10 @@ export class Sender {
     return error
   }
 
-  /** Calls `end` when the records added so far are written. Records that are added in the meantime are sent afterwards. */
+  /**
+   * Calls `end` when the records added so far are written. Records that are added in the meantime are sent
+   * afterwards.
+   */
   async endTurn(end: () => Promise<void>): Promise<void> {
     const turn = this.#turn++
     const error = await this.flush(turn)
@@ -433,7 +442,10 @@ export class Sender {
       : compression
   }
 
-  /** Handles a batch that does not fit into a request. Its halves would be written twice if a broker had the whole already. */
+  /**
+   * Handles a batch that does not fit into a request. Its halves would be written twice if a broker had the
+   * whole already.
+   */
   #tooLarge(outbox: Outbox, leader: number, bytes: number): void {
     const { writer, isUncertain, unansweredBy } = outbox.queue[0]!
     const wasUnreadable =
@@ -451,8 +463,8 @@ export class Sender {
     if (verdict === 'written') {
       if (baseOffset >= 0) outbox.lastOffset = baseOffset + batch.writer.recordCount - 1
       this.#settle(outbox, outbox.complete(), null, response)
-      // The broker has read the whole batch, so its memory can be reused. After several attempts, an earlier one may still be
-      // in a connection's buffer.
+      // The broker has read the whole batch, so its memory can be reused. After several attempts, an earlier
+      // one may still be in a connection's buffer.
       if (batch.attempts === 1 && this.#options.acks !== 0) batch.writer.release()
       return
     }

@@ -16,8 +16,8 @@ import type { Membership, TopicPartition } from '../common/records.ts'
 import { expiryAdvice, type Identity, requestIdentity, type Terms } from './identity.ts'
 
 /**
- * Versions of requests that add partitions and offsets to a transaction automatically. Each transaction then has its own epoch,
- * so that a late record cannot get into the next one (KIP-890, transaction.version 2).
+ * Versions of requests that add partitions and offsets to a transaction automatically. Each transaction then
+ * has its own epoch, so that a late record cannot get into the next one (KIP-890, transaction.version 2).
  */
 const joiningVersions: Readonly<Record<'produce' | 'offsets' | 'end', VersionRange>> = {
   produce: [12, 12],
@@ -60,8 +60,8 @@ export class TransactionState implements Terms {
   }
 
   /**
-   * Aborts the open transaction of an earlier producer with this id, and fences that producer. Throws a KafkaError if the
-   * brokers do not support transactions.
+   * Aborts the open transaction of an earlier producer with this id, and fences that producer. Throws a
+   * KafkaError if the brokers do not support transactions.
    */
   identify(): Promise<Identity> {
     this.#identifying ??= this.#identify().finally(() => {
@@ -91,8 +91,8 @@ export class TransactionState implements Terms {
   }
 
   /**
-   * Prepares the next transaction. It can use version 2 only with a new epoch. Otherwise its records could get into the
-   * last one, whose end may not be written to all partitions yet.
+   * Prepares the next transaction. It can use version 2 only with a new epoch. Otherwise its records could
+   * get into the last one, whose end may not be written to all partitions yet.
    */
   ended(hasNewEpoch = true): void {
     this.#partitions.clear()

@@ -42,7 +42,9 @@ const optionNames: OptionNames<TransactionOptions> = {
   transactionalId: true,
   transactionTimeoutMs: true,
 }
-/** Time that `close` allows for an abort. If it fails, the brokers abort the transaction after its timeout. */
+/**
+ * Time that `close` allows for an abort. If it fails, the brokers abort the transaction after its timeout.
+ */
 const abortLimits = { minMs: 2_000, maxMs: 10_000 }
 const scopes = new AsyncLocalStorage<Scope>()
 const states = new WeakMap<TransactionalProducer, TransactionState>()
@@ -96,8 +98,9 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Aborts the open transaction of an earlier producer with this id, and fences that producer. Throws a KafkaError if the
-   * brokers do not support transactions. If this is not called, the first transaction does the same.
+   * Aborts the open transaction of an earlier producer with this id, and fences that producer. Throws a
+   * KafkaError if the brokers do not support transactions. If this is not called, the first transaction does
+   * the same.
    */
   async start(): Promise<void> {
     this.sender.identity = await this.#transaction.identify()
@@ -226,7 +229,8 @@ export class TransactionalProducer extends Producer {
     if (scopeError !== null) return Promise.reject(scopeError)
     const before = this.accepted
     const sent = send()
-    // Without this, Node would end the program before it learns of the error from `commit`, or when it aborts by choice.
+    // Without this, Node would end the program before it learns of the error from `commit`, or when it aborts
+    // by choice.
     if (this.accepted > before) sent.catch(() => {})
     return sent
   }
@@ -339,8 +343,8 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Waits for running calls of `transaction` and `commit`, at most for `timeoutMs`. Then aborts what is still open, because it would hold
-   * up all readers of committed records.
+   * Waits for running calls of `transaction` and `commit`, at most for `timeoutMs`. Then aborts what is still
+   * open, because it would hold up all readers of committed records.
    */
   override async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
@@ -438,8 +442,8 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Whether the brokers have aborted this producer's transaction, because it was open for too long. They then use the next
-   * epoch. Another producer would have a later one.
+   * Whether the brokers have aborted this producer's transaction, because it was open for too long. They then
+   * use the next epoch. Another producer would have a later one.
    */
   async #hasTimedOut({ producerId, producerEpoch }: Identity): Promise<boolean> {
     const { transactionalId } = this.#transaction

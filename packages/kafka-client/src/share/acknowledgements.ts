@@ -18,7 +18,9 @@ export interface Acknowledgement {
   verdict: Verdict
 }
 
-/** Converts acknowledgements to the form of requests, in which neighbours with the same verdict are one batch. */
+/**
+ * Converts acknowledgements to the form of requests, in which neighbours with the same verdict are one batch.
+ */
 export function batchesOf(
   list: readonly Acknowledgement[],
 ): { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] {

@@ -16,15 +16,16 @@ export interface JobOptions {
   /** Most jobs to work on at the same time. Default: 10. */
   concurrency?: number
   /**
-   * The delay before a failed job is delivered again. Each further one is twice as long, up to a minute. A waiting job stalls its
-   * partition after 2,000 later ones. Default: 1 second, cut short before that happens.
+   * The delay before a failed job is delivered again. Each further one is twice as long, up to a minute. A
+   * waiting job stalls its partition after 2,000 later ones. Default: 1 second, cut short before that
+   * happens.
    */
   retryBackoffMs?: number
   /** @deprecated Use `retryBackoffMs`. */
   retryPauseMs?: number
   /**
-   * A topic for jobs that are rejected or fail in their last attempt, with the reason in headers. The brokers'
-   * `group.share.delivery.count.limit` says how many attempts there are.
+   * A topic for jobs that are rejected or fail in their last attempt, with the reason in headers. The
+   * brokers' `group.share.delivery.count.limit` says how many attempts there are.
    */
   deadLetters?: string
 }
@@ -213,7 +214,8 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#source?.stop()
     const ending = Promise.allSettled(this.#running)
     const closing = timeoutMs === Number.POSITIVE_INFINITY ? ending : this.#limit(ending, timeoutMs)
-    // The function may close the queue, too, but must not wait for its own end. The caller of `eachJob` gets its error.
+    // The function may close the queue, too, but must not wait for its own end. The caller of `eachJob` gets
+    // its error.
     if (calling.getStore() !== this) await closing
   }
 

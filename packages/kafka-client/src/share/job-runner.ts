@@ -57,7 +57,10 @@ export class JobRunner {
     return traceProcess({ ...this.events.source, records: [job], failures: job.deliveries - 1, run })
   }
 
-  /** Waits while the schema registry is down, because that says nothing about the job. Returns null if the job is given up meanwhile. */
+  /**
+   * Waits while the schema registry is down, because that says nothing about the job. Returns null if the job
+   * is given up meanwhile.
+   */
   async decode(job: HeldJob): Promise<Job<unknown, unknown> | null> {
     if (this.#decoder === null) return job
     while (!job.isLost && job.verdict === null && !this.#cluster.isClosed)

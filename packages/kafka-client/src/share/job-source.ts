@@ -18,14 +18,17 @@ import { SharedPartition } from './shared-partition.ts'
 import { StartOffsets } from './start-offsets.ts'
 
 export interface JobQueueOptions {
-  /** The name of the queue. All programs with the same name share its jobs; in Kafka's terms, they are a share group. */
+  /**
+   * The name of the queue. All programs with the same name share its jobs; in Kafka's terms, they are a share
+   * group.
+   */
   groupId: string
   /** Names of topics, or patterns for names. Includes topics that are created later. */
   topics: readonly (string | RegExp)[]
   /**
    * Where a new queue begins: with the oldest records, or with those that come from then on. Sets the group's
-   * `share.auto.offset.reset`, which needs the ACL AlterConfigs on the group. Default: what that says, which is `latest` unless somebody has
-   * changed it.
+   * `share.auto.offset.reset`, which needs the ACL AlterConfigs on the group. Default: what that says, which
+   * is `latest` unless somebody has changed it.
    */
   startAt?: 'earliest' | 'latest'
   /** This machine's rack. */
@@ -47,12 +50,20 @@ interface Worker {
 const retryBackoffMs = 200
 /** Interval at which leaders without jobs are asked while others have some. */
 const recheckMs = 100
-/** Other members get the partitions and the waiting jobs of one whose workers have all been busy for this time. */
+/**
+ * Other members get the partitions and the waiting jobs of one whose workers have all been busy for this
+ * time.
+ */
 const busyMs = 2_000
-/** Longest time in which to tell the brokers of the last jobs. After that, the queue gives these out again. */
+/**
+ * Longest time in which to tell the brokers of the last jobs. After that, the queue gives these out again.
+ */
 const leaveTimeoutMs = 10_000
 
-/** A program's part of a queue: acquires jobs for its workers, keeps them locked, and tells the brokers what became of them. */
+/**
+ * A program's part of a queue: acquires jobs for its workers, keeps them locked, and tells the brokers what
+ * became of them.
+ */
 export class JobSource {
   readonly quarantine = new Quarantine()
   /**

@@ -6,15 +6,19 @@ export interface Job<K = Buffer, V = Buffer> extends ReceivedRecord<K, V> {
   /** How often the queue has given out this job, including this time: 1 for a new one. */
   readonly deliveries: number
   /**
-   * Aborted when another program may get this job, because no broker has renewed its lock in time, or `close` has timed out. A handler
-   * that uses it may then return early: the job is not accepted unless it has called `accept`.
+   * Aborted when another program may get this job, because no broker has renewed its lock in time, or `close`
+   * has timed out. A handler that uses it may then return early: the job is not accepted unless it has called
+   * `accept`.
    */
   readonly signal: AbortSignal
   /** The work is done. A loop does this by itself for a job that was handled without an error. */
   readonly accept: () => void
   /** Another attempt may succeed: the job goes to the next free worker. A loop does this after an error. */
   readonly release: () => void
-  /** No attempt can succeed: the job is not given out again. It becomes a dead letter, with the reason, if there is a topic for these. */
+  /**
+   * No attempt can succeed: the job is not given out again. It becomes a dead letter, with the reason, if
+   * there is a topic for these.
+   */
   readonly reject: (reason?: unknown) => void
 }
 

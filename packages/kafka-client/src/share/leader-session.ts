@@ -34,16 +34,20 @@ const answerMs = 10_000
 const noRenewal = /renew.*not enabled/i
 
 /**
- * A member's session with the leader of some partitions. Its requests are numbered, so there is one at a time.
+ * A member's session with the leader of some partitions. Its requests are numbered, so there is one at a
+ * time.
  *
- * If the connection breaks, the broker releases the member's jobs as soon as it notices. The next session renews them, which shows
- * those that are lost.
+ * If the connection breaks, the broker releases the member's jobs as soon as it notices. The next session
+ * renews them, which shows those that are lost.
  */
 export class LeaderSession {
   readonly #cluster: Cluster
   readonly #brokerId: number
   readonly #member: { groupId: string; memberId: string }
-  /** A separate connection, because the broker answers no other request of the same one while it waits for new records. */
+  /**
+   * A separate connection, because the broker answers no other request of the same one while it waits for new
+   * records.
+   */
   readonly #lane: Lane
   #epoch = opening
   #canRenew = false
@@ -71,7 +75,10 @@ export class LeaderSession {
     return this.#partitions.has(partition)
   }
 
-  /** Acquires at most `count` jobs. The `report` may contain only partitions that the session has, and no renewals. */
+  /**
+   * Acquires at most `count` jobs. The `report` may contain only partitions that the session has, and no
+   * renewals.
+   */
   async fetch(
     partitions: ReadonlySet<SharedPartition>,
     report: Report,
@@ -135,7 +142,10 @@ export class LeaderSession {
     return problem
   }
 
-  /** Ends a request that waits for jobs, and with it the session. The broker releases any job that it was about to send. */
+  /**
+   * Ends a request that waits for jobs, and with it the session. The broker releases any job that it was
+   * about to send.
+   */
   async interrupt(): Promise<void> {
     const connection = await this.#cluster.connection(this.#brokerId, this.#lane)
     connection.close()
@@ -187,8 +197,8 @@ export class LeaderSession {
   /**
    * Handles the answer to a report about one partition. Returns an error if the report must be sent again.
    *
-   * A new leader knows no locks. Until somebody fetches, it does not know the partition either, and after that, it may call unknown
-   * offsets an invalid request.
+   * A new leader knows no locks. Until somebody fetches, it does not know the partition either, and after
+   * that, it may call unknown offsets an invalid request.
    */
   #conclude(
     partition: SharedPartition,

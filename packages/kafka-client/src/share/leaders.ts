@@ -26,19 +26,20 @@ export interface Portion {
 /** Longest time for which a leader may wait for new jobs. */
 const longestWaitMs = 500
 /**
- * The same for a member without jobs whose partitions have one leader. It has nothing to tell and nobody else to ask, and thousands of such
- * members must cost next to nothing.
+ * The same for a member without jobs whose partitions have one leader. It has nothing to tell and nobody else
+ * to ask, and thousands of such members must cost next to nothing.
  */
 const longestIdleWaitMs = 5_000
 /** First waits are short, because a leader that waits does not learn which jobs are finished. */
 const firstWaitMs = 20
 
 /**
- * Divides the free capacity for jobs among leaders. Never asks for more in all, so that no job waits here while other programs have
- * free workers. Leaders that gave jobs last time get most; those that had none are asked for one, and each has its turn.
+ * Divides the free capacity for jobs among leaders. Never asks for more in all, so that no job waits here
+ * while other programs have free workers. Leaders that gave jobs last time get most; those that had none are
+ * asked for one, and each has its turn.
  *
- * `idle` are the leaders that can take a request now, `all` includes the others. `hasJobs` tells whether the member has jobs, or news
- * about some.
+ * `idle` are the leaders that can take a request now, `all` includes the others. `hasJobs` tells whether the
+ * member has jobs, or news about some.
  */
 export function divide(
   free: number,

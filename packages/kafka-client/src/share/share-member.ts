@@ -17,7 +17,10 @@ export interface AssignedPartition extends TopicPartition {
 const joining = 0
 const leaving = -1
 
-/** Interval of heartbeats until there is an assignment. A coordinator assigns new partitions only after it has prepared them. */
+/**
+ * Interval of heartbeats until there is an assignment. A coordinator assigns new partitions only after it has
+ * prepared them.
+ */
 const hopefulMs = 200
 /** Number of such heartbeats after each change of the topics. */
 const maxHopeful = 25
@@ -27,8 +30,8 @@ const missingTopicsMs = 500
 const leaveTimeoutMs = 5_000
 
 /**
- * A member of a share group (KIP-932). Several members can have the same partition, so that an assignment needs no agreement with
- * the others.
+ * A member of a share group (KIP-932). Several members can have the same partition, so that an assignment
+ * needs no agreement with the others.
  */
 export class ShareMember {
   readonly id: string
@@ -78,7 +81,10 @@ export class ShareMember {
     this.#changes.notify()
   }
 
-  /** Lets other members have the partitions while this one has no room for more jobs. It keeps the jobs that it has. */
+  /**
+   * Lets other members have the partitions while this one has no room for more jobs. It keeps the jobs that
+   * it has.
+   */
   setHungry(isHungry: boolean): void {
     if (isHungry === this.#isHungry) return
     this.#isHungry = isHungry

@@ -14,16 +14,18 @@ export interface Acquired {
 /** Most verdicts to remember that no broker has accepted. */
 const maxRemembered = 10_000
 /**
- * Brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets after the first unfinished one. A failed job
- * that is this far behind accepted ones is about to stall its partition, and the cause of its failure is evidently not a general one.
+ * Brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets after the first
+ * unfinished one. A failed job that is this far behind accepted ones is about to stall its partition, and the
+ * cause of its failure is evidently not a general one.
  */
 const hurryAfterOffsets = 1_000
 
 /**
- * The jobs that this member has of one partition, and the verdicts that the partition's leader does not know yet.
+ * The jobs that this member has of one partition, and the verdicts that the partition's leader does not know
+ * yet.
  *
- * A lock can end although its job is finished: its leader was replaced, or the connection to it broke. The queue then gives out
- * the job again. If this member gets it, it repeats its verdict instead of the work.
+ * A lock can end although its job is finished: its leader was replaced, or the connection to it broke. The
+ * queue then gives out the job again. If this member gets it, it repeats its verdict instead of the work.
  */
 export class SharedPartition implements TopicPartition {
   readonly topicId: string
@@ -35,7 +37,10 @@ export class SharedPartition implements TopicPartition {
   readonly jobs = new Map<number, HeldJob>()
   #news: Acknowledgement[] = []
   #sent: Acknowledgement[] = []
-  /** Brokers refuse all acknowledgements of a partition if one is invalid. After that, fewer are sent at once to find it. */
+  /**
+   * Brokers refuse all acknowledgements of a partition if one is invalid. After that, fewer are sent at once
+   * to find it.
+   */
   #maxPerReport = Number.POSITIVE_INFINITY
   readonly #remembered = new Map<number, Verdict>()
   #lockMs = 0
@@ -64,7 +69,10 @@ export class SharedPartition implements TopicPartition {
     return this.#news.length > 0
   }
 
-  /** Releases failed jobs whose backoff is over, and gives up those whose lock has ended. Returns those to retry in this program. */
+  /**
+   * Releases failed jobs whose backoff is over, and gives up those whose lock has ended. Returns those to
+   * retry in this program.
+   */
   tick(nowMs: number, canRenew: boolean): HeldJob[] {
     const retries: HeldJob[] = []
     for (const job of this.jobs.values()) {
@@ -127,7 +135,10 @@ export class SharedPartition implements TopicPartition {
     if (this.#remembered.size > maxRemembered) this.#remembered.delete(this.#remembered.keys().next().value!)
   }
 
-  /** Forgets the verdicts that no broker has accepted: an administrator may have reset the group, to repeat the work. */
+  /**
+   * Forgets the verdicts that no broker has accepted: an administrator may have reset the group, to repeat
+   * the work.
+   */
   forget(): void {
     this.#remembered.clear()
   }
@@ -156,8 +167,8 @@ export class SharedPartition implements TopicPartition {
   }
 
   /**
-   * The leader has refused the last report, because a record in it is not locked for this member. Returns the offsets of lost jobs, which
-   * are none if more attempts must find the record.
+   * The leader has refused the last report, because a record in it is not locked for this member. Returns the
+   * offsets of lost jobs, which are none if more attempts must find the record.
    */
   refuse(): number[] {
     const refused = this.#sent

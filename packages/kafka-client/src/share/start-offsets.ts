@@ -12,13 +12,16 @@ const recheckMs = 500
 const maxLoweredMs = 60_000
 
 /**
- * Decides where a queue starts in each partition. Brokers apply the group's `share.auto.offset.reset` when a partition is first
- * fetched. With `latest`, they would skip the jobs that a new topic or partition gets before the queue has noticed it.
+ * Decides where a queue starts in each partition. Brokers apply the group's `share.auto.offset.reset` when a
+ * partition is first fetched. With `latest`, they would skip the jobs that a new topic or partition gets
+ * before the queue has noticed it.
  */
 export class StartOffsets {
   readonly #cluster: Cluster
   readonly #group: { readonly type: 'group'; readonly name: string }
-  /** New partitions for which the setting has been changed from `latest` to `earliest`; null while it has not. */
+  /**
+   * New partitions for which the setting has been changed from `latest` to `earliest`; null while it has not.
+   */
   #pending: TopicPartition[] | null = null
   #restoring: Promise<void> = Promise.resolve()
   #startAt: 'earliest' | 'latest' | null = null
@@ -41,7 +44,10 @@ export class StartOffsets {
     }
   }
 
-  /** Makes partitions that are newer than this program start at their first record. Call it before they are fetched. */
+  /**
+   * Makes partitions that are newer than this program start at their first record. Call it before they are
+   * fetched.
+   */
   async startAtFirstRecord(partitions: readonly TopicPartition[]): Promise<void> {
     try {
       const fresh = await this.#withoutStart(partitions)

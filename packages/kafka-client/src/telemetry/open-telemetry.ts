@@ -24,7 +24,10 @@ interface Span {
   end(): void
 }
 
-/** The part of `@opentelemetry/api` that is used. The program passes its own copy, so that this package does not depend on it. */
+/**
+ * The part of `@opentelemetry/api` that is used. The program passes its own copy, so that this package does
+ * not depend on it.
+ */
 interface OpenTelemetryApi {
   readonly context: {
     active(): object
@@ -56,9 +59,9 @@ const maxLinks = 128
 const maxHeaderBytes = 8192
 
 /**
- * Traces all clients of this thread, following the semantic conventions for messaging. Each call of `send` gets a span, whose context
- * travels in the headers of its records. Each call of a handler runs in a span: the child of its record's span, or linked to those of a
- * batch. Dispose of the result to stop.
+ * Traces all clients of this thread, following the semantic conventions for messaging. Each call of `send`
+ * gets a span, whose context travels in the headers of its records. Each call of a handler runs in a span:
+ * the child of its record's span, or linked to those of a batch. Dispose of the result to stop.
  *
  * @example instrumentWithOpenTelemetry(await import('@opentelemetry/api'))
  */
@@ -127,7 +130,10 @@ export function instrumentWithOpenTelemetry(api: OpenTelemetryApi): Disposable {
   return subscriptions
 }
 
-/** A dead letter continues the trace of its original record, although the handler's span has usually ended by then. */
+/**
+ * A dead letter continues the trace of its original record, although the handler's span has usually ended by
+ * then.
+ */
 function parentOf(api: OpenTelemetryApi, record: OutgoingLetter | undefined): object {
   const active = api.context.active()
   const original = record?.[originalRecord]

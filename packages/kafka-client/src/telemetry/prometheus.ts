@@ -24,7 +24,10 @@ interface Registry {
   removeSingleMetric(name: string): void
 }
 
-/** The part of `prom-client` that is used. The program passes its own copy, so that this package does not depend on it. */
+/**
+ * The part of `prom-client` that is used. The program passes its own copy, so that this package does not
+ * depend on it.
+ */
 interface PromClient {
   readonly register: Registry
   readonly Counter: MetricClass<{ inc(labels: Labels, value?: number): void }>
@@ -33,7 +36,8 @@ interface PromClient {
 }
 
 /**
- * Adds metrics named `kafka_client_*`, of all clients of this thread, to a registry of prom-client. Dispose of the result to remove them.
+ * Adds metrics named `kafka_client_*`, of all clients of this thread, to a registry of prom-client. Dispose
+ * of the result to remove them.
  *
  * @example instrumentWithPrometheus(await import('prom-client'))
  */

@@ -45,7 +45,8 @@ export class HandledRecords {
       { assignor: 'cooperative-sticky' },
       { protocol: 'consumer' },
     ])
-    // A group that starts at the end skips the first records of a topic that is created while it has no running members.
+    // A group that starts at the end skips the first records of a topic that is created while it has no
+    // running members.
     this.topics = topics.filter(name => this.startAt === 'earliest' || name !== fleetingTopic)
     this.hasSlowHandlers = site.world.seed % 6 === 3
     this.#site = site
@@ -58,8 +59,8 @@ export class HandledRecords {
   }
 
   /**
-   * Returns a function that tells whether every visible record has been handled. It must be fast, because it is called after
-   * each event.
+   * Returns a function that tells whether every visible record has been handled. It must be fast, because it
+   * is called after each event.
    */
   completionOf(logs: readonly VisibleLog[]): () => boolean {
     const left = this.#visible(logs).map(({ value }) => value)
@@ -76,8 +77,8 @@ export class HandledRecords {
   }
 
   /**
-   * Every visible record must have been handled. A record may be handled twice only if a fault occurred before its offset was
-   * committed.
+   * Every visible record must have been handled. A record may be handled twice only if a fault occurred
+   * before its offset was committed.
    */
   check(logs: readonly VisibleLog[], aborted: readonly string[]): void {
     const site = this.#site
@@ -133,7 +134,8 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
     ...(!handled.hasSlowHandlers && { rebalanceTimeoutMs: 5_000 }),
     onAssigned: partitions => void (partitions.length > 0 && site.note('partitions assigned')),
   })
-  // Records that were handled since then are handled again if the program fails. `eachRecord` commits those that it has finished.
+  // Records that were handled since then are handled again if the program fails. `eachRecord` commits those
+  // that it has finished.
   let polledAtMs = Number.POSITIVE_INFINITY
   const mishap = (name: string) => site.mishap(name, Math.min(polledAtMs, site.world.nowMs))
   const handle = async ({ value }: ReceivedRecord) => {
@@ -165,7 +167,8 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
   while (!process.isStopping) {
     const records = await poll(process, consumer)
     polledAtMs = site.world.nowMs
-    // Commits the records that were handled before this `poll`. It may wait for seconds, because a topic was deleted.
+    // Commits the records that were handled before this `poll`. It may wait for seconds, because a topic was
+    // deleted.
     if (chance.happens(0.05)) await commit(process, consumer)
     for (const record of records) await handle(record)
   }

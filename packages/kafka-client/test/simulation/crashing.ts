@@ -10,8 +10,8 @@ const groupId = 'crashing'
 const drainMs = 300_000
 
 /**
- * Some jobs kill each worker that runs them. Every job must be done, be a dead letter, or be reported as dropped, and only one that was
- * started may count as failed. Returns the number of jobs.
+ * Some jobs kill each worker that runs them. Every job must be done, be a dead letter, or be reported as
+ * dropped, and only one that was started may count as failed. Returns the number of jobs.
  */
 export async function crash(site: Site): Promise<number> {
   const { world, cluster } = site

@@ -42,7 +42,8 @@ const changes: Readonly<Record<string, (scene: Scene) => void>> = {
 /** Events of seeds without faults. */
 const calmChanges: typeof changes = {
   ...changes,
-  // Brokers that are down during the deletion keep the group's offsets, as Apache's do. They would apply to the new topic.
+  // Brokers that are down during the deletion keep the group's offsets, as Apache's do. They would apply to
+  // the new topic.
   'topic created again': scene => {
     if (scene.site.era % 2 === 0) request(scene, recreate)
   },
@@ -74,8 +75,8 @@ async function recreate(site: Site, admin: Cluster): Promise<void> {
   }
   await new Admin(admin).deleteTopics([fleetingTopic])
   await until(topic => topic === null)
-  // Offsets have no topic id before Kafka 4.1. So a member that has not noticed the deletion would commit its old one for the
-  // new topic.
+  // Offsets have no topic id before Kafka 4.1. So a member that has not noticed the deletion would commit its
+  // old one for the new topic.
   await admin.pause(noticeMs)
   // There may be too few brokers for the replicas, so this repeats the attempt.
   while (!(await succeeds(new Admin(admin).createTopics([{ name: fleetingTopic, partitions: 1 }]))))
@@ -143,7 +144,10 @@ export function restart(host: Host): void {
   host.start()
 }
 
-/** Kills all members of the group at once. The records that they handled before the last interval must be committed. */
+/**
+ * Kills all members of the group at once. The records that they handled before the last interval must be
+ * committed.
+ */
 export function killMembers({ site, members }: Scene): void {
   site.trouble('all members killed')
   for (const member of members) restart(member)

@@ -10,8 +10,8 @@ const topic = rackedTopic
 const returnMs = 20_000
 
 /**
- * A consumer reads from the follower in its rack, which repeatedly loses contact with the leader. It must get every record once and in
- * order, while the follower still lags. Returns the number of records.
+ * A consumer reads from the follower in its rack, which repeatedly loses contact with the leader. It must get
+ * every record once and in order, while the follower still lags. Returns the number of records.
  */
 export async function lag(site: Site): Promise<number> {
   const { world, cluster } = site

@@ -3,8 +3,8 @@ import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 const client = 'kafka-client/src'
 
 /**
- * Bugs to test the simulation itself: `npm run sim -- clients --planted` inserts each into the real client, which once had most
- * of them. If the simulation misses one, it would also miss a real bug of that kind.
+ * Bugs to test the simulation itself: `npm run sim -- clients --planted` inserts each into the real client,
+ * which once had most of them. If the simulation misses one, it would also miss a real bug of that kind.
  */
 const bugs: Readonly<Record<string, PlantedBug>> = {
   'leaves half of an invalid record in a batch': {

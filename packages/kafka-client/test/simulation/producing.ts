@@ -48,8 +48,9 @@ export class SentRecords {
   }
 
   /**
-   * Every acknowledged record must be in the log once. Those of a process must be in the order in which it sent them. Once all
-   * producers know a topic's number of partitions, all records of a key must be in one partition.
+   * Every acknowledged record must be in the log once. Those of a process must be in the order in which it
+   * sent them. Once all producers know a topic's number of partitions, all records of a key must be in one
+   * partition.
    */
   check(logs: readonly VisibleLog[]): void {
     const { problems } = this.#site
@@ -78,7 +79,10 @@ export class SentRecords {
   }
 }
 
-/** A program that writes to some topics, at its own speed, and sometimes makes a wrong call that the client must refuse. */
+/**
+ * A program that writes to some topics, at its own speed, and sometimes makes a wrong call that the client
+ * must refuse.
+ */
 export function producing(records: SentRecords): Program {
   return async process => {
     const { chance, seed } = process.site.world

@@ -17,7 +17,10 @@ export function emptyServers({ world, ensemble, brokers }: SimulatedCluster): vo
 
 type Seen = Record<'reader' | 'group' | 'queue', Set<string>>
 
-/** Each kind of reader has a `Cluster` of its own, with the default age of metadata, so that none learns from another. */
+/**
+ * Each kind of reader has a `Cluster` of its own, with the default age of metadata, so that none learns from
+ * another.
+ */
 function reading(seen: Seen): Program {
   return async process => {
     const { chance } = process.site.world
@@ -50,7 +53,10 @@ function reading(seen: Seen): Program {
   }
 }
 
-/** Recreates the cluster under running readers, which must get every record of each one. Returns the number of records. */
+/**
+ * Recreates the cluster under running readers, which must get every record of each one. Returns the number of
+ * records.
+ */
 export async function recreate(site: Site): Promise<number> {
   const { world, cluster } = site
   const { chance } = world

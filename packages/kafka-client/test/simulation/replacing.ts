@@ -2,8 +2,9 @@ import { Admin, type Cluster, Producer, readTopics } from '../../src/index.ts'
 import type { Site } from './site.ts'
 
 /**
- * Reads a topic without a group while it is deleted, and created again at once. Ends when all records of both topics have been read.
- * Members of groups would commit offsets of the old topic for the new one, so they have a scene with a pause.
+ * Reads a topic without a group while it is deleted, and created again at once. Ends when all records of both
+ * topics have been read. Members of groups would commit offsets of the old topic for the new one, so they
+ * have a scene with a pause.
  */
 export async function replaceTopic({ world }: Site, client: Cluster): Promise<void> {
   const topic = `replaced-${world.nowMs.toFixed()}`

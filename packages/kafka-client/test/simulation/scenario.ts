@@ -47,10 +47,11 @@ const specials: Readonly<Record<number, { topic: string; run(site: AnySite): Pro
 }
 
 /**
- * Simulates programs that use the client. They write, also in transactions, and read as members of a group, while members start
- * and stop, topics grow and, in most seeds, random faults occur. Then all faults end, and the logs and the handled records are
- * checked. Every tenth seed has unclean elections instead, which lose acknowledged records. One in twenty each has crashing
- * jobs, a lagging preferred replica, or a recreated cluster.
+ * Simulates programs that use the client. They write, also in transactions, and read as members of a group,
+ * while members start and stop, topics grow and, in most seeds, random faults occur. Then all faults end, and
+ * the logs and the handled records are checked. Every tenth seed has unclean elections instead, which lose
+ * acknowledged records. One in twenty each has crashing jobs, a lagging preferred replica, or a recreated
+ * cluster.
  */
 export async function live(seed: number): Promise<Outcome> {
   const world = new World(seed)
@@ -173,7 +174,8 @@ async function checkCopies({ site, copiers }: Scene): Promise<void> {
     if (world.nowMs > deadlineMs) return void site.problems.push(...wrong)
     await world.pass(500)
   }
-  // Such a commit can overwrite the offsets of a later transaction, but seldom does, so the copies would not show it.
+  // Such a commit can overwrite the offsets of a later transaction, but seldom does, so the copies would not
+  // show it.
   if ((await groupsWithPlainCommits(site)).has(copyingGroup))
     site.problems.push('a program that copies exactly once committed offsets outside of its transactions')
   await ended(site, copiers)

@@ -20,7 +20,8 @@ const mendedSeeds = [
   502_181,
   // The simulation read the logs while a partition had no leader.
   500_558,
-  // After a long time without connections, a member worked on until its next heartbeat told it that others had its partitions.
+  // After a long time without connections, a member worked on until its next heartbeat told it that others
+  // had its partitions.
   611_642,
   // A reader waited for the first offset of a partition that had vanished with its cluster.
   1_003_770,

@@ -5,7 +5,10 @@ import { fleetingTopic, type Site, topics } from './site.ts'
 
 interface Transaction {
   values: string[]
-  /** Whether another process had taken the transactional id over before it began, so that it must not be committed. */
+  /**
+   * Whether another process had taken the transactional id over before it began, so that it must not be
+   * committed.
+   */
   isForbidden: boolean
   outcome: 'unknown' | 'committed' | 'aborted'
 }
@@ -17,7 +20,9 @@ const transactionTimeoutMs = 3_000
 /** Remembers all transactions, and compares them with the records that became visible. */
 export class Transactions {
   readonly #all: Transaction[] = []
-  /** The process that has taken the transactional id over; null while it is unclear which one was the last. */
+  /**
+   * The process that has taken the transactional id over; null while it is unclear which one was the last.
+   */
   owner: Process | null = null
   /** Number of processes that have tried to take over. */
   #starts = 0

@@ -51,8 +51,9 @@ function reading({ byGroup, byReader }: Seen): Program {
 }
 
 /**
- * Unclean elections truncate a log behind its readers, which run on, or restart from their committed offsets. Records are lost, but the
- * readers must get every record that is in the log at the end. Returns the number of acknowledged records.
+ * Unclean elections truncate a log behind its readers, which run on, or restart from their committed offsets.
+ * Records are lost, but the readers must get every record that is in the log at the end. Returns the number
+ * of acknowledged records.
  */
 export async function truncate(site: Site): Promise<number> {
   const { world, cluster } = site

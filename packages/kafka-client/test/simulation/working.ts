@@ -77,8 +77,8 @@ const faults: typeof changes = {
 }
 
 /**
- * Simulates workers that share a queue, while they come and go and, in most seeds, random faults occur. Every job must be done, and in
- * seeds without faults, only once. Returns the names of the events.
+ * Simulates workers that share a queue, while they come and go and, in most seeds, random faults occur. Every
+ * job must be done, and in seeds without faults, only once. Returns the names of the events.
  */
 export async function work(seed: number): Promise<ReadonlySet<string>> {
   const world = new World(seed)

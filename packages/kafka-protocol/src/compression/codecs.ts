@@ -3,7 +3,10 @@ import { createRequire } from 'node:module'
 // A CommonJS bundle has no `import.meta.url`.
 const require = createRequire(import.meta.url ?? __filename)
 
-/** Codecs are loaded when a batch needs them: some platforms lack their binaries, and most programs do not need them. */
+/**
+ * Codecs are loaded when a batch needs them: some platforms lack their binaries, and most programs do not
+ * need them.
+ */
 export const snappy = onDemand<typeof import('snappy')>('snappy', () => require('snappy'))
 export const lz4 = onDemand<typeof import('lz4-napi')>('lz4-napi', () => require('lz4-napi'))
 

@@ -12,7 +12,10 @@ import {
   uuid,
 } from '../schema.ts'
 
-/** Reads records from partitions. Consumers and follower replicas use it. See FetchRequest.json in Apache Kafka. */
+/**
+ * Reads records from partitions. Consumers and follower replicas use it. See FetchRequest.json in Apache
+ * Kafka.
+ */
 export const fetch = api(
   { key: 1, name: 'Fetch', versions: [0, 18], flexibleFrom: 12 },
   {

@@ -1,6 +1,9 @@
 import { api, array, type Infer, int8, int16, int32, int64, string } from '../schema.ts'
 
-/** Finds offsets by timestamp, or the first and last offset of partitions. See ListOffsetsRequest.json in Apache Kafka. */
+/**
+ * Finds offsets by timestamp, or the first and last offset of partitions. See ListOffsetsRequest.json in
+ * Apache Kafka.
+ */
 export const listOffsets = api(
   { key: 2, name: 'ListOffsets', versions: [0, 11], flexibleFrom: 6 },
   {

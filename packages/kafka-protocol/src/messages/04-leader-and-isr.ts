@@ -21,7 +21,10 @@ const partitionResult = {
   errorCode: int16(),
 }
 
-/** The controller makes a broker leader or follower of partitions. See LeaderAndIsrRequest.json in Apache Kafka. */
+/**
+ * The controller makes a broker leader or follower of partitions. See LeaderAndIsrRequest.json in Apache
+ * Kafka.
+ */
 export const leaderAndIsr = api(
   { key: 4, name: 'LeaderAndIsr', versions: [0, 7], flexibleFrom: 4 },
   {
@@ -61,7 +64,7 @@ export type LeaderAndIsrRequest = Infer<typeof leaderAndIsr.request>
 export type LeaderAndIsrResponse = Infer<typeof leaderAndIsr.response>
 
 /**
- * A full request names all partitions of a broker, which then gives up all others. Apache's controllers send none in ZooKeeper
- * mode.
+ * A full request names all partitions of a broker, which then gives up all others. Apache's controllers send
+ * none in ZooKeeper mode.
  */
 export const leaderAndIsrType = { partial: 0, full: 2 } as const

@@ -1,6 +1,8 @@
 import { api, array, type Infer, int8, int16, int32, string } from '../schema.ts'
 
-/** Finds the broker that coordinates a group or transaction. See FindCoordinatorRequest.json in Apache Kafka. */
+/**
+ * Finds the broker that coordinates a group or transaction. See FindCoordinatorRequest.json in Apache Kafka.
+ */
 export const findCoordinator = api(
   { key: 10, name: 'FindCoordinator', versions: [0, 6], flexibleFrom: 3 },
   {

@@ -1,6 +1,8 @@
 import { api, array, bytes, type Infer, int16, int32, string } from '../schema.ts'
 
-/** Distributes the partition assignment within a consumer group. See SyncGroupRequest.json in Apache Kafka. */
+/**
+ * Distributes the partition assignment within a consumer group. See SyncGroupRequest.json in Apache Kafka.
+ */
 export const syncGroup = api(
   { key: 14, name: 'SyncGroup', versions: [0, 5], flexibleFrom: 4 },
   {

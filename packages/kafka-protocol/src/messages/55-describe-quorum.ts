@@ -7,7 +7,10 @@ const replicaStates = array({
   lastCaughtUpTimestamp: int64({ since: 1, default: -1 }),
 })
 
-/** Describes the controller quorum of a KRaft cluster. Our brokers do not serve it. See DescribeQuorumRequest.json in Apache Kafka. */
+/**
+ * Describes the controller quorum of a KRaft cluster. Our brokers do not serve it. See
+ * DescribeQuorumRequest.json in Apache Kafka.
+ */
 export const describeQuorum = api(
   { key: 55, name: 'DescribeQuorum', versions: [0, 1], flexibleFrom: 0 },
   { topics: array({ topicName: string(), partitions: array({ partitionIndex: int32() }) }) },

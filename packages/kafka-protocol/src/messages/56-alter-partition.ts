@@ -1,6 +1,9 @@
 import { api, array, type Infer, int8, int16, int32, int64, string, uuid } from '../schema.ts'
 
-/** A partition leader asks the controller to change the in-sync replicas. See AlterPartitionRequest.json in Apache Kafka. */
+/**
+ * A partition leader asks the controller to change the in-sync replicas. See AlterPartitionRequest.json in
+ * Apache Kafka.
+ */
 export const alterPartition = api(
   { key: 56, name: 'AlterPartition', versions: [0, 3], flexibleFrom: 0 },
   {

@@ -1,7 +1,10 @@
 import { api, array, bool, type Infer, int8, int16, int32, string, struct } from '../schema.ts'
 import { describedAssignment } from './common-structs.ts'
 
-/** Describes groups that use the consumer protocol (KIP-848). See ConsumerGroupDescribeRequest.json in Apache Kafka. */
+/**
+ * Describes groups that use the consumer protocol (KIP-848). See ConsumerGroupDescribeRequest.json in Apache
+ * Kafka.
+ */
 export const consumerGroupDescribe = api(
   { key: 69, name: 'ConsumerGroupDescribe', versions: [0, 1], flexibleFrom: 0 },
   {

@@ -1,8 +1,8 @@
 import { api, array, type Infer, int8, int16, int32, string } from '../schema.ts'
 
 /**
- * Lists resources that can have a configuration (KIP-1142). See ListConfigResourcesRequest.json in Apache Kafka, which supports it
- * only without ZooKeeper.
+ * Lists resources that can have a configuration (KIP-1142). See ListConfigResourcesRequest.json in Apache
+ * Kafka, which supports it only without ZooKeeper.
  */
 export const listConfigResources = api(
   { key: 74, name: 'ListConfigResources', versions: [0, 1], flexibleFrom: 0 },

@@ -2,7 +2,8 @@ import { api, array, bool, type Infer, int16, int32, string, struct, uuid } from
 import { acknowledgementBatch, leaderAndEpoch, nodeEndpoint } from './common-structs.ts'
 
 /**
- * A member of a share group acknowledges records that it acquired (KIP-932). See ShareAcknowledgeRequest.json in Apache Kafka.
+ * A member of a share group acknowledges records that it acquired (KIP-932). See ShareAcknowledgeRequest.json
+ * in Apache Kafka.
  */
 export const shareAcknowledge = api(
   { key: 79, name: 'ShareAcknowledge', versions: [0, 2], flexibleFrom: 0 },

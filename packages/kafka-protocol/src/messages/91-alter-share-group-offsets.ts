@@ -1,6 +1,9 @@
 import { api, array, type Infer, int16, int32, int64, string, uuid } from '../schema.ts'
 
-/** Resets the start offsets of an empty share group (KIP-932). See AlterShareGroupOffsetsRequest.json in Apache Kafka. */
+/**
+ * Resets the start offsets of an empty share group (KIP-932). See AlterShareGroupOffsetsRequest.json in
+ * Apache Kafka.
+ */
 export const alterShareGroupOffsets = api(
   { key: 91, name: 'AlterShareGroupOffsets', versions: [0, 0], flexibleFrom: 0 },
   {

@@ -7,7 +7,9 @@ export const batchHeaderBytes = 61
 /** Size of base offset and length, which the batch's length does not include. */
 export const batchOverheadBytes = 12
 
-/** Checksum, format, attributes, and the lengths of key and value: the smallest message of formats 0 and 1. */
+/**
+ * Checksum, format, attributes, and the lengths of key and value: the smallest message of formats 0 and 1.
+ */
 const minMessageBytes = 14
 const legacyAt = { crc: 12, attributes: 17, timestamp: 18 } as const
 
@@ -26,8 +28,9 @@ export class CorruptBatchError extends Error {
  *
  * All properties read the current batch directly from the buffer.
  *
- * Logs from before Kafka 0.11 hold messages of formats 0 and 1 instead. Each counts as a batch without producer or leader epoch.
- * A compressed message stores the offset of its last record, and `baseOffset` returns that one too.
+ * Logs from before Kafka 0.11 hold messages of formats 0 and 1 instead. Each counts as a batch without
+ * producer or leader epoch. A compressed message stores the offset of its last record, and `baseOffset`
+ * returns that one too.
  */
 export class BatchCursor {
   readonly buffer: Buffer
@@ -47,7 +50,10 @@ export class BatchCursor {
     return this.#next
   }
 
-  /** Moves to the next batch. Returns false if there is no complete one. Throws a CorruptBatchError if its size is invalid. */
+  /**
+   * Moves to the next batch. Returns false if there is no complete one. Throws a CorruptBatchError if its
+   * size is invalid.
+   */
   next(): boolean {
     const start = this.#next
     if (this.end - start < batchOverheadBytes + minMessageBytes) return false
@@ -119,8 +125,8 @@ export class BatchCursor {
   }
 
   /**
-   * When compaction may remove the batch's tombstones (or, from a control batch, its marker); null if compaction has not seen
-   * them yet. The time is stored as base timestamp (KAFKA-8522).
+   * When compaction may remove the batch's tombstones (or, from a control batch, its marker); null if
+   * compaction has not seen them yet. The time is stored as base timestamp (KAFKA-8522).
    */
   get deleteHorizonMs(): number | null {
     return !this.isLegacy && (this.attributes & 64) !== 0 ? this.baseTimestampMs : null

@@ -7,8 +7,8 @@ import { buildBatch, type DecodedRecord, decodeRecords } from './records.ts'
 const overheadBytes = 12
 
 /**
- * Converts a message set (formats 0 and 1, used before Kafka 0.11) into an uncompressed record batch with base offset 0. Messages
- * may decompress to `maxBytes` in total. Throws what `readMessages` does.
+ * Converts a message set (formats 0 and 1, used before Kafka 0.11) into an uncompressed record batch with
+ * base offset 0. Messages may decompress to `maxBytes` in total. Throws what `readMessages` does.
  */
 export function batchFromMessageSet(bytes: Buffer, maxBytes: number): Buffer {
   const records = readMessages(bytes, maxBytes)
@@ -17,9 +17,10 @@ export function batchFromMessageSet(bytes: Buffer, maxBytes: number): Buffer {
 }
 
 /**
- * Converts record batches into a message set for consumers older than Kafka 0.11. The set begins at `fromOffset` and has at most
- * `maxBytes`, but at least one message. The old formats cannot hold headers, producer ids or control batches, so these are dropped.
- * Messages are not compressed, so that the set can end after any of them.
+ * Converts record batches into a message set for consumers older than Kafka 0.11. The set begins at
+ * `fromOffset` and has at most `maxBytes`, but at least one message. The old formats cannot hold headers,
+ * producer ids or control batches, so these are dropped. Messages are not compressed, so that the set can end
+ * after any of them.
  */
 export function messageSetFromBatches(
   batches: readonly Buffer[],

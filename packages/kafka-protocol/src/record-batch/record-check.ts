@@ -13,9 +13,9 @@ type Cursor = { readonly bytes: Uint8Array; at: number }
 export type LookAtRecord = (timestampDelta: number, hasKey: boolean) => void
 
 /**
- * Checks that the decompressed records of a batch are `count` valid records with consecutive offsets, and nothing else. Skips from
- * length to length without decoding keys and values, because brokers do this for everything they store. Returns the largest
- * timestamp, relative to the batch. Throws a MalformedBytesError.
+ * Checks that the decompressed records of a batch are `count` valid records with consecutive offsets, and
+ * nothing else. Skips from length to length without decoding keys and values, because brokers do this for
+ * everything they store. Returns the largest timestamp, relative to the batch. Throws a MalformedBytesError.
  */
 export function checkRecords(records: Uint8Array, count: number, look: LookAtRecord | null = null): number {
   const limit = records.length
@@ -81,7 +81,10 @@ function varint(cursor: Cursor): number {
   return (value >>> 1) ^ -(value & 1)
 }
 
-/** Reads a zigzag number of up to ten bytes. Arithmetic instead of shifts, because timestamps need more than 32 bits. */
+/**
+ * Reads a zigzag number of up to ten bytes. Arithmetic instead of shifts, because timestamps need more than
+ * 32 bits.
+ */
 function varlong(bytes: Uint8Array, from: number): number {
   let value = 0
   let factor = 1

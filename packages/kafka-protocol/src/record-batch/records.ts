@@ -10,7 +10,10 @@ export interface RecordHeader {
 }
 
 export interface RecordToWrite {
-  /** Only for a batch with gaps between its offsets, as compaction leaves them. Otherwise offsets are consecutive. */
+  /**
+   * Only for a batch with gaps between its offsets, as compaction leaves them. Otherwise offsets are
+   * consecutive.
+   */
   offset?: number
   key: Buffer | null
   value: Buffer | null
@@ -100,7 +103,10 @@ function writeBytes(out: ByteWriter, bytes: Buffer | null): void {
   out.bytes(bytes)
 }
 
-/** Decodes all records of all batches in a buffer. For coordinators and tools: it is too slow for Produce and Fetch. */
+/**
+ * Decodes all records of all batches in a buffer. For coordinators and tools: it is too slow for Produce and
+ * Fetch.
+ */
 export function* decodeRecords(buffer: Buffer): Generator<DecodedRecord> {
   const batch = new BatchCursor(buffer)
   while (batch.next()) {

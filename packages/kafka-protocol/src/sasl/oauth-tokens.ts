@@ -1,13 +1,18 @@
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** A program's account at an OAuth provider, with which it gets tokens for itself (client credentials, RFC 6749 section 4.4). */
+/**
+ * A program's account at an OAuth provider, with which it gets tokens for itself (client credentials, RFC
+ * 6749 section 4.4).
+ */
 export interface OAuthAccount {
   /** The provider's token endpoint: https, or http on this machine. */
   readonly tokenUrl: string
   readonly clientId: string
   readonly clientSecret: string
   readonly scope?: string | undefined
-  /** Whether the provider expects clientId and clientSecret form-encoded, as RFC 6749 requires. Default: true. */
+  /**
+   * Whether the provider expects clientId and clientSecret form-encoded, as RFC 6749 requires. Default: true.
+   */
   readonly isFormEncoded?: boolean
 }
 
@@ -56,8 +61,9 @@ export function isPrivateUrl(text: string): boolean {
 }
 
 /**
- * Returns a function that returns a valid token, for `sasl: { mechanism: 'OAUTHBEARER', token }`. It asks the provider only when the
- * last token is about to expire. If the provider does not respond then, the last one is used as long as it is valid.
+ * Returns a function that returns a valid token, for `sasl: { mechanism: 'OAUTHBEARER', token }`. It asks the
+ * provider only when the last token is about to expire. If the provider does not respond then, the last one
+ * is used as long as it is valid.
  */
 export function oauthTokens(
   account: OAuthAccount,
@@ -179,7 +185,10 @@ async function limitedText(response: Response): Promise<string> {
   return Buffer.concat(chunks).toString('utf8')
 }
 
-/** Reads a token and its expiry: the claim `exp` of a JWT, or else `expires_in` of the response. Only brokers check signatures. */
+/**
+ * Reads a token and its expiry: the claim `exp` of a JWT, or else `expires_in` of the response. Only brokers
+ * check signatures.
+ */
 function readToken(answer: string): Token | null {
   const { access_token: text, expires_in: seconds } = parseObject(answer)
   if (typeof text !== 'string' || !/^[\w.~+/-]+=*$/.test(text)) return null

@@ -9,7 +9,10 @@ export const scramHashes = {
 
 export type ScramMechanism = keyof typeof scramHashes
 
-/** Stored by servers instead of a password (RFC 5802). It suffices to verify a client, but not to authenticate as one. */
+/**
+ * Stored by servers instead of a password (RFC 5802). It suffices to verify a client, but not to authenticate
+ * as one.
+ */
 export interface ScramCredential {
   readonly salt: Buffer
   readonly storedKey: Buffer

@@ -9,8 +9,8 @@ import {
 } from './scram.ts'
 
 /**
- * The server's next step in an authentication: its reply, and the user once authenticated; or the reason for a failure. `lifetimeMs`:
- * how long the authentication is valid, if the mechanism limits that.
+ * The server's next step in an authentication: its reply, and the user once authenticated; or the reason for
+ * a failure. `lifetimeMs`: how long the authentication is valid, if the mechanism limits that.
  */
 export type SaslStep =
   | {
@@ -54,7 +54,10 @@ export function plainServer(passwordOf: (user: string) => string | null): SaslSe
   }
 }
 
-/** Java's clients read properties files as Latin-1, so they send `schÃ¶n` for a `schön` that is stored in UTF-8. */
+/**
+ * Java's clients read properties files as Latin-1, so they send `schÃ¶n` for a `schön` that is stored in
+ * UTF-8.
+ */
 function asJavaReads(text: string): string {
   return Buffer.from(text).toString('latin1')
 }
@@ -75,8 +78,8 @@ export interface ScramServerOptions {
   /** Random text without commas. */
   readonly nonce: string
   /**
-   * Finds the credential of a user. For an unknown user, it must return null in `user` and a fake but stable credential, to prevent
-   * user enumeration. `isToken`: the client uses a delegation token.
+   * Finds the credential of a user. For an unknown user, it must return null in `user` and a fake but stable
+   * credential, to prevent user enumeration. `isToken`: the client uses a delegation token.
    */
   credentialOf(name: string, isToken: boolean): ScramIdentity
 }
@@ -91,7 +94,10 @@ interface First {
 
 const maxClientNonce = 1024
 
-/** SCRAM (RFC 5802). The password never leaves the client, and the server proves that it knows the credential, too. */
+/**
+ * SCRAM (RFC 5802). The password never leaves the client, and the server proves that it knows the credential,
+ * too.
+ */
 export class ScramServer implements SaslServerExchange {
   readonly #options: ScramServerOptions
   #first: First | null = null
@@ -136,7 +142,8 @@ export class ScramServer implements SaslServerExchange {
     const { storedKey, serverKey } = credential
     const [, withoutProof, binding, nonce, proof] =
       /^(c=([^,]+),r=([^,]+)(?:,[a-zA-Z]+=[^,]*)*),p=([^,]+)$/.exec(text) ?? []
-    // librdkafka before 2.6.1 repeats its own nonce before the combined one. Apache's brokers of 3.9 accept that, too.
+    // librdkafka before 2.6.1 repeats its own nonce before the combined one. Apache's brokers of 3.9 accept
+    // that, too.
     const isOfThisExchange =
       binding === Buffer.from(first.header).toString('base64') &&
       nonce?.endsWith(first.nonce) === true &&

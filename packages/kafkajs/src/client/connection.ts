@@ -16,7 +16,10 @@ import type { Context } from './context.ts'
 import { translate } from './translate-errors.ts'
 
 const events = { Admin: adminEvents, Producer: producerEvents, Consumer: consumerEvents }
-/** Elections and new topics take a moment, which the client waits for by retrying, even if the program wants no retries. */
+/**
+ * Elections and new topics take a moment, which the client waits for by retrying, even if the program wants
+ * no retries.
+ */
 const minRetryForMs = 5_000
 
 /**
@@ -25,13 +28,18 @@ const minRetryForMs = 5_000
  */
 export const connections = new WeakMap<object, Connection>()
 
-/** The `Cluster` of one producer, consumer or admin client. It is opened on demand, and again after `close`. */
+/**
+ * The `Cluster` of one producer, consumer or admin client. It is opened on demand, and again after `close`.
+ */
 export class Connection {
   readonly context: Context
   readonly logger: Logger
   readonly emitter: Emitter
   readonly retry: RetryPolicy
-  /** The time for retries; undefined if the program has not set `retry`, so that the client's longer defaults apply. */
+  /**
+   * The time for retries; undefined if the program has not set `retry`, so that the client's longer defaults
+   * apply.
+   */
   readonly retryForMs: number | undefined
   /** Null until the connection is open. */
   cluster: Cluster | null = null

@@ -1,6 +1,9 @@
 import { KafkaJSNonRetriableError } from '../types/errors.ts'
 
-/** Rejects a wrong argument. The messages are those of kafkajs, because programs and their tests compare with them. */
+/**
+ * Rejects a wrong argument. The messages are those of kafkajs, because programs and their tests compare with
+ * them.
+ */
 export function need(condition: unknown, message: string): asserts condition {
   if (!condition) throw new KafkaJSNonRetriableError(message)
 }

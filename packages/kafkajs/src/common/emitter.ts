@@ -7,7 +7,10 @@ type Listener = (event: InstrumentationEvent<Untyped>) => unknown
 
 let nextId = 0
 
-/** Delivers the instrumentation events of one client. Listeners are not awaited, and their errors are only logged. */
+/**
+ * Delivers the instrumentation events of one client. Listeners are not awaited, and their errors are only
+ * logged.
+ */
 export class Emitter {
   readonly #client: string
   readonly #names: Readonly<Partial<Record<keyof Payloads, string>>>

@@ -19,7 +19,9 @@ export function partitionMetadataOf(topic: TopicInfo | undefined): PartitionMeta
   }))
 }
 
-/** Offsets as kafkajs's consumer reports them: with the partition as a string, although it declares a number. */
+/**
+ * Offsets as kafkajs's consumer reports them: with the partition as a string, although it declares a number.
+ */
 export function topicOffsetsOf(offsets: readonly PartitionOffset[]): TopicOffsets[] {
   return byTopic('topic', offsets, ({ partition, offset }) => ({
     partition: `${partition}` as unknown as number,

@@ -1,7 +1,9 @@
 import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '@vivarium/kafka-client'
 import { partitionKey } from '@vivarium/kafka-client/internal'
 
-/** Looks up an offset in each partition, in their order. One without records since a timestamp gets its end. */
+/**
+ * Looks up an offset in each partition, in their order. One without records since a timestamp gets its end.
+ */
 export async function offsetsAt(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

@@ -11,7 +11,10 @@ const types = new Map<number, string>([
   [codes.NOT_COORDINATOR, 'NOT_COORDINATOR_FOR_GROUP'],
 ])
 
-/** Kafka's descriptions of common errors, in the wording that programs for kafkajs compare with. Others keep the client's message. */
+/**
+ * Kafka's descriptions of common errors, in the wording that programs for kafkajs compare with. Others keep
+ * the client's message.
+ */
 const messages = new Map<number, string>([
   [codes.UNKNOWN_SERVER_ERROR, 'The server experienced an unexpected error when processing the request'],
   [

@@ -32,7 +32,10 @@ export class RetryPolicy {
     return Math.ceil(Math.min(ms, this.#maxMs))
   }
 
-  /** The average time that all retries wait together. The client limits its retries by time instead of counting them. */
+  /**
+   * The average time that all retries wait together. The client limits its retries by time instead of
+   * counting them.
+   */
   get totalMs(): number {
     const growing = Math.min(this.retries, 64)
     let ms = (this.retries - growing) * Math.max(this.backoffMs(growing, 0.5), 1)

@@ -55,7 +55,10 @@ export const AssignerProtocol: {
   },
 }
 
-/** Deals out the partitions in turn. Unlike kafkajs, it gives each member only topics to which that has subscribed. */
+/**
+ * Deals out the partitions in turn. Unlike kafkajs, it gives each member only topics to which that has
+ * subscribed.
+ */
 const roundRobin: PartitionAssigner = ({ cluster }) => ({
   name: 'RoundRobinAssigner',
   version: 0,
@@ -89,7 +92,10 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
 
 export const PartitionAssigners: { roundRobin: PartitionAssigner } = { roundRobin }
 
-/** A consumer that offers the default assigner also offers those of Java's client and librdkafka, to join their groups. */
+/**
+ * A consumer that offers the default assigner also offers those of Java's client and librdkafka, to join
+ * their groups.
+ */
 export function assignorsOf(
   { groupId, partitionAssigners = [roundRobin] }: ConsumerConfig,
   client: ClientCluster,

@@ -12,7 +12,9 @@ import { isRebalanceError } from '../common/protocol-errors.ts'
 import type { ConsumerRunConfig } from '../types/consumer.ts'
 import { KafkaJSError, KafkaJSNumberOfRetriesExceeded } from '../types/errors.ts'
 
-/** The progress in a partition during one generation of the group. Both offsets are those of the next record. */
+/**
+ * The progress in a partition during one generation of the group. Both offsets are those of the next record.
+ */
 export interface Progress extends TopicPartition {
   resolved: number | null
   committed: number | null
@@ -151,7 +153,10 @@ export class Commits {
     }
   }
 
-  /** Commits the resolved offsets unless `autoCommit` is off. Rejects only if a later commit cannot succeed, either. */
+  /**
+   * Commits the resolved offsets unless `autoCommit` is off. Rejects only if a later commit cannot succeed,
+   * either.
+   */
   async autoCommit(): Promise<void> {
     if (this.#config.autoCommit === false) return
     const { promise: timedOut, reject } = Promise.withResolvers<never>()

@@ -64,7 +64,10 @@ export class Delivery {
     return this.#attempt.isInterrupted || this.#progress.isGone || this.#host.isStale(this.#progress)
   }
 
-  /** Resolves when all records are resolved, or the rest must be fetched again. Rejects with the error that crashes the consumer. */
+  /**
+   * Resolves when all records are resolved, or the rest must be fetched again. Rejects with the error that
+   * crashes the consumer.
+   */
   async run(): Promise<void> {
     for (let records = this.#records; records.length > 0 && !this.#mustStop; ) {
       const before = this.next

@@ -11,7 +11,10 @@ export interface Span extends TopicPartition {
   endOffset: number
 }
 
-/** Neighbouring records mostly share their timestamp, and formatting so large a number costs more than the rest of a message. */
+/**
+ * Neighbouring records mostly share their timestamp, and formatting so large a number costs more than the
+ * rest of a message.
+ */
 const lastTimestamp = { ms: 0, text: '0' }
 
 export function messageOf({ timestampMs, offset, key, value, headers }: ReceivedRecord): KafkaMessage {

@@ -112,7 +112,10 @@ export class Runner {
     return !this.#stopping.signal.aborted
   }
 
-  /** Resolves when the member has left the group. Handlers and `restartOnFailure` may call it, too, so it does not wait for them. */
+  /**
+   * Resolves when the member has left the group. Handlers and `restartOnFailure` may call it, too, so it does
+   * not wait for them.
+   */
   async stop(): Promise<void> {
     this.#stopping.abort()
     this.#member?.stop()

@@ -47,7 +47,10 @@ export class Dispatcher {
   readonly #allowAutoTopicCreation: boolean
   /** Null for the default, which the client has built in. */
   readonly #partitioner: ReturnType<ICustomPartitioner> | null
-  /** For each topic, the last call that waits for metadata. It resolves when the call's records are passed on or refused. */
+  /**
+   * For each topic, the last call that waits for metadata. It resolves when the call's records are passed on
+   * or refused.
+   */
   readonly #waiting = new Map<string, Promise<unknown>>()
 
   constructor(connection: Connection, { createPartitioner, allowAutoTopicCreation = true }: ProducerConfig) {

@@ -4,8 +4,8 @@ import type { ICustomPartitioner } from '../types/producer.ts'
 const murmurFactor = 0x5bd1e995
 
 /**
- * The hash of kafkajs 1.x, which must be kept bit for bit. It differs from murmur2 in two ways: products are rounded to doubles instead
- * of wrapping around, and an incomplete last word is mixed in twice.
+ * The hash of kafkajs 1.x, which must be kept bit for bit. It differs from murmur2 in two ways: products are
+ * rounded to doubles instead of wrapping around, and an incomplete last word is mixed in twice.
  */
 function legacyHash(key: Buffer): number {
   const padded = Buffer.alloc(Math.ceil(key.length / 4) * 4)

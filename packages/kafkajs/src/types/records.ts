@@ -19,7 +19,10 @@ type Received = {
   attributes: number
 }
 
-/** A consumed record. It always has headers; the other case is for programs that also handle kafkajs's oldest format. */
+/**
+ * A consumed record. It always has headers; the other case is for programs that also handle kafkajs's oldest
+ * format.
+ */
 export type KafkaMessage =
   | (Received & { headers: IHeaders; size?: never })
   | (Received & { headers?: never; size: number })

@@ -6,14 +6,19 @@ import { RecordCursor } from './record-cursor.ts'
 
 /** The effect of compaction on a batch as a whole. */
 export interface BatchRetention {
-  /** Whether all its records are removed, because the transaction was aborted or the marker is no longer needed. */
+  /**
+   * Whether all its records are removed, because the transaction was aborted or the marker is no longer
+   * needed.
+   */
   isDropped: boolean
   /**
    * Whether to keep the batch header even if all records are removed, for example because the header holds
    * the last sequence number of an active producer.
    */
   keepsHeader: boolean
-  /** A marker whose transaction has no data left. It gets a delete horizon, and is removed after that time. */
+  /**
+   * A marker whose transaction has no data left. It gets a delete horizon, and is removed after that time.
+   */
   isIdleMarker: boolean
 }
 
@@ -26,9 +31,9 @@ export interface FilterOptions {
 }
 
 /**
- * Returns the part of a batch that compaction keeps: null for nothing, 'unchanged' for all of it. Offsets, sequence and producer
- * stay the same. Records are copied without decoding, unless the batch gets a delete horizon: that replaces the base timestamp, to
- * which the timestamps of the records are relative.
+ * Returns the part of a batch that compaction keeps: null for nothing, 'unchanged' for all of it. Offsets,
+ * sequence and producer stay the same. Records are copied without decoding, unless the batch gets a delete
+ * horizon: that replaces the base timestamp, to which the timestamps of the records are relative.
  */
 export function filterBatch(
   batch: BatchCursor,
@@ -119,8 +124,8 @@ function moved(bytes: Buffer, pieces: readonly { start: number; end: number }[],
 }
 
 /**
- * Converts messages of formats 0 and 1 into a batch of format 2 with the same offsets, because the old formats cannot hold a delete
- * horizon.
+ * Converts messages of formats 0 and 1 into a batch of format 2 with the same offsets, because the old
+ * formats cannot hold a delete horizon.
  */
 export function upgraded(batch: BatchCursor): Buffer {
   const records = [...decodeRecords(batch.buffer.subarray(batch.start, batch.position))]

@@ -10,7 +10,10 @@ type FromThread =
   | { kind: 'done'; cleanedTo: number }
   | { kind: 'failed'; message: string }
 
-/** Runs compactions in worker threads. `program` is a file that calls `serveCompactions` when it runs in a thread. */
+/**
+ * Runs compactions in worker threads. `program` is a file that calls `serveCompactions` when it runs in a
+ * thread.
+ */
 export function compactInThreads(program: URL): Compact {
   const idle: { thread: Worker; timer: NodeJS.Timeout }[] = []
   return async (job, replace, signal) => {

@@ -49,7 +49,10 @@ export interface CompactionJob extends CompactionBudget {
   /** Compaction reads the keys of all records from here on, and removes older records with these keys. */
   firstDirtyOffset: number
   aborted: readonly AbortedTransaction[]
-  /** Active producers with the last offset at which they wrote data; −1 if the log has only a marker of theirs. */
+  /**
+   * Active producers with the last offset at which they wrote data; −1 if the log has only a marker of
+   * theirs.
+   */
   producers: readonly { id: number; epoch: number; lastOffset: number }[]
   nowMs: number
   segmentBytes: number
@@ -74,7 +77,10 @@ export interface CompactedGroup {
   baseOffsets: readonly number[]
   /** Whether it is a single segment from which nothing was removed. Then there are no new files. */
   isUnchanged?: boolean
-  /** The earliest delete horizon: when another compaction can remove a tombstone or a marker from it; infinity if there is none. */
+  /**
+   * The earliest delete horizon: when another compaction can remove a tombstone or a marker from it; infinity
+   * if there is none.
+   */
   deleteHorizonMs?: number
   /**
    * The offset after the last batch from which an expired tombstone or transaction marker was removed;
@@ -85,8 +91,9 @@ export interface CompactedGroup {
 }
 
 /**
- * Runs a job and returns the offset up to which the log is clean. Calls `replace` for each group, which resolves when its new
- * segment has replaced the old ones. Rejects soon after `signal` is aborted. May do the work in another thread.
+ * Runs a job and returns the offset up to which the log is clean. Calls `replace` for each group, which
+ * resolves when its new segment has replaced the old ones. Rejects soon after `signal` is aborted. May do the
+ * work in another thread.
  */
 export type Compact = (
   job: CompactionJob,
@@ -134,9 +141,12 @@ class Compaction {
     return end
   }
 
-  // ---- reading keys ------------------------------------------------------------------------------------------------------
+  // ---- reading keys ---------------------------------------------------------------------------------------
 
-  /** Fills the map batch by batch, from the first dirty offset on. Resolves to false if it is full before the segments end. */
+  /**
+   * Fills the map batch by batch, from the first dirty offset on. Resolves to false if it is full before the
+   * segments end.
+   */
   async #learnKeys(): Promise<boolean> {
     const { segments, firstDirtyOffset, aborted } = this.#job
     const newest = this.#newest
@@ -162,8 +172,8 @@ class Compaction {
   }
 
   /**
-   * Returns false if the map is full. It may then hold some keys of this batch. That is harmless, because compaction leaves records
-   * after `latestOffset` as they are.
+   * Returns false if the map is full. It may then hold some keys of this batch. That is harmless, because
+   * compaction leaves records after `latestOffset` as they are.
    */
   #learnBatch(batch: BatchCursor): boolean {
     const { firstDirtyOffset } = this.#job
@@ -180,7 +190,7 @@ class Compaction {
     })
   }
 
-  // ---- writing segments --------------------------------------------------------------------------------------------------
+  // ---- writing segments -----------------------------------------------------------------------------------
 
   /** Groups adjacent segments that fit into one. */
   #groups(end: number): CompactionJob['segments'][number][][] {
@@ -327,7 +337,10 @@ class Compaction {
     return batch.lastOffset + 1 === this.#job.segments.at(-1)?.nextOffset || this.#isLastOfProducer(batch)
   }
 
-  /** Whether only this batch preserves its producer's state: its last sequence number, or the epoch of its last marker. */
+  /**
+   * Whether only this batch preserves its producer's state: its last sequence number, or the epoch of its
+   * last marker.
+   */
   #isLastOfProducer(batch: BatchCursor): boolean {
     if (batch.producerId < 0) return false
     const producer = this.#producers.get(batch.producerId)
@@ -336,9 +349,11 @@ class Compaction {
     return batch.isControl && batch.producerEpoch === producer.epoch
   }
 
-  // ---- files -------------------------------------------------------------------------------------------------------------
+  // ---- files ----------------------------------------------------------------------------------------------
 
-  /** Visits every batch of a segment, and calls `afterChunk` while the batches visited last are still valid. */
+  /**
+   * Visits every batch of a segment, and calls `afterChunk` while the batches visited last are still valid.
+   */
   async #scan(
     baseOffset: number,
     visit: (batch: BatchCursor) => boolean,

@@ -2,7 +2,10 @@ import type { BatchCursor } from '@vivarium/kafka-protocol'
 import type { SegmentFiles } from '../segments/segment-files.ts'
 import { ifReadable, recordsOf } from './batch-filter.ts'
 
-/** Reads a segment. Resolves to the earliest time at which one of its tombstones or markers expires; infinity if none does. */
+/**
+ * Reads a segment. Resolves to the earliest time at which one of its tombstones or markers expires; infinity
+ * if none does.
+ */
 export async function earliestHorizonIn(files: SegmentFiles): Promise<number> {
   let earliestMs = Number.POSITIVE_INFINITY
   await files.hold()

@@ -8,9 +8,9 @@ const slotBytes = 4 * slotWords
 const maxRelativeOffset = 2 ** 31 - 1
 
 /**
- * The cleaner's offset map: the latest offset of each key, in bounded memory: a hash table with linear probing. It stores hashes
- * instead of keys. After a collision, compaction would delete the record of another key, so each map hashes with its own random
- * key, which producers cannot know.
+ * The cleaner's offset map: the latest offset of each key, in bounded memory: a hash table with linear
+ * probing. It stores hashes instead of keys. After a collision, compaction would delete the record of another
+ * key, so each map hashes with its own random key, which producers cannot know.
  */
 export class KeyMap {
   readonly #hash = new SipHash(getRandomValues(new Int32Array(4)))
@@ -32,7 +32,10 @@ export class KeyMap {
     this.#slots = new Int32Array(this.#slotCount * slotWords)
   }
 
-  /** Stores the offset of the key in `bytes` from `start` to `end`. Offsets must ascend. Returns false if the map is full. */
+  /**
+   * Stores the offset of the key in `bytes` from `start` to `end`. Offsets must ascend. Returns false if the
+   * map is full.
+   */
   put(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
     if (this.#size === 0) this.#baseOffset = offset - 1
     if (offset - this.#baseOffset > maxRelativeOffset) return false

@@ -1,6 +1,9 @@
 import { MalformedBytesError } from '@vivarium/bytes'
 
-/** Iterates over the decompressed records of a batch without decoding them. The fields describe the current record. */
+/**
+ * Iterates over the decompressed records of a batch without decoding them. The fields describe the current
+ * record.
+ */
 export class RecordCursor {
   readonly bytes: Buffer
   /** Start of the record, including its length, and its end. */
@@ -41,7 +44,10 @@ export class RecordCursor {
     return true
   }
 
-  /** Reads a zigzag varint of up to ten bytes. Uses arithmetic instead of shifts, because timestamps need more than 32 bits. */
+  /**
+   * Reads a zigzag varint of up to ten bytes. Uses arithmetic instead of shifts, because timestamps need more
+   * than 32 bits.
+   */
   #varint(): number {
     const first = this.bytes[this.#at] ?? 0x80
     if (first < 0x80) {

@@ -3,8 +3,8 @@ import { Fifo } from '@vivarium/platform'
 import type { AbortedTransaction } from '../segments/aborted-transactions.ts'
 
 /**
- * Tracks transactions during one pass over a log. Data of aborted transactions can be removed immediately. Readers of a transaction's
- * data need its marker, so the marker stays until a pass finds no such data.
+ * Tracks transactions during one pass over a log. Data of aborted transactions can be removed immediately.
+ * Readers of a transaction's data need its marker, so the marker stays until a pass finds no such data.
  */
 export class SeenTransactions {
   /** By producer, oldest first. */
@@ -28,7 +28,10 @@ export class SeenTransactions {
     return this.#abortedAt(producerId, baseOffset) !== null
   }
 
-  /** Records a control batch. Returns whether its transaction still has data, and the transaction if it was aborted. */
+  /**
+   * Records a control batch. Returns whether its transaction still has data, and the transaction if it was
+   * aborted.
+   */
   onControlBatch(batch: BatchCursor): { hasData: boolean; aborted: AbortedTransaction | null } {
     const [marker] = decodeRecords(batch.buffer.subarray(batch.start, batch.position))
     // An earlier pass removed the marker and kept the header.

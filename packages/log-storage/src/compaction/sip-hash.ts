@@ -1,6 +1,7 @@
 /**
- * SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, 2012): a keyed hash for short inputs. Compaction hashes each key twice,
- * and a call of node:crypto takes longer than everything else that it does with a record.
+ * SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, 2012): a keyed hash for short inputs.
+ * Compaction hashes each key twice, and a call of node:crypto takes longer than everything else that it does
+ * with a record.
  */
 export class SipHash {
   readonly #key: Int32Array
@@ -11,7 +12,10 @@ export class SipHash {
     this.#key = key
   }
 
-  /** Returns the hash of the bytes from `start` to `end` as four little-endian words, which are valid until the next call. */
+  /**
+   * Returns the hash of the bytes from `start` to `end` as four little-endian words, which are valid until
+   * the next call.
+   */
   digest(bytes: Uint8Array, start: number, end: number): Int32Array {
     const key = this.#key
     const digest = this.#digest
@@ -24,7 +28,8 @@ export class SipHash {
     let h2 = key[1]! ^ 0x6c796765
     let l3 = key[2]! ^ 0x79746573
     let h3 = key[3]! ^ 0x74656462
-    // One step for each word of the input, the last of which has the length, and one for each half of the output.
+    // One step for each word of the input, the last of which has the length, and one for each half of the
+    // output.
     const words = ((end - start) >>> 3) + 1
     for (let step = 0; step < words + 2; step++) {
       let low = 0

@@ -7,14 +7,15 @@ import type { KnownState } from '../recovery/log-recovery.ts'
 import type { WorkQueue } from '../work-queue.ts'
 
 /**
- * Each file holds one offset per log. For a log that did not open, `kept` returns the offset to write again, for the next startup.
+ * Each file holds one offset per log. For a log that did not open, `kept` returns the offset to write again,
+ * for the next startup.
  */
 const checkpoints = {
   recoveryPoints: {
     file: 'recovery-point-offset-checkpoint',
     offsetOf: (log: PartitionLog) => log.recoveryPoint,
-    // Without a line, the next startup would recover the whole log and truncate it at the corruption. That is an operator's
-    // decision.
+    // Without a line, the next startup would recover the whole log and truncate it at the corruption. That is
+    // an operator's decision.
     kept: (known: KnownState) => known.recoveryPoint ?? 0,
   },
   startOffsets: {
@@ -119,15 +120,18 @@ export class DirectoryCheckpoints {
     for (const outdated of this.#outdated.values()) outdated.add(key)
   }
 
-  /** Resolves when no file lists a removed log of this name. After a crash, its offsets would be used for the new log. */
+  /**
+   * Resolves when no file lists a removed log of this name. After a crash, its offsets would be used for the
+   * new log.
+   */
   async forget(key: string): Promise<void> {
     const stale = names.filter(name => this.#outdated.get(name)!.has(key))
     await Promise.all(stale.map(name => this.save(name)))
   }
 
   /**
-   * Reads the files. Returns a function that returns the known state of a log by its topic and partition. `present` names the logs
-   * in the directory.
+   * Reads the files. Returns a function that returns the known state of a log by its topic and partition.
+   * `present` names the logs in the directory.
    */
   async read(isClean: boolean, present: ReadonlySet<string>, log: Log): Promise<(key: string) => KnownState> {
     // A log that the file does not list was created after it was written.

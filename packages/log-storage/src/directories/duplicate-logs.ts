@@ -6,8 +6,8 @@
  *     a replica left a failed disk, and returned to another disk        the older log is deleted
  *     a topic was deleted and recreated while a disk had failed         the logs are set aside
  *
- * Only the controller knows which of two topic ids is current. The broker reopens the log with that id when it gets
- * its role. Invariant: a log is never deleted in favour of a log with another topic id.
+ * Only the controller knows which of two topic ids is current. The broker reopens the log with that id when
+ * it gets its role. Invariant: a log is never deleted in favour of a log with another topic id.
  */
 import type { Log } from '@vivarium/platform'
 import type { PartitionLog } from '../partition-log.ts'

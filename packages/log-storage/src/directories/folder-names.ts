@@ -17,7 +17,10 @@ export interface FolderName {
   kind: 'log' | 'delete' | 'future' | 'stray'
 }
 
-/** Names that Kafka itself creates beside partitions, `lost+found` at the root of a file system, and a single node's metadata. */
+/**
+ * Names that Kafka itself creates beside partitions, `lost+found` at the root of a file system, and a single
+ * node's metadata.
+ */
 const foreign = new Set([
   'remote-log-index-cache',
   '__cluster_metadata-0',
@@ -35,7 +38,10 @@ export function parseFolderName(name: string): FolderName | 'foreign' | null {
   return { topic: topic!, partition: Number(partition), kind: (kind ?? 'log') as FolderName['kind'] }
 }
 
-/** Returns the name of a directory that no longer, or not yet, serves its partition. `unique`: 32 hexadecimal digits. */
+/**
+ * Returns the name of a directory that no longer, or not yet, serves its partition. `unique`: 32 hexadecimal
+ * digits.
+ */
 export function folderNameFor(
   topic: string,
   partition: number,

@@ -2,10 +2,15 @@ import { join } from 'node:path'
 import type { Disk } from '@vivarium/platform'
 import { LogDirectoryError } from '../log-error.ts'
 
-/** Keeps the topics `Orders` and `orders` from sharing a directory where file names ignore case, as they do on Windows and macOS. */
+/**
+ * Keeps the topics `Orders` and `orders` from sharing a directory where file names ignore case, as they do on
+ * Windows and macOS.
+ */
 export class FolderSpellings {
   readonly #path: string
-  /** The directories of partitions, by their names in lower case. Null if the file system tells cases apart. */
+  /**
+   * The directories of partitions, by their names in lower case. Null if the file system tells cases apart.
+   */
   #names: Map<string, string> | null = null
 
   constructor(path: string) {

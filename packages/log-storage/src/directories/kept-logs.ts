@@ -5,7 +5,10 @@ import type { LogWorld } from '../log-context.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { KnownState } from '../recovery/log-recovery.ts'
 
-/** Why a log was set aside: its topic was deleted, or the controller no longer assigns the replica to this broker. */
+/**
+ * Why a log was set aside: its topic was deleted, or the controller no longer assigns the replica to this
+ * broker.
+ */
 export type KeepReason = 'deleted' | 'unassigned'
 
 /**

@@ -27,7 +27,9 @@ export interface LogDirectoryOptions {
   configOf(topic: string): TopicLogConfig
   /** Called at the first disk error. From then on, writes to this directory cannot be trusted. */
   onFailure(error: Error): void
-  /** Called when a single log has failed. It is offline until the next restart, and the others stay in use. */
+  /**
+   * Called when a single log has failed. It is offline until the next restart, and the others stay in use.
+   */
   onLogFailure?(log: PartitionLog, error: Error): void
 }
 
@@ -42,7 +44,10 @@ export class LogDirectory {
   readonly #options: LogDirectoryOptions
   readonly #context: LogContext
   readonly #partitions = new Map<string, PartitionLog>()
-  /** Logs that have failed or did not open, with their state for the checkpoints, which is kept for the next startup. */
+  /**
+   * Logs that have failed or did not open, with their state for the checkpoints, which is kept for the next
+   * startup.
+   */
   readonly #damaged = new Map<string, KnownState>()
   /** Partitions that were being moved here when the broker stopped. */
   readonly #expected: { topic: string; partition: number }[] = []
@@ -55,7 +60,10 @@ export class LogDirectory {
   #failure: Error | null = null
   readonly #checkpoints: DirectoryCheckpoints
   readonly #spellings: FolderSpellings
-  /** Logs that are being moved here, or away. They belong to another directory, but the checkpoints here describe them. */
+  /**
+   * Logs that are being moved here, or away. They belong to another directory, but the checkpoints here
+   * describe them.
+   */
   readonly #arriving = new Map<string, PartitionLog>()
 
   private constructor(world: LogWorld, options: LogDirectoryOptions) {
@@ -125,8 +133,8 @@ export class LogDirectory {
   }
 
   /**
-   * Opens the directory and all its partitions, and recovers them after an unclean shutdown. If the disk fails, or has `failed`
-   * before, the directory is offline.
+   * Opens the directory and all its partitions, and recovers them after an unclean shutdown. If the disk
+   * fails, or has `failed` before, the directory is offline.
    */
   static async open(world: LogWorld, options: LogDirectoryOptions, failed?: Error): Promise<LogDirectory> {
     const directory = new LogDirectory(world, options)
@@ -164,10 +172,11 @@ export class LogDirectory {
     const known = await this.#checkpoints.read(isClean, new Set(waiting.map(keyOf)), log)
     const configs = new Map<string, TopicLogConfig>()
     await each(waiting, next => this.#openKnown(next, known(keyOf(next)), { summaries, configs }))
-    // Logs may be shorter than their recovery points say. New records there are not durable yet (KAFKA-10101).
+    // Logs may be shorter than their recovery points say. New records there are not durable yet
+    // (KAFKA-10101).
     await this.#checkpoints.save('recoveryPoints')
-    // Nothing has been appended yet. So if this startup fails before then, for example on a full disk, the next one still need not
-    // recover the logs.
+    // Nothing has been appended yet. So if this startup fails before then, for example on a full disk, the
+    // next one still need not recover the logs.
     await disk.remove(join(this.path, cleanShutdownFile))
     await summaries.remove()
     // If a power loss restored these files, the next startup would trust corrupt logs.
@@ -230,7 +239,7 @@ export class LogDirectory {
     return { topic, partition, folder: join(this.path, `${topic}-${partition}`) }
   }
 
-  // ---- partitions ----------------------------------------------------------------------------------------------------------
+  // ---- partitions -----------------------------------------------------------------------------------------
 
   partitions(): Iterable<PartitionLog> {
     return this.#partitions.values()
@@ -285,7 +294,8 @@ export class LogDirectory {
   }
 
   /**
-   * Syncs the directory. Calls made before a sync starts are coalesced into it, because thousands of logs may be created together.
+   * Syncs the directory. Calls made before a sync starts are coalesced into it, because thousands of logs may
+   * be created together.
    */
   #syncNames(): Promise<void> {
     const sync = () => {
@@ -303,7 +313,10 @@ export class LogDirectory {
     if (await this.#close(topic, partition)) await this.#removeFolder(topic, partition, uniqueName)
   }
 
-  /** Removes a partition, but keeps its files for the operator. Returns their directory; null if there is no such partition. */
+  /**
+   * Removes a partition, but keeps its files for the operator. Returns their directory; null if there is no
+   * such partition.
+   */
   async setAside(topic: string, partition: number, uniqueName: string): Promise<string | null> {
     if (!(await this.#close(topic, partition))) return null
     return this.#renameFolder(topic, partition, 'stray', uniqueName)
@@ -339,8 +352,9 @@ export class LogDirectory {
   }
 
   /**
-   * Takes over a log from another directory. `copy` copies it to the given directory, and then calls `enter`, which moves the copy
-   * into place. After a crash, the log is in the old directory before that moment, and here after it.
+   * Takes over a log from another directory. `copy` copies it to the given directory, and then calls `enter`,
+   * which moves the copy into place. After a crash, the log is in the old directory before that moment, and
+   * here after it.
    */
   async receive(
     log: PartitionLog,
@@ -361,8 +375,8 @@ export class LogDirectory {
     const home = join(this.path, `${topic}-${partition}`)
     let incomplete: string | null = folder
     const enter = async (onEntered?: () => void | Promise<void>) => {
-      // Store these offsets first, because a crash may follow the rename immediately. Without them, deleted records would return,
-      // and the gaps of compaction would count as lost writes.
+      // Store these offsets first, because a crash may follow the rename immediately. Without them, deleted
+      // records would return, and the gaps of compaction would count as lost writes.
       this.#arriving.set(key, log)
       for (const name of ['startOffsets', 'cleanedOffsets', 'expiredOffsets', 'recoveryPoints'] as const)
         await this.#checkpoints.save(name)
@@ -380,7 +394,8 @@ export class LogDirectory {
       try {
         await onEntered?.()
       } finally {
-        // Only after the log has released its old files, because Windows cannot rename a directory with open files.
+        // Only after the log has released its old files, because Windows cannot rename a directory with open
+        // files.
         await from.#release(topic, partition, uniqueName)
       }
       return home
@@ -389,7 +404,8 @@ export class LogDirectory {
       await copy(this.#context, folder, enter)
     } catch (error) {
       if (this.#arriving.delete(key)) this.#checkpoints.remove(key)
-      // If the broker is stopping, the unfinished future directory tells the next startup to move the log here.
+      // If the broker is stopping, the unfinished future directory tells the next startup to move the log
+      // here.
       if (incomplete !== null && !(this.#isClosing && incomplete === folder))
         await disk.removeTree(incomplete)
       throw error
@@ -411,7 +427,8 @@ export class LogDirectory {
   }
 
   /**
-   * Renames the directory immediately, so that a new partition of the same name does not find it, and removes it in the background.
+   * Renames the directory immediately, so that a new partition of the same name does not find it, and removes
+   * it in the background.
    */
   async #removeFolder(topic: string, partition: number, uniqueName: string): Promise<void> {
     const { disk, log } = this.#world
@@ -437,7 +454,7 @@ export class LogDirectory {
     return folder
   }
 
-  // ---- checkpoints ---------------------------------------------------------------------------------------------------------
+  // ---- checkpoints ----------------------------------------------------------------------------------------
 
   /** Checkpoints each log's recovery point and log start offset. */
   async checkpoint(): Promise<void> {

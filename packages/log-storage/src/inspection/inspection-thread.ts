@@ -3,7 +3,10 @@ import { BatchCursor } from '@vivarium/kafka-protocol'
 import { HelperThread } from '@vivarium/platform/internal'
 import { type Findings, type Inspect, inspectRecords, type RecordRules } from './inspection.ts'
 
-/** A thread starts when this many compressed bytes arrive within a second. For fewer, it would cost more than it saves. */
+/**
+ * A thread starts when this many compressed bytes arrive within a second. For fewer, it would cost more than
+ * it saves.
+ */
 const busyBytes = 1024 * 1024
 /** The cost of inspecting an uncompressed byte, relative to a compressed byte. */
 const uncompressedWeight = 1 / 64
@@ -90,7 +93,8 @@ export function serveInspections(port: MessagePort): void {
       const bytes = Buffer.from(ring, start, end - start)
       return { ...inspectRecords(bytes, rules), isValidated: isValid(new BatchCursor(bytes)) }
     }
-    // Node frees the results of native codecs only between event-loop ticks, and delivers up to a thousand messages in one.
+    // Node frees the results of native codecs only between event-loop ticks, and delivers up to a thousand
+    // messages in one.
     port.on('message', (requests: readonly InspectionRequest[]) =>
       setImmediate(() => port.postMessage(requests.map(answerTo))),
     )

@@ -15,7 +15,9 @@ import { decompressToScratch } from './scratch-decompression.ts'
 const maxRecordBytes = 256 * 1024 * 1024
 const minThreadBytes = { compressed: 16 * 1024, uncompressed: 256 * 1024 }
 
-/** The topic's rules for each record. Plain data like the findings, so that both can be sent between threads. */
+/**
+ * The topic's rules for each record. Plain data like the findings, so that both can be sent between threads.
+ */
 export interface RecordRules {
   needsKeys: boolean
   /** Timestamps must be within these bounds; null: all are allowed. */
@@ -65,8 +67,9 @@ export function isWorthAThread(bytes: Buffer): boolean {
 }
 
 /**
- * Validates that consumers can read the records of a batch, and that they follow the rules of the topic. Costs about half a second
- * of CPU per GB, plus the time to decompress them. Does not check the header of the batch.
+ * Validates that consumers can read the records of a batch, and that they follow the rules of the topic.
+ * Costs about half a second of CPU per GB, plus the time to decompress them. Does not check the header of the
+ * batch.
  */
 export function inspectRecords(bytes: Buffer, rules: RecordRules): Findings {
   try {

@@ -9,9 +9,9 @@ const [gzip, lz4, zstd] = [1, 3, 4]
 let scratch: Buffer | null = null
 
 /**
- * Decompresses the records of a batch into memory that the next call overwrites. For a small batch, a new context and new memory
- * would cost ten times as much as the work itself. Returns null for anything but a flawless, ordinary input: `decompress` must
- * handle that.
+ * Decompresses the records of a batch into memory that the next call overwrites. For a small batch, a new
+ * context and new memory would cost ten times as much as the work itself. Returns null for anything but a
+ * flawless, ordinary input: `decompress` must handle that.
  */
 export function decompressToScratch(type: number, stored: Buffer): Buffer | null {
   if (type !== gzip && type !== lz4 && type !== zstd) return null
@@ -82,7 +82,10 @@ const decoders: Readonly<Record<number, Decoder>> = {
   [zstd]: (input, output) => (isOneZstdFrame(input) ? decodeZstd(input, output) : -1),
 }
 
-/** Follows the block headers (RFC 8878). The context would take the next batch for the rest of an incomplete frame. */
+/**
+ * Follows the block headers (RFC 8878). The context would take the next batch for the rest of an incomplete
+ * frame.
+ */
 function isOneZstdFrame(bytes: Buffer): boolean {
   if (bytes.length < 6 || bytes.readUInt32LE(0) !== 0xfd2fb528) return false
   const flags = bytes[4]!

@@ -1,16 +1,16 @@
 /**
  * Rewrites the damaged segments of one log from their intact batches and from other copies.
  *
- * Truncating at the first bad batch would discard the good batches after it, which may be the last copy. Instead,
- * the repairer keeps every intact part, and asks its sources only for the missing offsets. It writes a new segment
- * with new indexes, and swaps that in as compaction does.
+ * Truncating at the first bad batch would discard the good batches after it, which may be the last copy.
+ * Instead, the repairer keeps every intact part, and asks its sources only for the missing offsets. It writes
+ * a new segment with new indexes, and swaps that in as compaction does.
  *
  * Invariants:
  * - A copied batch is used only if its leader epoch matches this log's epoch at that offset, or if the source
  *   knows that the batch is committed. Any other batch may belong to a truncated history.
  * - The old segment is replaced only after the new segment is synced, so a crash leaves one of the two.
- * - Damaged offsets that no source has stay damaged until an operator skips them. They never look like a gap that
- *   compaction has left.
+ * - Damaged offsets that no source has stay damaged until an operator skips them. They never look like a gap
+ *   that compaction has left.
  */
 import { BatchCursor, batchHeaderBytes } from '@vivarium/kafka-protocol'
 import type { AppendableLog, LogInternals } from '../appendable-log.ts'

@@ -1,15 +1,16 @@
 /**
  * Finds the damage in one log, and keeps readers away from it.
  *
- * Brokers send batches to readers without checking them, so damage can stay unnoticed for months. The verifier
- * reads a segment when the scrubber asks, when a read looks odd, and before compaction or retention would hide the
- * evidence. It divides the segment into intact and flawed parts (`survey.ts`), and compares the indexes with the
- * batches (`index-audit.ts`). It changes no record: that is the job of `log-repairer.ts`.
+ * Brokers send batches to readers without checking them, so damage can stay unnoticed for months. The
+ * verifier reads a segment when the scrubber asks, when a read looks odd, and before compaction or retention
+ * would hide the evidence. It divides the segment into intact and flawed parts (`survey.ts`), and compares
+ * the indexes with the batches (`index-audit.ts`). It changes no record: that is the job of
+ * `log-repairer.ts`.
  *
  * Invariants:
  * - A reader gets the intact parts of a damaged segment, but never moves on past missing records.
- * - While a transaction index or the producer state is unknown, the log serves nothing, because readers could get
- *   aborted records.
+ * - While a transaction index or the producer state is unknown, the log serves nothing, because readers could
+ *   get aborted records.
  * - Damage belongs to a segment object, and is forgotten when that segment is replaced or removed.
  */
 import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'

@@ -13,8 +13,8 @@ async function snapshotOffsets({ disk, folder }: SegmentLocation): Promise<numbe
 }
 
 /**
- * Removes producer snapshots after `offset`, because the log may have lost their batches. Returns the offsets of the remaining
- * ones.
+ * Removes producer snapshots after `offset`, because the log may have lost their batches. Returns the offsets
+ * of the remaining ones.
  */
 export async function removeSnapshotsAfter(location: SegmentLocation, offset: number): Promise<number[]> {
   const all = await snapshotOffsets(location)
@@ -48,7 +48,10 @@ interface Replay {
   damaged?: ReadonlyMap<SegmentInfo, unknown> | undefined
 }
 
-/** Restores the producer state from the newest valid snapshot and the batches after it. Returns the offset of the snapshot. */
+/**
+ * Restores the producer state from the newest valid snapshot and the batches after it. Returns the offset of
+ * the snapshot.
+ */
 export async function loadProducers(
   location: SegmentLocation,
   producers: ProducerState,

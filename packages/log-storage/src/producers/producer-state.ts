@@ -38,7 +38,10 @@ interface AppendedBatch {
 
 interface Producer {
   epoch: number
-  /** The five newest, oldest first. Only these can be retried, because a producer has at most five requests in flight. */
+  /**
+   * The five newest, oldest first. Only these can be retried, because a producer has at most five requests in
+   * flight.
+   */
   batches: AppendedBatch[]
   lastTimestampMs: number
   /**
@@ -74,8 +77,8 @@ interface AwaitedAdmission {
   /** The lowest sequence number received so far. The transaction must not start with a higher one. */
   lowestSequence: number
   /**
-   * The producer gets a new epoch for each transaction. So the marker of the previous one may arrive while the verification is
-   * pending.
+   * The producer gets a new epoch for each transaction. So the marker of the previous one may arrive while
+   * the verification is pending.
    */
   hasNewEpoch: boolean
   /** Whether it already existed when `expire` last ran. */
@@ -89,13 +92,16 @@ interface AwaitedAdmission {
 export const restored = Number.NEGATIVE_INFINITY
 
 const keptBatches = 5
-/** Far above the usual `delivery.timeout.ms`, yet short enough that a replica which copies old records drops their producers soon. */
+/**
+ * Far above the usual `delivery.timeout.ms`, yet short enough that a replica which copies old records drops
+ * their producers soon.
+ */
 const retryWindowMs = 3_600_000
 const commit = 1
 
 /**
- * The producer state behind idempotence: remembers each producer's latest batches, detects duplicates, rejects gaps in sequence
- * numbers, and tracks transactions.
+ * The producer state behind idempotence: remembers each producer's latest batches, detects duplicates,
+ * rejects gaps in sequence numbers, and tracks transactions.
  */
 export class ProducerState {
   readonly transactions: OpenTransactions = new OpenTransactions()
@@ -109,9 +115,9 @@ export class ProducerState {
   }
 
   /**
-   * Decides whether the batch at `cursor` may be appended. Returns 'new', or the batch that it duplicates. Throws a LogError for a
-   * stale epoch, an out-of-order sequence number, or an unverified transaction. Does not check the sequence numbers of coordinator
-   * writes, which are always the same.
+   * Decides whether the batch at `cursor` may be appended. Returns 'new', or the batch that it duplicates.
+   * Throws a LogError for a stale epoch, an out-of-order sequence number, or an unverified transaction. Does
+   * not check the sequence numbers of coordinator writes, which are always the same.
    */
   check(
     cursor: BatchCursor,
@@ -192,16 +198,20 @@ export class ProducerState {
     }
   }
 
-  /** With a newer epoch, a producer begins another transaction, even if the marker of the previous one has not arrived yet. */
+  /**
+   * With a newer epoch, a producer begins another transaction, even if the marker of the previous one has not
+   * arrived yet.
+   */
   hasOpenTransaction(producerId: number, producerEpoch: number): boolean {
     const known = this.#producers.get(producerId)
     return known !== undefined && known.transactionStart >= 0 && known.epoch === producerEpoch
   }
 
   /**
-   * Call before verifying with the coordinator that the producer may start a transaction here. `grant` then admits the producer. It
-   * returns false if the transaction's marker arrived in the meantime, because the transaction is over. `hasNewEpoch`: the producer
-   * gets a new epoch for each transaction, so a marker with this epoch belongs to the previous one.
+   * Call before verifying with the coordinator that the producer may start a transaction here. `grant` then
+   * admits the producer. It returns false if the transaction's marker arrived in the meantime, because the
+   * transaction is over. `hasNewEpoch`: the producer gets a new epoch for each transaction, so a marker with
+   * this epoch belongs to the previous one.
    */
   awaitAdmission(
     { producerId, producerEpoch: epoch }: { producerId: number; producerEpoch: number },
@@ -222,13 +232,17 @@ export class ProducerState {
     }
   }
 
-  /** Lets the producer begin a transaction here, because the coordinator has confirmed that the partition belongs to it. */
+  /**
+   * Lets the producer begin a transaction here, because the coordinator has confirmed that the partition
+   * belongs to it.
+   */
   admitTransaction(producerId: number, producerEpoch: number): void {
     this.#admitted.set(producerId, producerEpoch)
   }
 
   /**
-   * Updates the state after the batch at `cursor` was appended. Returns the aborted transaction if the batch is an abort marker.
+   * Updates the state after the batch at `cursor` was appended. Returns the aborted transaction if the batch
+   * is an abort marker.
    */
   update(cursor: BatchCursor, appendedMs = -1): AbortedTransaction | null {
     const { producerId, producerEpoch } = cursor
@@ -286,7 +300,10 @@ export class ProducerState {
     return marker.isCommit ? null : { producerId, firstOffset, lastOffset, lastStableOffset }
   }
 
-  /** Returns each producer, with the last offset and sequence number of its data; −1 if only a marker is known. */
+  /**
+   * Returns each producer, with the last offset and sequence number of its data; −1 if only a marker is
+   * known.
+   */
   active(): ActiveProducer[] {
     return Array.from(this.#producers, ([id, { batches, ...producer }]) => ({
       id,
@@ -311,8 +328,8 @@ export class ProducerState {
   }
 
   /**
-   * Expires producers whose last record is `expirationMs` old and that have no open transaction. A producer of old records, such as a
-   * backfill, is kept while it may retry its last batches.
+   * Expires producers whose last record is `expirationMs` old and that have no open transaction. A producer
+   * of old records, such as a backfill, is kept while it may retry its last batches.
    */
   expire(nowMs: number, expirationMs: number): void {
     const graceMs = Math.min(expirationMs, retryWindowMs)

@@ -4,8 +4,9 @@ import { scanBatches } from '../segments/batch-scan.ts'
 import { offsetName, segmentEndings } from '../segments/segment-files.ts'
 
 /**
- * Files that removal and compaction leave in a log's directory when they are interrupted. Compaction writes `.cleaned` files, syncs
- * them, renames them to `.swap`, removes the segments they replace, and renames them to their final names.
+ * Files that removal and compaction leave in a log's directory when they are interrupted. Compaction writes
+ * `.cleaned` files, syncs them, renames them to `.swap`, removes the segments they replace, and renames them
+ * to their final names.
  *
  * | found                     | the crash came                          | done                                              |
  * |---------------------------|-----------------------------------------|---------------------------------------------------|
@@ -15,9 +16,10 @@ import { offsetName, segmentEndings } from '../segments/segment-files.ts'
  * | `.swap` alone             | while results were being swapped in     | what they replace is removed, and they are renamed|
  * | an index without its log  | in the middle of a removal              | removed                                           |
  *
- * `names` are those of the files in the directory. Returns the names left afterwards, and the base offsets of segments that compaction
- * may have replaced shortly before the crash. `wasInterrupted` is false if there were only indexes to remove: a log without records
- * has them, and if a power loss restores them, the next startup removes them again.
+ * `names` are those of the files in the directory. Returns the names left afterwards, and the base offsets of
+ * segments that compaction may have replaced shortly before the crash. `wasInterrupted` is false if there
+ * were only indexes to remove: a log without records has them, and if a power loss restores them, the next
+ * startup removes them again.
  */
 export async function finishInterruptedWork(
   disk: Disk,

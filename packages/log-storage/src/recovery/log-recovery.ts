@@ -63,8 +63,8 @@ interface RecoveryOptions extends KnownState {
 }
 
 /**
- * Opens a log's directory, in whatever state a shutdown, a crash or a power loss left it. `interrupted-work.ts` runs first; then,
- * segment by segment:
+ * Opens a log's directory, in whatever state a shutdown, a crash or a power loss left it.
+ * `interrupted-work.ts` runs first; then, segment by segment:
  *
  * | found                                            | left by                         | done                                |
  * |--------------------------------------------------|---------------------------------|-------------------------------------|
@@ -140,9 +140,9 @@ export async function recoverLog(location: SegmentLocation, options: RecoveryOpt
   let unstoredEpochStart = Number.POSITIVE_INFINITY
   if (!isClean || (storedEpochs[0]?.startOffset ?? end) > start) {
     await restoreFirstEpochs(epochs, files, start)
-    // Checkpointing the epochs also syncs the directory. Most logs have not changed, and a broker with thousands of them would need
-    // minutes. Anything that a crash may have kept from reaching the disk is stored with the next record, and the recovery point
-    // does not pass it until then.
+    // Checkpointing the epochs also syncs the directory. Most logs have not changed, and a broker with
+    // thousands of them would need minutes. Anything that a crash may have kept from reaching the disk is
+    // stored with the next record, and the recovery point does not pass it until then.
     if (!isAsFound || !isDeepStrictEqual(epochs.entries, storedEpochs)) await storeEpochs(location, epochs)
     else unstoredEpochStart = firstFrom(epochs, options.recoveryPoint ?? 0)
   }
@@ -165,13 +165,16 @@ export async function recoverLog(location: SegmentLocation, options: RecoveryOpt
 }
 
 /**
- * Where a log starts, given its first segment and its checkpoint. With tiered storage, the earlier segments are in remote storage.
+ * Where a log starts, given its first segment and its checkpoint. With tiered storage, the earlier segments
+ * are in remote storage.
  */
 export function startOffsetOf(first: SegmentInfo, logStartOffset: number, config: TopicLogConfig): number {
   return isRemote(config) ? logStartOffset : Math.max(first.baseOffset, logStartOffset)
 }
 
-/** Returns the start of the first leader epoch that begins at or after `offset`; infinity if there is none. */
+/**
+ * Returns the start of the first leader epoch that begins at or after `offset`; infinity if there is none.
+ */
 function firstFrom(epochs: LeaderEpochs, offset: number): number {
   const first = epochs.entries.find(({ startOffset }) => startOffset >= offset)
   return first?.startOffset ?? Number.POSITIVE_INFINITY
@@ -232,7 +235,8 @@ class Segments {
     const { isClean, recoveryPoint, salvage } = this.#known
     for (const [i, base] of bases.entries()) {
       const next = bases[i + 1] ?? null
-      // If the recovery point is exactly the end of a segment, that segment may have been incomplete when the point was stored.
+      // If the recovery point is exactly the end of a segment, that segment may have been incomplete when the
+      // point was stored.
       const isTrusted = isClean || (next !== null && next < (recoveryPoint ?? 0))
       const loaded = isTrusted ? await SegmentFiles.load(this.#location, base, next) : null
       if (
@@ -285,7 +289,10 @@ class Segments {
     return offset < (this.#known.recoveryPoint ?? 0) ? this.#storedEpochs.epochOf(offset) : -1
   }
 
-  /** Recovers a segment. Returns false if it ends too early: then later segments are no longer part of the log. */
+  /**
+   * Recovers a segment. Returns false if it ends too early: then later segments are no longer part of the
+   * log.
+   */
   async #rebuild(
     base: number,
     next: number | null,
@@ -311,8 +318,8 @@ class Segments {
       if (!isTrusted) this.#epochs[noteEpoch](batch.partitionLeaderEpoch, batch.baseOffset)
       return true
     }
-    // A sync before the crash may have failed. The next sync would then skip those bytes, and the recovery point would advance past
-    // them.
+    // A sync before the crash may have failed. The next sync would then skip those bytes, and the recovery
+    // point would advance past them.
     const rewriteFrom = isTrusted ? Number.POSITIVE_INFINITY : (recoveryPoint ?? 0)
     const { files, droppedBytes } = await SegmentFiles.rebuild(this.#location, base, check, {
       rewriteFrom,

@@ -25,7 +25,10 @@ export interface LogSummary {
 const ordinaryName =
   /^(\d{20}\.(log|index|timeindex|txnindex|snapshot|\d+\.damaged)|leader-epoch-checkpoint|partition\.metadata)$/
 
-/** The state of a log according to its summary. Null if the directory does not hold exactly the segments that it describes. */
+/**
+ * The state of a log according to its summary. Null if the directory does not hold exactly the segments that
+ * it describes.
+ */
 export function resumeLog(
   place: SegmentLocation,
   { summary, contents }: { summary: LogSummary; contents: FolderContents },

@@ -8,10 +8,12 @@ import type { LogSummary } from './log-summary.ts'
 const fileName = '.log-summaries'
 
 /**
- * The summaries of a directory's logs, from a graceful shutdown. With them, startup opens no file of a log until that is used.
+ * The summaries of a directory's logs, from a graceful shutdown. With them, startup opens no file of a log
+ * until that is used.
  *
- * Each line holds a directory's name, a checksum and a summary. The checksum also covers the name, size and modification time of every
- * file in the directory. So a summary is ignored if it is corrupt, or if anybody has changed the directory since.
+ * Each line holds a directory's name, a checksum and a summary. The checksum also covers the name, size and
+ * modification time of every file in the directory. So a summary is ignored if it is corrupt, or if anybody
+ * has changed the directory since.
  */
 export class SummaryFile {
   readonly #disk: Disk

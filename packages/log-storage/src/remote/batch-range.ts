@@ -1,7 +1,9 @@
 import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
 import type { RemoteSegment } from './remote-segment.ts'
 
-/** A position in a segment at which a batch begins, with the bytes from there on that are already downloaded. */
+/**
+ * A position in a segment at which a batch begins, with the bytes from there on that are already downloaded.
+ */
 export interface ReadPosition {
   readonly position: number
   readonly known: Buffer
@@ -19,8 +21,8 @@ export class BatchRange {
   readonly #ends: number[] = []
 
   /**
-   * Finds the whole batches in `bytes`, beginning with the one that holds `offset`. It ends before a corrupt batch, and throws a
-   * CorruptBatchError if that is the first one.
+   * Finds the whole batches in `bytes`, beginning with the one that holds `offset`. It ends before a corrupt
+   * batch, and throws a CorruptBatchError if that is the first one.
    */
   constructor(bytes: Buffer, position: number, offset: number, segment: RemoteSegment) {
     const batch = new BatchCursor(bytes)
@@ -63,8 +65,8 @@ export class BatchRange {
   }
 
   /**
-   * Returns batches from the one that holds `offset` on, and the offset after them: at least one, even above `maxBytes` (KIP-74), but
-   * none that reaches past `upTo`. Returns null if there is none.
+   * Returns batches from the one that holds `offset` on, and the offset after them: at least one, even above
+   * `maxBytes` (KIP-74), but none that reaches past `upTo`. Returns null if there is none.
    */
   slice(offset: number, maxBytes: number, upTo: number): { bytes: Buffer; endOffset: number } | null {
     const first = this.#nextOffsets.findIndex(next => next > offset)

@@ -9,14 +9,18 @@ const incomplete = '.incomplete'
 const syncEveryBytes = 32 * 1024 * 1024
 const readBackBytes = 1024 * 1024
 
-/** Stores objects as files in a directory that all brokers share, for example over NFS. Empty directories are not removed. */
+/**
+ * Stores objects as files in a directory that all brokers share, for example over NFS. Empty directories are
+ * not removed.
+ */
 export class DirectoryStore implements ObjectStore {
   readonly address: string
   readonly #disk: FileAccess
   readonly #mustExist: boolean
 
   /**
-   * With `mustExist`, every operation fails while the directory is missing, because it may be on a file system that is not mounted.
+   * With `mustExist`, every operation fails while the directory is missing, because it may be on a file
+   * system that is not mounted.
    */
   constructor(disk: FileAccess, path: string, { mustExist = false }: { mustExist?: boolean } = {}) {
     this.#disk = disk

@@ -19,11 +19,17 @@ const pieceBytes = 1024 * 1024
 export interface LocalSegment extends SegmentContent {
   /** The leader epochs of its records, and where each begins. */
   readonly epochs: readonly EpochStart[]
-  /** Releases the files, even in the middle of a copy, which then fails. Until then, the log cannot be closed or deleted. */
+  /**
+   * Releases the files, even in the middle of a copy, which then fails. Until then, the log cannot be closed
+   * or deleted.
+   */
   release(): void
 }
 
-/** Opens a closed segment for a copy, which reaches up to the next segment even if its last records were compacted away. Returns null if it has been removed in the meantime. */
+/**
+ * Opens a closed segment for a copy, which reaches up to the next segment even if its last records were
+ * compacted away. Returns null if it has been removed in the meantime.
+ */
 export async function openSegment(
   disk: Disk,
   log: PartitionLog,
@@ -107,7 +113,10 @@ class HeldSlice {
   }
 }
 
-/** Rebuilds the producer state from the local batches. Needed for logs whose previous broker removed the snapshot. */
+/**
+ * Rebuilds the producer state from the local batches. Needed for logs whose previous broker removed the
+ * snapshot.
+ */
 async function producersAt(log: PartitionLog, offset: number): Promise<Buffer> {
   const producers = new ProducerState()
   for (let at = log.localLogStartOffset; at < offset; ) {

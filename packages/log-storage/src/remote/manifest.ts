@@ -16,8 +16,9 @@ export interface IndexLocation {
 export type IndexLocations = Readonly<Record<IndexName, IndexLocation | null>>
 
 /**
- * Describes a segment's objects, in the format of Aiven's plugin for Apache's brokers (SegmentManifestV1). The plugin can divide a
- * segment into chunks that it compresses or encrypts. Without either, chunks only set its read size.
+ * Describes a segment's objects, in the format of Aiven's plugin for Apache's brokers (SegmentManifestV1).
+ * The plugin can divide a segment into chunks that it compresses or encrypts. Without either, chunks only set
+ * its read size.
  */
 export function writeManifest(
   segment: RemoteSegment,
@@ -79,7 +80,9 @@ function parse(text: string, where: string): StoredManifest {
   return manifest
 }
 
-/** Returns the location of each index. Throws a MalformedBytesError if this broker cannot read the segment. */
+/**
+ * Returns the location of each index. Throws a MalformedBytesError if this broker cannot read the segment.
+ */
 export function readManifest(text: string, where: string): IndexLocations {
   const locations = parse(text, where).segmentIndexes
   return Object.fromEntries(
@@ -87,7 +90,10 @@ export function readManifest(text: string, where: string): IndexLocations {
   ) as unknown as IndexLocations
 }
 
-/** Returns the segment that a manifest describes. Throws a MalformedBytesError if it is corrupt, or belongs to another segment. */
+/**
+ * Returns the segment that a manifest describes. Throws a MalformedBytesError if it is corrupt, or belongs to
+ * another segment.
+ */
 export function describedSegment(text: string, name: SegmentName, where: string): RemoteSegment {
   const { chunkIndex, remoteLogSegmentMetadata: metadata } = parse(text, where)
   const integer = (value: unknown, what: string, min: number, max = Number.MAX_SAFE_INTEGER): number => {

@@ -10,19 +10,25 @@ export interface ObjectContent {
 }
 
 /**
- * Keeps immutable objects outside of the brokers' disks. All brokers of a cluster use the same store at the same time. An operation that
- * makes no progress rejects after a timeout. `test-support/src/store-contract.ts` is the specification.
+ * Keeps immutable objects outside of the brokers' disks. All brokers of a cluster use the same store at the
+ * same time. An operation that makes no progress rejects after a timeout.
+ * `test-support/src/store-contract.ts` is the specification.
  */
 export interface ObjectStore {
   /** Address for messages, such as `s3://records`. */
   readonly address: string
-  /** Resolves when the object is durable and verified. After a failure, the object is either absent or complete. */
+  /**
+   * Resolves when the object is durable and verified. After a failure, the object is either absent or
+   * complete.
+   */
   put(name: string, content: ObjectContent): Promise<void>
   /** Reads up to `length` bytes at `position`. Rejects with a MissingObjectError if there are none. */
   get(name: string, position: number, length: number): Promise<Buffer>
   /** Removes those objects that exist. */
   remove(names: readonly string[]): Promise<void>
-  /** Returns the names that begin with `prefix`, including those of incomplete objects that a crash has left. */
+  /**
+   * Returns the names that begin with `prefix`, including those of incomplete objects that a crash has left.
+   */
   list(prefix: string): Promise<string[]>
 }
 
@@ -122,8 +128,8 @@ const putBackoff = { initialMs: 300, maxMs: 5_000 }
 const maxRetryingMs = 10_000
 
 /**
- * Retries a failed `put`. Most service errors clear within seconds, and without the object its whole segment would be uploaded
- * again.
+ * Retries a failed `put`. Most service errors clear within seconds, and without the object its whole segment
+ * would be uploaded again.
  */
 export function persistent(store: ObjectStore, clock: Clock): ObjectStore {
   const put = async (name: string, content: ObjectContent) => {

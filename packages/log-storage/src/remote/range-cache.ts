@@ -20,8 +20,9 @@ export interface CachedRange {
 }
 
 /**
- * Divides a fixed amount of memory among the segments that are being read. The more there are, the smaller their requests get, so that
- * no range is evicted before its consumer has read it, only to be downloaded again. Pure.
+ * Divides a fixed amount of memory among the segments that are being read. The more there are, the smaller
+ * their requests get, so that no range is evicted before its consumer has read it, only to be downloaded
+ * again. Pure.
  */
 export class RangeCache {
   readonly #capacityBytes: number
@@ -76,7 +77,8 @@ export class RangeCache {
       segments.add(cached.segment.id)
       freeBytes -= cached.sizeBytes
     }
-    // Each consumer has a current range and one that is read ahead. Half of the free memory stays for consumers yet to come.
+    // Each consumer has a current range and one that is read ahead. Half of the free memory stays for
+    // consumers yet to come.
     const share = Math.floor(Math.min(this.#capacityBytes / Math.max(1, segments.size), freeBytes) / 2)
     const requestBytes = Math.min(this.#maxRequestBytes, Math.max(minRequestBytes, share))
     return { requestBytes, mayReadAhead: freeBytes - requestBytes >= this.#capacityBytes / 4 }

@@ -31,8 +31,9 @@ export interface ReadCounts {
 }
 
 /**
- * Reads segments from remote storage. One request downloads up to a few megabytes, which serve many fetches, and the next range is
- * prefetched. Consumers that read the same part share it. Every batch is verified before a reader gets it.
+ * Reads segments from remote storage. One request downloads up to a few megabytes, which serve many fetches,
+ * and the next range is prefetched. Consumers that read the same part share it. Every batch is verified
+ * before a reader gets it.
  */
 export class RemoteReader {
   readonly counts: ReadCounts = { requests: 0, bytes: 0, errors: 0 }
@@ -55,8 +56,9 @@ export class RemoteReader {
   }
 
   /**
-   * Returns whole batches, beginning with the first that ends at or after `offset`, and the offset after them. At least one batch, even
-   * above `maxBytes`, but none that reaches past `upTo`. Returns null if the segment has no such batch. The bytes stay valid.
+   * Returns whole batches, beginning with the first that ends at or after `offset`, and the offset after
+   * them. At least one batch, even above `maxBytes`, but none that reaches past `upTo`. Returns null if the
+   * segment has no such batch. The bytes stay valid.
    */
   async read(
     segment: RemoteSegment,

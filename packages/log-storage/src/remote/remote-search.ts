@@ -4,7 +4,9 @@ import { firstSince } from '../segments/timestamp-search.ts'
 import type { RemoteReader } from './remote-reader.ts'
 import type { RemoteSegment } from './remote-segment.ts'
 
-/** Returns the first record of a remote segment at or after `fromOffset` that is not older than `timestampMs`. */
+/**
+ * Returns the first record of a remote segment at or after `fromOffset` that is not older than `timestampMs`.
+ */
 export async function findRemoteTimestamp(
   reader: RemoteReader,
   segment: RemoteSegment,

@@ -34,7 +34,10 @@ export interface RemotePart {
   producers: Buffer | null
 }
 
-/** Returns what a log keeps when it is truncated to `offset`, before its first local segment; null if it keeps nothing. */
+/**
+ * Returns what a log keeps when it is truncated to `offset`, before its first local segment; null if it keeps
+ * nothing.
+ */
 export function remotePartBefore(
   { config, logStartOffset, leaderEpochs }: ReadableLog & { config: TopicLogConfig },
   offset: number,

@@ -13,11 +13,12 @@ const downloadBytes = 8 * 1024 * 1024
 const abortMarkerKey = Buffer.alloc(4)
 
 /**
- * Returns the content for a copy of `source` in another partition, whose only leader epoch is `epoch`. Clients ignore metadata that
- * is older than the epoch of a batch they have read, so the batches cannot keep their own.
+ * Returns the content for a copy of `source` in another partition, whose only leader epoch is `epoch`.
+ * Clients ignore metadata that is older than the epoch of a batch they have read, so the batches cannot keep
+ * their own.
  *
- * Replicas take the producer state from the last segment. `isLast` leaves it empty: in another cluster, other producers have these
- * ids.
+ * Replicas take the producer state from the last segment. `isLast` leaves it empty: in another cluster, other
+ * producers have these ids.
  */
 export async function copiedContent(
   store: ObjectStore,
@@ -52,7 +53,10 @@ export async function copiedContent(
   }
 }
 
-/** Returns a segment that begins at `startOffset` with an abort marker for each open transaction. `epochs` ends with its own. */
+/**
+ * Returns a segment that begins at `startOffset` with an abort marker for each open transaction. `epochs`
+ * ends with its own.
+ */
 export function abortingContent(
   open: readonly ActiveProducer[],
   {

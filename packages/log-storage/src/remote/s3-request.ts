@@ -4,15 +4,18 @@ import { Readable } from 'node:stream'
 export interface S3Client {
   readonly config: {
     region(): Promise<string>
-    /** Resolves to the endpoint from the environment or the profile. Early versions of the SDK lack this function. */
+    /**
+     * Resolves to the endpoint from the environment or the profile. Early versions of the SDK lack this
+     * function.
+     */
     serviceConfiguredEndpoint?(): Promise<string | undefined>
   }
   send(command: object, options: { abortSignal: AbortSignal }): Promise<unknown>
 }
 
 /**
- * One request, with what the SDK lacks: it neither listens for errors in a request body nor times out while reading a response
- * body.
+ * One request, with what the SDK lacks: it neither listens for errors in a request body nor times out while
+ * reading a response body.
  */
 export class S3Request {
   /** Rejects when the request is aborted. */

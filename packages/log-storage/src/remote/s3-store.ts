@@ -92,8 +92,8 @@ export class S3Store implements ObjectStore {
   }
 
   /**
-   * Opens a bucket with the credentials, region and endpoint of the standard AWS configuration: the environment,
-   * and then the profile. Any endpoint other than AWS's own selects path-style access.
+   * Opens a bucket with the credentials, region and endpoint of the standard AWS configuration: the
+   * environment, and then the profile. Any endpoint other than AWS's own selects path-style access.
    * @internal
    */
   static async openConfigured(bucket: string, givenEndpoint: string | null): Promise<S3Store> {
@@ -208,7 +208,8 @@ export class S3Store implements ObjectStore {
       )
       for (const { Key } of page.Contents ?? []) found.push(Key)
       ContinuationToken = page.IsTruncated === false ? undefined : page.NextContinuationToken || undefined
-      // Callers delete the objects that no listed object refers to, so a partial listing must never pass as complete.
+      // Callers delete the objects that no listed object refers to, so a partial listing must never pass as
+      // complete.
       if (ContinuationToken === undefined ? page.IsTruncated : usedTokens.has(ContinuationToken))
         throw new Error(
           `${this.address}: the listing of "${prefix}" is truncated, but has no new continuation token. Fix: use a service that supports ListObjectsV2`,

@@ -47,7 +47,10 @@ export class SegmentIndexes {
     return Array.from({ length: count }, (_, i) => readAborted(index.subarray(i * abortedEntryBytes)))
   }
 
-  /** First offset of the oldest transaction that was still open at the end of the segment; null if there was none. */
+  /**
+   * First offset of the oldest transaction that was still open at the end of the segment; null if there was
+   * none.
+   */
   get firstOpenOffset(): number | null {
     return this.openTransactions[0]?.transactionStart ?? null
   }

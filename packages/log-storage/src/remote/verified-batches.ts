@@ -1,11 +1,17 @@
 import { BatchCursor, batchOverheadBytes, CorruptBatchError } from '@vivarium/kafka-protocol'
 
-/** Size of the batch at the start of `bytes`, which may be incomplete; 0 if not even its length field is present. */
+/**
+ * Size of the batch at the start of `bytes`, which may be incomplete; 0 if not even its length field is
+ * present.
+ */
 export function firstBatchBytes(bytes: Buffer): number {
   return bytes.length < batchOverheadBytes ? 0 : batchOverheadBytes + bytes.readInt32BE(8)
 }
 
-/** Regroups the bytes of a segment into pieces of whole batches. Throws a CorruptBatchError that names `where` if one is corrupt. */
+/**
+ * Regroups the bytes of a segment into pieces of whole batches. Throws a CorruptBatchError that names `where`
+ * if one is corrupt.
+ */
 export async function* verifiedBatches(pieces: AsyncIterable<Buffer>, where: string): AsyncGenerator<Buffer> {
   let pending: Buffer[] = []
   let pendingBytes = 0

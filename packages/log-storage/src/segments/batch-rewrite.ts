@@ -12,7 +12,8 @@ export function recordBytesOf(batch: BatchCursor): Buffer {
 }
 
 /**
- * Returns the batch with other records. Offsets, sequence numbers, producer, and everything that `header` leaves out stay the same.
+ * Returns the batch with other records. Offsets, sequence numbers, producer, and everything that `header`
+ * leaves out stay the same.
  */
 export function withRecords(
   batch: BatchCursor,

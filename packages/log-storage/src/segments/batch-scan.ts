@@ -4,9 +4,10 @@ import type { DiskFile } from '@vivarium/platform'
 const usualChunkBytes = 1024 * 1024
 
 /**
- * Visits the batches of a file between two positions, one after another. Stops before the first one that is torn, corrupt or (if
- * `visit` returns false) unwanted, and returns that position. A batch is valid during its visit, and until `afterChunk` has
- * finished, which is called when all batches of a chunk have been visited.
+ * Visits the batches of a file between two positions, one after another. Stops before the first one that is
+ * torn, corrupt or (if `visit` returns false) unwanted, and returns that position. A batch is valid during
+ * its visit, and until `afterChunk` has finished, which is called when all batches of a chunk have been
+ * visited.
  */
 export async function scanBatches(
   file: Pick<DiskFile, 'read'>,

@@ -19,8 +19,8 @@ export class PageCache {
   }
 
   /**
-   * Returns a new range of cache keys for a file's pages. File names cannot serve as keys, because they are reused when a log is
-   * truncated or a topic is re-created.
+   * Returns a new range of cache keys for a file's pages. File names cannot serve as keys, because they are
+   * reused when a log is truncated or a topic is re-created.
    */
   firstKey(): number {
     return this.#files++ * 2 ** 20
@@ -71,8 +71,8 @@ class SharedFile {
 }
 
 /**
- * A file of sorted, fixed-size entries, like Kafka's sparse indexes. Lookups are binary searches in the file; only new entries are
- * kept in memory, until `store`.
+ * A file of sorted, fixed-size entries, like Kafka's sparse indexes. Lookups are binary searches in the file;
+ * only new entries are kept in memory, until `store`.
  */
 export class IndexFile {
   /** Changes when the file is renamed. */
@@ -207,7 +207,9 @@ export class IndexFile {
     return low
   }
 
-  /** @internal For an offset index: the position that the last matching entry points to, or 0 if none matches. */
+  /**
+   * @internal For an offset index: the position that the last matching entry points to, or 0 if none matches.
+   */
   async lastPosition(isBefore: (bytes: Buffer, at: number) => boolean): Promise<number> {
     const index = (await this.countWhile(isBefore)) - 1
     if (index < 0) return 0

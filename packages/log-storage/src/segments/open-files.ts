@@ -6,8 +6,8 @@ export interface ReopenableFile {
 }
 
 /**
- * Limits the number of files that logs keep open, because a broker may have more partitions than file descriptors. The most
- * recently used files stay open.
+ * Limits the number of files that logs keep open, because a broker may have more partitions than file
+ * descriptors. The most recently used files stay open.
  */
 export class OpenFiles {
   readonly #max: number
@@ -24,7 +24,10 @@ export class OpenFiles {
     return new OpenFiles(maxOpenFiles && Math.ceil(maxOpenFiles / 2))
   }
 
-  /** Counts a file that is about to be opened, and closes idle ones if necessary. Files in use stay open, even above the limit. */
+  /**
+   * Counts a file that is about to be opened, and closes idle ones if necessary. Files in use stay open, even
+   * above the limit.
+   */
   async add(): Promise<void> {
     this.#count++
     while (this.#count > this.#max) {

@@ -9,8 +9,8 @@ export interface SegmentFileOptions {
 }
 
 /**
- * The file with a segment's batches. It is opened on demand, and closed while idle if too many files are open. Readers hold a
- * reference while they read, and it is closed permanently after the last one.
+ * The file with a segment's batches. It is opened on demand, and closed while idle if too many files are
+ * open. Readers hold a reference while they read, and it is closed permanently after the last one.
  */
 export class SegmentFile {
   /** Changes when the file is renamed. */
@@ -43,7 +43,7 @@ export class SegmentFile {
     return this.#file!
   }
 
-  // ---- using -------------------------------------------------------------------------------------------------------------
+  // ---- using ----------------------------------------------------------------------------------------------
 
   /** Keeps the file open until `release`, even if the segment is removed. */
   async hold(): Promise<void> {
@@ -108,7 +108,7 @@ export class SegmentFile {
     this.#hasSpareBytes = false
   }
 
-  // ---- opening and closing -----------------------------------------------------------------------------------------------
+  // ---- opening and closing --------------------------------------------------------------------------------
 
   #open(): Promise<DiskFile> {
     if (this.#file !== null) return Promise.resolve(this.#file)
@@ -137,7 +137,10 @@ export class SegmentFile {
     return file
   }
 
-  /** Closes the file until it is needed again. Syncs first, because a new descriptor may not report that a write failed. */
+  /**
+   * Closes the file until it is needed again. Syncs first, because a new descriptor may not report that a
+   * write failed.
+   */
   rest(): Promise<void> {
     const file = this.#file
     this.#file = null

@@ -17,7 +17,9 @@ export function offsetName(offset: number): string {
   return String(offset).padStart(20, '0')
 }
 
-/** File extensions of a segment. The `.log` file is renamed first, because the others are useless without it. */
+/**
+ * File extensions of a segment. The `.log` file is renamed first, because the others are useless without it.
+ */
 export const segmentEndings = ['log', 'index', 'timeindex', 'txnindex'] as const
 
 export interface SegmentLocation {
@@ -37,7 +39,9 @@ export interface SegmentLocation {
 /** The files in the directory of a log, by name. */
 export type FolderContents = ReadonlyMap<string, { sizeBytes: number; modifiedMs: number }>
 
-/** The values that `load` would have to read from a segment's files. A list, because there may be a million. */
+/**
+ * The values that `load` would have to read from a segment's files. A list, because there may be a million.
+ */
 export type SegmentSummary = readonly [
   baseOffset: number,
   nextOffset: number,
@@ -51,13 +55,17 @@ export type SegmentSummary = readonly [
 ]
 
 /**
- * The files of a segment: its batches, and sparse indexes from offsets and timestamps to positions. A reader holds the segment
- * while it reads. Files that are no longer part of the log are closed after the last reader.
+ * The files of a segment: its batches, and sparse indexes from offsets and timestamps to positions. A reader
+ * holds the segment while it reads. Files that are no longer part of the log are closed after the last
+ * reader.
  */
 export class SegmentFiles {
   readonly info: SegmentInfo
   #suffix: string
-  /** Whether the segment is removed for good. As long as a power loss could restore it, it must be synced like the others. */
+  /**
+   * Whether the segment is removed for good. As long as a power loss could restore it, it must be synced like
+   * the others.
+   */
   isRetired = false
   readonly #location: SegmentLocation
   readonly #offsets: IndexFile
@@ -88,11 +96,11 @@ export class SegmentFiles {
     return join(this.#location.folder, `${offsetName(this.info.baseOffset)}.${ending}${this.#suffix}`)
   }
 
-  // ---- opening -----------------------------------------------------------------------------------------------------------
+  // ---- opening --------------------------------------------------------------------------------------------
 
   /**
-   * Opens a segment that was closed gracefully. Returns null if its indexes cannot be trusted. Reads the last segment of a log from
-   * its last index entry on, because only its batches tell where the log ends.
+   * Opens a segment that was closed gracefully. Returns null if its indexes cannot be trusted. Reads the last
+   * segment of a log from its last index entry on, because only its batches tell where the log ends.
    */
   static async load(
     location: SegmentLocation,
@@ -215,9 +223,10 @@ export class SegmentFiles {
   }
 
   /**
-   * Reads the whole segment, truncates it before the first invalid batch, and rebuilds the indexes. `visit` can also reject a
-   * batch; then the segment ends before it. Rewrites the batches from `rewriteFrom` on: after a failed sync, the kernel may treat
-   * bytes as stored that never reached the disk, and only a new write stores them.
+   * Reads the whole segment, truncates it before the first invalid batch, and rebuilds the indexes. `visit`
+   * can also reject a batch; then the segment ends before it. Rewrites the batches from `rewriteFrom` on:
+   * after a failed sync, the kernel may treat bytes as stored that never reached the disk, and only a new
+   * write stores them.
    */
   static async rebuild(
     location: SegmentLocation,
@@ -269,7 +278,7 @@ export class SegmentFiles {
     info.firstTimestampMs = new BatchCursor(header).maxTimestampMs
   }
 
-  // ---- writing -----------------------------------------------------------------------------------------------------------
+  // ---- writing --------------------------------------------------------------------------------------------
 
   /** Updates indexes and `info` for a batch. The caller then passes its bytes to `write`. */
   append(batch: BatchCursor): void {
@@ -307,7 +316,10 @@ export class SegmentFiles {
     this.#aborted.add((bytes, at) => writeAborted(bytes, at, transaction))
   }
 
-  /** Appends bytes to the file. They must not change until it resolves; after that, they are not used any more. */
+  /**
+   * Appends bytes to the file. They must not change until it resolves; after that, they are not used any
+   * more.
+   */
   write(buffers: readonly Buffer[], sizeBytes: number, nextOffset: number): Promise<void> {
     return this.#batches.write(buffers, sizeBytes, nextOffset)
   }
@@ -328,8 +340,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Call when the segment stops growing, at least until the next restart. Adds the last entry to its indexes and makes them
-   * durable.
+   * Call when the segment stops growing, at least until the next restart. Adds the last entry to its indexes
+   * and makes them durable.
    */
   async settle(): Promise<void> {
     this.#indexTimestamp()
@@ -343,7 +355,7 @@ export class SegmentFiles {
     return this.#aborted.count > 0
   }
 
-  // ---- reading -----------------------------------------------------------------------------------------------------------
+  // ---- reading --------------------------------------------------------------------------------------------
 
   /** Keeps the files open until `release`, even if the segment is removed. */
   hold(): Promise<void> {
@@ -355,8 +367,9 @@ export class SegmentFiles {
   }
 
   /**
-   * Returns the file range of whole batches, beginning with the one that holds `offset`: at least one, even above `maxBytes`
-   * (KIP-74), but none that reaches past `upTo`. Returns null if the segment has no such batch. Holds the segment until `release`.
+   * Returns the file range of whole batches, beginning with the one that holds `offset`: at least one, even
+   * above `maxBytes` (KIP-74), but none that reaches past `upTo`. Returns null if the segment has no such
+   * batch. Holds the segment until `release`.
    */
   slice(offset: number, maxBytes: number, upTo: number): Promise<LogSlice | null> {
     return this.#batches.slice(offset, maxBytes, upTo)
@@ -370,7 +383,10 @@ export class SegmentFiles {
     return this.#batches.scan(offset, visit)
   }
 
-  /** Returns the first record at or after `fromOffset` that is not older than `timestampMs`. The caller must hold the segment. */
+  /**
+   * Returns the first record at or after `fromOffset` that is not older than `timestampMs`. The caller must
+   * hold the segment.
+   */
   async findTimestamp(timestampMs: number, fromOffset: number): Promise<TimestampedOffset | null> {
     if (this.info.largestTimestampMs < timestampMs) return null
     const older = await this.#times.countWhile((bytes, at) => Number(bytes.readBigInt64BE(at)) < timestampMs)
@@ -385,8 +401,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Adds transactions that were aborted at or after `fromOffset` and began before `upTo`. Returns whether later segments may have
-   * more.
+   * Adds transactions that were aborted at or after `fromOffset` and began before `upTo`. Returns whether
+   * later segments may have more.
    */
   async collectAborted(fromOffset: number, upTo: number, into: AbortedTransaction[]): Promise<boolean> {
     for (let i = 0; i < this.#aborted.count; i++) {
@@ -405,9 +421,12 @@ export class SegmentFiles {
     return { file: this.#file, batches: this.#batches, indexes: this.#indexes }
   }
 
-  // ---- closing ------------------------------------------------------------------------------------------------------------
+  // ---- closing --------------------------------------------------------------------------------------------
 
-  /** Removes every batch that reaches `offset`. Returns the shortened segment; this object then only serves its current readers. */
+  /**
+   * Removes every batch that reaches `offset`. Returns the shortened segment; this object then only serves
+   * its current readers.
+   */
   async truncateTo(offset: number): Promise<SegmentFiles> {
     const { info } = this
     const from = await this.#batches.indexedPosition(offset)

@@ -8,10 +8,15 @@ export interface TimestampedOffset {
   timestampMs: number
 }
 
-/** A segment's metadata, kept in memory so that its files need not be read. It changes with every batch until the log rolls. */
+/**
+ * A segment's metadata, kept in memory so that its files need not be read. It changes with every batch until
+ * the log rolls.
+ */
 export class SegmentInfo {
   readonly baseOffset: number
-  /** Time at which the segment was created. For one found on the disk, the time of the last write to its file. */
+  /**
+   * Time at which the segment was created. For one found on the disk, the time of the last write to its file.
+   */
   readonly createdMs: number
   /** Time of the last append. */
   changedMs: number
@@ -28,8 +33,8 @@ export class SegmentInfo {
   indexEntries = 0
   unindexedBytes = 0
   /**
-   * The earliest delete horizon: when compaction can remove a tombstone or a marker from it; infinity if there is none. Null for a
-   * segment that was found on the disk, until the log cleaner has read it.
+   * The earliest delete horizon: when compaction can remove a tombstone or a marker from it; infinity if
+   * there is none. Null for a segment that was found on the disk, until the log cleaner has read it.
    */
   deleteHorizonMs: number | null = Number.POSITIVE_INFINITY
   /** Whether its files are complete and synced, so that crash recovery can trust them. */
@@ -55,7 +60,9 @@ export class SegmentInfo {
     this.nextOffset = lastOffset + 1
   }
 
-  /** The time that retention uses: that of the newest record or, without timestamps, that of the last change. */
+  /**
+   * The time that retention uses: that of the newest record or, without timestamps, that of the last change.
+   */
   get newestMs(): number {
     return this.largestTimestampMs >= 0 ? this.largestTimestampMs : this.changedMs
   }
@@ -66,7 +73,10 @@ export class SegmentInfo {
   }
 }
 
-/** Returns the part of `point` that crash recovery may trust. It ends before the first closed segment with incomplete files. */
+/**
+ * Returns the part of `point` that crash recovery may trust. It ends before the first closed segment with
+ * incomplete files.
+ */
 export function trustedUpTo(segments: readonly SegmentInfo[], point: number): number {
   let trusted = point
   for (let i = segments.length - 2; i >= 0; i--) {

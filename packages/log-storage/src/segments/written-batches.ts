@@ -16,7 +16,9 @@ const baseOffsetBytes = 8
 /** Headers are read in chunks of this size, which often hold several small batches. */
 const headersChunkBytes = 4096
 
-/** Finds batches in a segment's file. Readers see only those that have been written to the operating system. */
+/**
+ * Finds batches in a segment's file. Readers see only those that have been written to the operating system.
+ */
 export class WrittenBatches {
   readonly #file: SegmentFile
   readonly #offsets: IndexFile
@@ -44,7 +46,10 @@ export class WrittenBatches {
     this.#nextOffset = nextOffset
   }
 
-  /** Appends bytes to the file. They must not change until it resolves; after that, they are not used any more. */
+  /**
+   * Appends bytes to the file. They must not change until it resolves; after that, they are not used any
+   * more.
+   */
   async write(buffers: readonly Buffer[], sizeBytes: number, nextOffset: number): Promise<void> {
     await this.#file.write(buffers, this.#sizeBytes)
     this.endAt(this.#sizeBytes + sizeBytes, nextOffset)
@@ -52,8 +57,9 @@ export class WrittenBatches {
   }
 
   /**
-   * Returns the file range of whole batches, beginning with the one that holds `offset`: at least one, even above `maxBytes`
-   * (KIP-74), but none that reaches past `upTo`. Returns null if the segment has no such batch. Holds the segment until `release`.
+   * Returns the file range of whole batches, beginning with the one that holds `offset`: at least one, even
+   * above `maxBytes` (KIP-74), but none that reaches past `upTo`. Returns null if the segment has no such
+   * batch. Holds the segment until `release`.
    */
   async slice(offset: number, maxBytes: number, upTo: number): Promise<LogSlice | null> {
     await this.#file.hold()
@@ -95,12 +101,18 @@ export class WrittenBatches {
     return this.#positions.get(offset) ?? (offset >= this.#nextOffset ? this.#sizeBytes : undefined)
   }
 
-  /** Returns the position of the first batch that ends at or after `offset`; the end of the file if there is none. */
+  /**
+   * Returns the position of the first batch that ends at or after `offset`; the end of the file if there is
+   * none.
+   */
   async #search(offset: number): Promise<number> {
     return this.#hop(await this.indexedPosition(offset), batch => batch.lastOffset < offset)
   }
 
-  /** Returns the last start of a batch after `position` and up to `max`; the end of the first batch if that is later. */
+  /**
+   * Returns the last start of a batch after `position` and up to `max`; the end of the first batch if that is
+   * later.
+   */
   #lastBoundary(position: number, max: number): Promise<number> {
     let isFirst = true
     return this.#hop(position, (_, end) => {
@@ -110,7 +122,10 @@ export class WrittenBatches {
     })
   }
 
-  /** Moves from header to header while `passes` returns true. Returns the position of the batch at which it stopped. */
+  /**
+   * Moves from header to header while `passes` returns true. Returns the position of the batch at which it
+   * stopped.
+   */
   async #hop(from: number, passes: (header: BatchCursor, end: number) => boolean): Promise<number> {
     const chunk = Buffer.allocUnsafe(headersChunkBytes)
     const header = new BatchCursor(chunk)
@@ -133,7 +148,10 @@ export class WrittenBatches {
     return this.#sizeBytes
   }
 
-  /** Returns the base offset of the batch at `position`, and remembers its position, because the reader will ask for it next. */
+  /**
+   * Returns the base offset of the batch at `position`, and remembers its position, because the reader will
+   * ask for it next.
+   */
   async #baseOffsetAt(position: number): Promise<number> {
     const bytes = Buffer.allocUnsafe(baseOffsetBytes)
     // A follower has truncated its log in the meantime, so the slice cannot be read either.

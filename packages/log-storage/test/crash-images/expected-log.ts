@@ -12,8 +12,8 @@ export interface ExpectedBatch {
 }
 
 /**
- * The expected contents of a log, as a list of batches, and the offsets up to which they were promised. Batches that retention has
- * deleted stay in the list, because their producers' state still counts.
+ * The expected contents of a log, as a list of batches, and the offsets up to which they were promised.
+ * Batches that retention has deleted stay in the list, because their producers' state still counts.
  */
 export class ExpectedLog {
   batches: ExpectedBatch[] = []
@@ -63,7 +63,9 @@ export class ExpectedLog {
     this.savedStartOffset = Math.min(this.savedStartOffset, this.endOffset)
   }
 
-  /** Compares the log with the list. After a crash, also updates the list where a crash may change the log. */
+  /**
+   * Compares the log with the list. After a crash, also updates the list where a crash may change the log.
+   */
   async check(log: PartitionLog, crash: 'none' | 'kill' | 'power loss'): Promise<void> {
     const found = await readBatches(log)
     const end = log.logEndOffset
@@ -72,7 +74,8 @@ export class ExpectedLog {
       crash === 'power loss' ? this.durableOffset : crash === 'kill' ? this.writtenOffset : this.endOffset
     assert.ok(end >= least, `everything before ${least} was safe, and the log ends at ${end}`)
     const versions = [this.batches, ...(this.cut === null ? [] : [this.cut.before])]
-    // If a log has lost all records up to its stored start offset, it restarts there, without old producers and epochs.
+    // If a log has lost all records up to its stored start offset, it restarts there, without old producers
+    // and epochs.
     const isNew = found.length === 0 && log.producers.size === 0
     const lineage = versions
       .map(version => (isNew ? [] : version.filter(({ nextOffset }) => nextOffset <= end)))
@@ -206,7 +209,10 @@ function recordsIn(batches: readonly ExpectedBatch[]): KnownRecord[] {
   })
 }
 
-/** Whether `found` has only records of `version`, and the newest value of every key. `whole` tells which records are aborted. */
+/**
+ * Whether `found` has only records of `version`, and the newest value of every key. `whole` tells which
+ * records are aborted.
+ */
 function isCompactionOf(
   found: readonly ExpectedBatch[],
   version: readonly ExpectedBatch[],

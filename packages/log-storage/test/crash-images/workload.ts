@@ -10,14 +10,17 @@ import { ExpectedLog } from './expected-log.ts'
 const producerIds = [1, 2, 10, 11]
 
 /**
- * Writes, truncates, deletes and flushes at random, and crashes `crashes` times in the middle of that. After each crash, opens the
- * log again and compares it with what was promised.
+ * Writes, truncates, deletes and flushes at random, and crashes `crashes` times in the middle of that. After
+ * each crash, opens the log again and compares it with what was promised.
  */
 export function live(seed: number, crashes = 5): Promise<void> {
   return livesOf(seed, crashes, life => life.untilCrash())
 }
 
-/** Like `live`, on a disk that becomes full each time. The process exits, some startups also fail, and then there is room again. */
+/**
+ * Like `live`, on a disk that becomes full each time. The process exits, some startups also fail, and then
+ * there is room again.
+ */
 export function liveOnFullDisks(seed: number, times = 3): Promise<void> {
   return livesOf(seed, times, life => life.untilFull())
 }

@@ -11,7 +11,9 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawJSON(value)
 }
 
-/** Parses JSON so that `JSON.stringify` writes each number unchanged, including 1.0 and integers beyond 2⁵³. */
+/**
+ * Parses JSON so that `JSON.stringify` writes each number unchanged, including 1.0 and integers beyond 2⁵³.
+ */
 export function parseLossless(text: string): unknown {
   if (!/\d[.eE]|\d{16}|-0/.test(text)) return JSON.parse(text)
   return JSON.parse(text, (_name, value, { source }: { source?: string } = {}) =>

@@ -104,7 +104,10 @@ export const causes = {
   },
 } satisfies Record<string, Cause>
 
-/** The library's error codes start here. Up to 127, they are those of RFC 4120, section 7.5.9. MIT and Heimdal agree on them. */
+/**
+ * The library's error codes start here. Up to 127, they are those of RFC 4120, section 7.5.9. MIT and Heimdal
+ * agree on them.
+ */
 const firstCode = -1765328384
 
 const codes: readonly (readonly [Cause, ...number[]])[] = [

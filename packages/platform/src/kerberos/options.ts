@@ -2,20 +2,30 @@ import { ConfigError } from '../config.ts'
 import type { JaasEntry } from '../jaas.ts'
 import type { Property } from '../properties.ts'
 
-/** Kerberos credentials for SASL/GSSAPI. Without `keytab`, they are the ticket that `kinit` has put into the ticket cache. */
+/**
+ * Kerberos credentials for SASL/GSSAPI. Without `keytab`, they are the ticket that `kinit` has put into the
+ * ticket cache.
+ */
 export interface KerberosOptions {
   /** Such as `app@EXAMPLE.COM`. Required with `keytab`. `_HOST` stands for the name of this machine. */
   readonly principal?: string | undefined
   /** Path of the keytab; `true` for the system's default. It is read again for each new ticket. */
   readonly keytab?: string | boolean | undefined
-  /** Name of the ticket cache; `true` for the system's default. If `keytab` is set too, the cache is tried first. */
+  /**
+   * Name of the ticket cache; `true` for the system's default. If `keytab` is set too, the cache is tried
+   * first.
+   */
   readonly ticketCache?: string | boolean | undefined
   /**
-   * The first component of the servers' principals. Default: `kafka` for brokers, `zookeeper` for ZooKeeper servers. It may also be a
-   * whole principal such as `kafka/_HOST@EXAMPLE.COM`, where `_HOST` stands for the name of each server.
+   * The first component of the servers' principals. Default: `kafka` for brokers, `zookeeper` for ZooKeeper
+   * servers. It may also be a whole principal such as `kafka/_HOST@EXAMPLE.COM`, where `_HOST` stands for the
+   * name of each server.
    */
   readonly serviceName?: string | undefined
-  /** Whether to replace a server's name by the reverse DNS name of its address. Default: true for ZooKeeper, false for Kafka. */
+  /**
+   * Whether to replace a server's name by the reverse DNS name of its address. Default: true for ZooKeeper,
+   * false for Kafka.
+   */
   readonly canonicalizeHostName?: boolean | undefined
   /** Path of `krb5.conf`. A process can use only one. Default: `KRB5_CONFIG`, or else `/etc/krb5.conf`. */
   readonly krb5Conf?: string | undefined
@@ -41,8 +51,8 @@ export function isKerberosFlag(key: string): boolean {
 }
 
 /**
- * Reads the options of a `Krb5LoginModule`, and the JVM's `flags`. `source` names the entry in errors. An acceptor verifies the
- * tickets of others, which only works with a keytab. Throws a ConfigError.
+ * Reads the options of a `Krb5LoginModule`, and the JVM's `flags`. `source` names the entry in errors. An
+ * acceptor verifies the tickets of others, which only works with a keytab. Throws a ConfigError.
  */
 export function readKerberosOptions(
   { options }: JaasEntry,

@@ -19,8 +19,9 @@ const ruleSyntax =
   /\s*(?:DEFAULT|RULE:\[(\d+):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?\/?([LU])?)\s*/y
 
 /**
- * Reads `auth_to_local` rules, separated by white space: `DEFAULT`, or `RULE:[components:format](pattern)s/from/to/g`, optionally
- * followed by `/L` or `/U` for lower or upper case. The first rule that applies decides. Errors continue the sentence "setting …".
+ * Reads `auth_to_local` rules, separated by white space: `DEFAULT`, or
+ * `RULE:[components:format](pattern)s/from/to/g`, optionally followed by `/L` or `/U` for lower or upper
+ * case. The first rule that applies decides. Errors continue the sentence "setting …".
  */
 export function parseAuthToLocal(text: string): AuthToLocal {
   const rules: AuthToLocal[] = []
@@ -75,7 +76,10 @@ function ruleOf([
   }
 }
 
-/** Translates `\Q…\E`, which Cloudera's tools write. Refuses escapes of Java's that JavaScript would silently read as letters. */
+/**
+ * Translates `\Q…\E`, which Cloudera's tools write. Refuses escapes of Java's that JavaScript would silently
+ * read as letters.
+ */
 function javaPattern(pattern: string, flags: string, rule: string): RegExp {
   const source = pattern.replace(/\\Q(.*?)\\E|\\(.)/gs, (found, quoted?: string, escaped?: string) => {
     if (quoted !== undefined) return quoted.replace(/[^\w]/g, '\\$&')

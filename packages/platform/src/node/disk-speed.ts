@@ -4,16 +4,16 @@ import { systemCalls } from './system-calls.ts'
 /** Short file I/O that takes longer than this has probably waited for a disk. */
 const longestMs = 0.25
 /**
- * After slow I/O, use the thread pool for this many times its duration, so that the event loop blocks for at most 1% of its
- * time.
+ * After slow I/O, use the thread pool for this many times its duration, so that the event loop blocks for at
+ * most 1% of its time.
  */
 const waitRatio = 100
 /** A reader that has missed the page cache will probably miss it again within this time. */
 const coldMs = 60_000
 
 /**
- * Decides whether short file I/O may run in the event loop. That is cheaper than the thread pool as long as it hits the page cache.
- * The duration of earlier I/O decides, which costs no system call.
+ * Decides whether short file I/O may run in the event loop. That is cheaper than the thread pool as long as
+ * it hits the page cache. The duration of earlier I/O decides, which costs no system call.
  */
 export class ShortWork {
   #isSlowUntilMs = 0
@@ -27,7 +27,10 @@ export class ShortWork {
     return this.#isSlowUntilMs > 0 && nowMs < this.#isSlowUntilMs + coldMs
   }
 
-  /** Call it after I/O in the event loop. `hasWaited` says whether the thread may have blocked, as opposed to being preempted. */
+  /**
+   * Call it after I/O in the event loop. `hasWaited` says whether the thread may have blocked, as opposed to
+   * being preempted.
+   */
   note(beganMs: number, endedMs: number, hasWaited: () => boolean): void {
     const tookMs = endedMs - beganMs
     if (tookMs > longestMs && hasWaited()) this.#isSlowUntilMs = endedMs + tookMs * waitRatio
@@ -39,8 +42,8 @@ const writes = new ShortWork()
 let countedDiskReads = 0
 
 /**
- * Reads of up to this size run in the event loop, because most hit the page cache and finish sooner than another thread could
- * start.
+ * Reads of up to this size run in the event loop, because most hit the page cache and finish sooner than
+ * another thread could start.
  */
 export const smallReadBytes = 128 * 1024
 
@@ -90,7 +93,10 @@ const thisThread = 1
 /** The structure `rusage`. */
 const usage = new BigInt64Array(18)
 
-/** How often the event loop's thread has blocked (ru_nvcsw, voluntary context switches). Preemption does not count. */
+/**
+ * How often the event loop's thread has blocked (ru_nvcsw, voluntary context switches). Preemption does not
+ * count.
+ */
 function countWaits(): bigint {
   systemCalls()!.getrusage(thisThread, usage)
   return usage[16]!

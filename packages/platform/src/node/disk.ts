@@ -28,7 +28,8 @@ const { read, readdirSync, readSync, statSync, writev, writevSync } = process.ge
 const { performance } = globalThis
 
 /**
- * Writes of up to this size run in the event loop, too: the kernel copies them to the page cache sooner than another thread could start.
+ * Writes of up to this size run in the event loop, too: the kernel copies them to the page cache sooner than
+ * another thread could start.
  */
 const smallWriteBytes = 16 * 1024
 
@@ -81,8 +82,8 @@ export const nodeDisk: Disk = {
     try {
       await mkdir(path, { recursive: true })
     } catch (error) {
-      // Node's recursive mkdir reports ENOENT in place of errors such as EROFS. A plain mkdir of the directory
-      // that could not be created reveals the cause.
+      // Node's recursive mkdir reports ENOENT in place of errors such as EROFS. A plain mkdir of the
+      // directory that could not be created reveals the cause.
       const { code, path: failedPath } = error as NodeJS.ErrnoException
       if (code !== 'ENOENT' || failedPath === undefined) throw error
       await mkdir(failedPath).catch((cause: NodeJS.ErrnoException) => {
@@ -245,7 +246,9 @@ function readInBackground(fd: number, into: Uint8Array, position: number): Promi
   })
 }
 
-/** Uses callbacks, as `readInBackground` does: fs.promises costs more than writing or reading a small record. */
+/**
+ * Uses callbacks, as `readInBackground` does: fs.promises costs more than writing or reading a small record.
+ */
 function writeAll(
   { fd }: FileHandle,
   path: string,

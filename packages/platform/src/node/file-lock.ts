@@ -8,22 +8,31 @@ import { nodeRandom } from './random.ts'
 
 /** SQLITE_BUSY: somebody else has locked the file. */
 const busy = 5
-/** SQLite locks in steps, so two that try at the same moment can both fail. `isLocked` is in the way for a moment, too. */
+/**
+ * SQLite locks in steps, so two that try at the same moment can both fail. `isLocked` is in the way for a
+ * moment, too.
+ */
 const retries = 3
 const retrying = { initialMs: 20, maxMs: 100 }
 
-/** Locks that are held. Without a reference, the garbage collector would close the database and release its lock. */
+/**
+ * Locks that are held. Without a reference, the garbage collector would close the database and release its
+ * lock.
+ */
 const held = new Set<DatabaseSync>()
 
 /**
- * Locks a file with a record lock (`fcntl`), as Java's `FileChannel.tryLock` does, so that Kafka's brokers see it.
+ * Locks a file with a record lock (`fcntl`), as Java's `FileChannel.tryLock` does, so that Kafka's brokers
+ * see it.
  *
- * Node has no call for that, but SQLite, which is part of Node, takes such locks on its databases, and an empty file is an
- * empty database. Nothing is ever written to it. SQLite also fixes the gaps of record locks: two holders in one process
- * exclude each other, and closing another descriptor of the file does not release the lock.
+ * Node has no call for that, but SQLite, which is part of Node, takes such locks on its databases, and an
+ * empty file is an empty database. Nothing is ever written to it. SQLite also fixes the gaps of record locks:
+ * two holders in one process exclude each other, and closing another descriptor of the file does not release
+ * the lock.
  */
 export async function lockFile(path: string): Promise<FileLock> {
-  // Rejects with the system's own error for a folder that cannot be written. SQLite only says that it cannot open the file.
+  // Rejects with the system's own error for a folder that cannot be written. SQLite only says that it cannot
+  // open the file.
   await access(dirname(path), constants.W_OK)
   const sqlite = loadSqlite()
   if (sqlite === undefined) {
@@ -59,7 +68,10 @@ function tryLock({ DatabaseSync }: typeof import('node:sqlite'), path: string): 
   }
 }
 
-/** Whether some process holds the lock of `lockFile`; null if that is unknown, because the file is missing or unreadable. */
+/**
+ * Whether some process holds the lock of `lockFile`; null if that is unknown, because the file is missing or
+ * unreadable.
+ */
 export function isLocked(path: string): boolean | null {
   const sqlite = loadSqlite()
   if (sqlite === undefined) return null

@@ -83,7 +83,8 @@ interface Thread {
 }
 
 /**
- * A small pool of threads for blocking file system calls. A call that times out keeps its thread until the system call returns.
+ * A small pool of threads for blocking file system calls. A call that times out keeps its thread until the
+ * system call returns.
  */
 export class FileThreads {
   readonly #timeoutMs: number
@@ -137,14 +138,18 @@ export class FileThreads {
     }
   }
 
-  /** A descriptor stays open while a call that timed out still uses it, or that call could reach another file with the same number. */
+  /**
+   * A descriptor stays open while a call that timed out still uses it, or that call could reach another file
+   * with the same number.
+   */
   #mustWait({ message: [name, descriptor] }: Call): boolean {
     return name === 'close' && [...this.#threads].some(({ call }) => call?.message[1] === descriptor)
   }
 
   #startThread(): Thread | null {
     if (this.#threads.size === maxThreads) return null
-    // The thread gets the text of the function, so that this works from the sources and from a bundle. Descriptors belong to the process.
+    // The thread gets the text of the function, so that this works from the sources and from a bundle.
+    // Descriptors belong to the process.
     const { Worker } = process.getBuiltinModule('node:worker_threads')
     const worker = new Worker(`(${serveFiles})()`, { eval: true, execArgv: [], trackUnmanagedFds: false })
     // Node waits for its threads before it exits, and only a signal terminates one that hangs in the kernel.

@@ -4,7 +4,10 @@ import { isWindows, retryWhileBusy } from './windows.ts'
 
 type Mode = Parameters<FileAccess['open']>[1]
 
-/** Accesses files only in dedicated threads, so that a hanging mount blocks neither the event loop nor Node's thread pool. */
+/**
+ * Accesses files only in dedicated threads, so that a hanging mount blocks neither the event loop nor Node's
+ * thread pool.
+ */
 export function isolatedFiles(timeoutMs: number, flags: Readonly<Record<Mode, number>>): FileAccess {
   const threads = new FileThreads(timeoutMs)
   const open = async (path: string, mode: Mode): Promise<DiskFile> => {

@@ -1,5 +1,6 @@
-// Writes a server's log to the files that Apache's logging configuration would write, such as server.log and controller.log. The start
-// command decides which files these are, and passes the list to the server in an environment variable.
+// Writes a server's log to the files that Apache's logging configuration would write, such as server.log and
+// controller.log. The start command decides which files these are, and passes the list to the server in an
+// environment variable.
 import { kafkaLayout, type LogEvent, type LogLayout } from '../log.ts'
 import { countingDrops, rotatingWriter } from './log-sink.ts'
 
@@ -26,7 +27,10 @@ export interface Appender {
 
 const olderFiles = 10
 
-/** Returns the function that writes an event to its file, or undefined if the start command has asked for no files. */
+/**
+ * Returns the function that writes an event to its file, or undefined if the start command has asked for no
+ * files.
+ */
 export function openAppenders(ownLayout: LogLayout): ((event: LogEvent) => void) | undefined {
   const list = process.env[appendersVariable]
   if (!list) return undefined

@@ -6,11 +6,12 @@ const { closeSync, existsSync, fstatSync, openSync, renameSync, rmSync, statSync
 const maxFileBytes = 10 * 1024 * 1024
 
 /**
- * Appends lines to a file, or to standard output for '-'. Each line is written immediately, so that a killed process loses none.
- * With the environment variable VIVARIUM_LOG_FILE, '-' means that file instead, which is rotated by size.
+ * Appends lines to a file, or to standard output for '-'. Each line is written immediately, so that a killed
+ * process loses none. With the environment variable VIVARIUM_LOG_FILE, '-' means that file instead, which is
+ * rotated by size.
  *
- * If a line cannot be written, because the disk is full or nobody reads the pipe, it is dropped: logging must not stop a server.
- * The next successful line is preceded by the number of missing ones.
+ * If a line cannot be written, because the disk is full or nobody reads the pipe, it is dropped: logging must
+ * not stop a server. The next successful line is preceded by the number of missing ones.
  */
 export function fileSink(path: string): (line: string) => void {
   const rotated = path === '-' ? process.env.VIVARIUM_LOG_FILE : undefined
@@ -18,7 +19,10 @@ export function fileSink(path: string): (line: string) => void {
   return countingDrops(write, () => {})
 }
 
-/** Like `fileSink`, but keeps `olderFiles` rotated files, and calls `onDrop` when lines begin to be dropped. Throws if the file cannot be opened. */
+/**
+ * Like `fileSink`, but keeps `olderFiles` rotated files, and calls `onDrop` when lines begin to be dropped.
+ * Throws if the file cannot be opened.
+ */
 export function rotatingSink(
   path: string,
   olderFiles: number,

@@ -161,7 +161,8 @@ class NodeConnection implements Connection {
       onDone?.()
       return false
     }
-    // Collect everything written in this turn of the event loop, so that many small replies become one writev.
+    // Collect everything written in this turn of the event loop, so that many small replies become one
+    // writev.
     if (!this.#isCorked) {
       this.#isCorked = true
       socket.cork()

@@ -4,7 +4,10 @@ import { systemCalls } from './system-calls.ts'
 const RWF_NOWAIT = 8
 const EAGAIN = 11
 
-/** The kernel reads ahead and evicts in units of about this size, so one byte is representative of its neighbours. */
+/**
+ * The kernel reads ahead and evicts in units of about this size, so one byte is representative of its
+ * neighbours.
+ */
 const strideBytes = 128 * 1024
 /**
  * How long we assume that a page stays in the page cache after we have found it there. The kernel evicts the
@@ -19,7 +22,10 @@ const trustMs = 500
 const found = new Set<number>()
 let foundUntilMs = 0
 
-/** Whether a part of a file can be read without waiting for a disk. Null if the system or the file system cannot report that. */
+/**
+ * Whether a part of a file can be read without waiting for a disk. Null if the system or the file system
+ * cannot report that.
+ */
 export function isInPageCache(descriptor: number, position: number, length: number): boolean | null {
   const calls = systemCalls()
   if (calls === null) return null

@@ -33,8 +33,9 @@ class Collections {
 }
 
 /**
- * Metrics of the process, under the names that Apache's dashboards expect. The memory of a JVM has its counterpart in the
- * JavaScript heap, so those panels work, too. Values from /proc are missing on systems other than Linux.
+ * Metrics of the process, under the names that Apache's dashboards expect. The memory of a JVM has its
+ * counterpart in the JavaScript heap, so those panels work, too. Values from /proc are missing on systems
+ * other than Linux.
  */
 export function processMetrics(): readonly Metric<unknown>[] {
   // Loaded only in servers, so that commands start faster.

@@ -1,12 +1,16 @@
 import type { Socket } from 'node:net'
 import type { Receiver } from '../network.ts'
 
-/** Fields of a socket that its option `onread` sets. Every version of Node has them, but they are undocumented. */
+/**
+ * Fields of a socket that its option `onread` sets. Every version of Node has them, but they are
+ * undocumented.
+ */
 const names = ['kBuffer', 'kBufferGen', 'kBufferCb'] as const
 
 /**
- * Makes a socket read into the memory of `receiver`, as the option `onread` does. Node takes that option only when it makes a socket,
- * and never for a server's connections with TLS. Returns false if the socket lacks the fields.
+ * Makes a socket read into the memory of `receiver`, as the option `onread` does. Node takes that option only
+ * when it makes a socket, and never for a server's connections with TLS. Returns false if the socket lacks
+ * the fields.
  */
 export function readInto(socket: Socket, receiver: Receiver): boolean {
   const symbols = Object.getOwnPropertySymbols(socket)

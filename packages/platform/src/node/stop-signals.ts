@@ -8,7 +8,10 @@ export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP'
 /** Set by `bin/runtime.sh` if the program was started with `nohup`, which Node itself ignores. */
 const outlivesTerminal = process.env.VIVARIUM_NOHUP === 'true'
 
-/** The signals that request a graceful shutdown, as in Java: Ctrl-C, `kill`, and a terminal hangup, unless started with `nohup`. */
+/**
+ * The signals that request a graceful shutdown, as in Java: Ctrl-C, `kill`, and a terminal hangup, unless
+ * started with `nohup`.
+ */
 export function onStopSignal(listener: (signal: StopSignal) => void): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => listener(signal))
   process.on('SIGHUP', () => {
@@ -17,8 +20,8 @@ export function onStopSignal(listener: (signal: StopSignal) => void): void {
 }
 
 /**
- * Shuts a server down gracefully on a stop signal, and then exits. Further signals are ignored: when a machine shuts down, both the
- * system and a supervisor may send one.
+ * Shuts a server down gracefully on a stop signal, and then exits. Further signals are ignored: when a
+ * machine shuts down, both the system and a supervisor may send one.
  */
 export function stopOnSignal(stop: (signal: StopSignal) => Promise<void>, die: (error: Error) => void): void {
   let isStopping = false

@@ -26,8 +26,8 @@ export function contextOptions(identity: TlsIdentity): SecureContextOptions {
 type TlsVersion = NonNullable<SecureContextOptions['minVersion']>
 
 /**
- * Performs the handshake on each socket that it gets in a `connection` event, and then calls `onConnection` if the client's
- * certificate, if any, is valid.
+ * Performs the handshake on each socket that it gets in a `connection` event, and then calls `onConnection`
+ * if the client's certificate, if any, is valid.
  */
 export function tlsServer(
   tls: TlsServer,
@@ -67,8 +67,8 @@ export function tlsServer(
 const handshakeRecord = 0x16
 
 /**
- * Peeks at the first byte of a connection. Hands the socket to the TLS server if that byte starts a handshake, and otherwise
- * to `onPlain`.
+ * Peeks at the first byte of a connection. Hands the socket to the TLS server if that byte starts a
+ * handshake, and otherwise to `onPlain`.
  */
 export function dispatchByProtocol(socket: Socket, secure: Server, onPlain: (socket: Socket) => void): void {
   const timer = setTimeout(() => socket.destroy(), handshakeMs)
@@ -90,7 +90,8 @@ export function dispatchByProtocol(socket: Socket, secure: Server, onPlain: (soc
 }
 
 /**
- * The address of a client whose socket has closed. Only the underlying TCP socket still knows it, through an undocumented field.
+ * The address of a client whose socket has closed. Only the underlying TCP socket still knows it, through an
+ * undocumented field.
  */
 function hostOf(socket: TLSSocket & { _parent?: Socket }): string {
   return socket.remoteAddress ?? socket._parent?.remoteAddress ?? ''

@@ -12,7 +12,10 @@ const digestText = 'Mighty Aphrodite'
 const keyEntry = 1
 const certificateEntry = 2
 
-/** Reads all certificates and the first private key. Without a password, the digest is not checked, as in Java. */
+/**
+ * Reads all certificates and the first private key. Without a password, the digest is not checked, as in
+ * Java.
+ */
 export function readJks(
   bytes: Buffer,
   passwords: { store: string | null; key: string | null },
@@ -63,8 +66,8 @@ function checkDigest(bytes: Buffer, end: number, password: string): void {
 }
 
 /**
- * Decrypts a key: 20 random bytes, the key XOR a chain of SHA-1 digests that begins with them, and a digest of the result. All are in
- * the last element of an ASN.1 structure, which `lastElement` finds.
+ * Decrypts a key: 20 random bytes, the key XOR a chain of SHA-1 digests that begins with them, and a digest
+ * of the result. All are in the last element of an ASN.1 structure, which `lastElement` finds.
  */
 function decryptKey(encrypted: Buffer, password: string): string {
   const protectedKey = lastElement(encrypted)

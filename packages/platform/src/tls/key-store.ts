@@ -9,8 +9,8 @@ export type KeyStoreType = 'PEM' | 'JKS' | 'PKCS12'
 const jksMagic = 0xfeedfeed
 
 /**
- * Reads a key store. Detects JKS or PKCS12 from the content, as Java does, because settings often name the wrong one. Throws an
- * Error whose message continues the sentence "file …".
+ * Reads a key store. Detects JKS or PKCS12 from the content, as Java does, because settings often name the
+ * wrong one. Throws an Error whose message continues the sentence "file …".
  */
 export async function readKeyStore(
   bytes: Buffer,
@@ -30,8 +30,8 @@ function inPem({ key, certificates }: { key: string | null; certificates: readon
 }
 
 /**
- * Puts the certificate that belongs to the key first, then each after the one that it has signed, because TLS sends them in this order.
- * Throws an Error like `readKeyStore`.
+ * Puts the certificate that belongs to the key first, then each after the one that it has signed, because TLS
+ * sends them in this order. Throws an Error like `readKeyStore`.
  */
 export function inOrder({ key, certificates }: KeyStore): KeyStore {
   if (key === null) return { key, certificates }

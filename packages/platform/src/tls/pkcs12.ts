@@ -1,6 +1,9 @@
 import forge from 'node-forge'
 
-/** Reads all certificates and the first private key. Node itself reads only stores that have a key, so no trust stores. */
+/**
+ * Reads all certificates and the first private key. Node itself reads only stores that have a key, so no
+ * trust stores.
+ */
 export function readPkcs12(
   bytes: Buffer,
   passwords: { store: string | null; key: string | null },

@@ -17,7 +17,10 @@ export interface TlsIdentity {
 }
 
 export interface TlsServer extends TlsIdentity {
-  /** Whether clients need a certificate. If it is `requested`, a client may have none, but an invalid one is rejected. */
+  /**
+   * Whether clients need a certificate. If it is `requested`, a client may have none, but an invalid one is
+   * rejected.
+   */
   readonly clientAuth: 'none' | 'requested' | 'required'
   /** Whether clients may connect without TLS, too: for a cluster that is migrating to or from TLS. */
   readonly admitsPlain?: boolean

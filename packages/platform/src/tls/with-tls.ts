@@ -2,8 +2,8 @@ import type { Network } from '../network.ts'
 import type { TlsClient, TlsServer } from './settings.ts'
 
 /**
- * The same network, but all connections use TLS. `client` returns the settings of each outgoing connection, because certificates
- * can change; null: no TLS for outgoing connections.
+ * The same network, but all connections use TLS. `client` returns the settings of each outgoing connection,
+ * because certificates can change; null: no TLS for outgoing connections.
  */
 export function withTls(
   network: Network,

@@ -24,8 +24,9 @@ export const zooKeeperTlsNames: Readonly<Record<string, string>> = {
 const types: Readonly<Record<string, string>> = { '.pem': 'PEM', '.p12': 'PKCS12' }
 
 /**
- * Reads key store and trust store as Apache's ZooKeeper does: their format follows from the names of their files, files can hold their
- * passwords, and a key has the password of its store. `values` takes Kafka's names.
+ * Reads key store and trust store as Apache's ZooKeeper does: their format follows from the names of their
+ * files, files can hold their passwords, and a key has the password of its store. `values` takes Kafka's
+ * names.
  */
 export async function readZooKeeperIdentity(
   values: SslValues,

@@ -20,8 +20,8 @@ interface User {
 }
 
 /**
- * Authenticates clients as users of the brokers. Every authenticated user can read schemas. Changing a topic's schemas requires Write on
- * that topic; changing anything else requires Alter on the cluster.
+ * Authenticates clients as users of the brokers. Every authenticated user can read schemas. Changing a
+ * topic's schemas requires Write on that topic; changing anything else requires Alter on the cluster.
  */
 export class BasicAuth {
   readonly #options: ClusterOptions
@@ -108,7 +108,10 @@ export class BasicAuth {
   }
 }
 
-/** Returns the topic whose schemas a request changes; empty if it concerns something else; null if it changes nothing. */
+/**
+ * Returns the topic whose schemas a request changes; empty if it concerns something else; null if it changes
+ * nothing.
+ */
 function changedBy(c: Context): string | null {
   const { method, path } = c.req
   const isRead =

@@ -7,7 +7,10 @@ import { givenSchema } from './bodies.ts'
 import { contentOf, versionOf, viewOf } from './responses.ts'
 import { canonicalPath } from './rewrite.ts'
 
-/** Serves serializer requests synchronously and without HTTP, for programs in the same thread. `path` may have a query. */
+/**
+ * Serves serializer requests synchronously and without HTTP, for programs in the same thread. `path` may have
+ * a query.
+ */
 export function answerDirectly(
   node: RegistryNode,
   { method, path, body }: { method: string; path: string; body: string },

@@ -17,7 +17,10 @@ export interface Forwarding {
   readonly trusted: readonly string[] | null
 }
 
-/** Marks requests that come from another instance, as Confluent's registry does. These are not forwarded again. */
+/**
+ * Marks requests that come from another instance, as Confluent's registry does. These are not forwarded
+ * again.
+ */
 export const forwardHeader = 'x-forward'
 
 /** The other instance was not reached, so that the request had no effect. */
@@ -26,8 +29,8 @@ export class UnreachableError extends Error {
 }
 
 /**
- * Forwards a request to the leader. Rejects with an UnreachableError if it was not sent, or with another error if no response
- * arrives.
+ * Forwards a request to the leader. Rejects with an UnreachableError if it was not sent, or with another
+ * error if no response arrives.
  */
 export function forward(
   to: Identity,

@@ -25,7 +25,10 @@ export interface View {
   readonly format: string
   /** Whether references name their context. */
   readonly qualifiesReferences: boolean
-  /** Older clients fail on fields that they do not know, so as in Confluent Cloud, newer ones ask for them with a header. */
+  /**
+   * Older clients fail on fields that they do not know, so as in Confluent Cloud, newer ones ask for them
+   * with a header.
+   */
   readonly hasAllFields: boolean
 }
 
@@ -63,8 +66,8 @@ export function versionOf(env: SchemaEnv, stored: StoredSchema, view: View) {
 }
 
 /**
- * The response to a registration. A client that has sent a descriptor gets one back, because Python's client caches the response
- * and cannot parse text.
+ * The response to a registration. A client that has sent a descriptor gets one back, because Python's client
+ * caches the response and cannot parse text.
  */
 export function registered(env: SchemaEnv, stored: StoredSchema, given: GivenSchema, view: View): object {
   if (!view.hasAllFields) return { id: stored.id }

@@ -2,7 +2,8 @@ import type { SchemaState } from '../store/state.ts'
 
 /**
  * Returns the canonical path of a request: without empty segments, with the context in the subject's name
- * (`/contexts/.staging/subjects/orders` is `/subjects/:.staging:orders`), and with aliases replaced unless `state` is null.
+ * (`/contexts/.staging/subjects/orders` is `/subjects/:.staging:orders`), and with aliases replaced unless
+ * `state` is null.
  */
 export function canonicalPath(url: URL, state: SchemaState | null): string {
   const query = new URLSearchParams(url.search)

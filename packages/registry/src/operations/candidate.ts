@@ -60,7 +60,10 @@ export function candidateOf(
   return { subject, content, schema, isNormalized }
 }
 
-/** Adds the metadata and rules that a new version inherits from the previous one and from the subject's configuration. */
+/**
+ * Adds the metadata and rules that a new version inherits from the previous one and from the subject's
+ * configuration.
+ */
 export function withInherited({ state, defaultLevel }: SchemaEnv, candidate: Candidate): Candidate {
   const { subject, content } = candidate
   const config = state.configFor(subject, defaultLevel)

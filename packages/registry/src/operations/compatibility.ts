@@ -6,8 +6,8 @@ import type { Candidate } from './candidate.ts'
 import { parseStored, type SchemaEnv } from './schema-env.ts'
 
 /**
- * Compares a new schema with earlier versions, oldest first, as the subject's compatibility level requires. Returns the
- * incompatibilities in the format of Confluent's registry; empty if there are none.
+ * Compares a new schema with earlier versions, oldest first, as the subject's compatibility level requires.
+ * Returns the incompatibilities in the format of Confluent's registry; empty if there are none.
  */
 export function incompatibilitiesOf(
   env: SchemaEnv,

@@ -4,7 +4,10 @@ import type { SchemaState } from '../store/state.ts'
 import { nameOf, qualifiedSubjectOf } from '../subjects.ts'
 import type { Change } from './change.ts'
 
-/** Deletes a subject. After a soft delete its schemas can still be read by id; a permanent one removes their records. Returns the versions. */
+/**
+ * Deletes a subject. After a soft delete its schemas can still be read by id; a permanent one removes their
+ * records. Returns the versions.
+ */
 export function deleteSubject(state: SchemaState, subject: string, isPermanent: boolean): Change<number[]> {
   const all = state.versions(subject)
   if (all.length === 0) throw errors.subjectNotFound(subject)

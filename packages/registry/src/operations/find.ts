@@ -1,4 +1,5 @@
-// Finds stored versions. As in Confluent's registry, a subject that names no context is also looked up in the other contexts.
+// Finds stored versions. As in Confluent's registry, a subject that names no context is also looked up in the
+// other contexts.
 import { errors, RegistryError } from '../errors.ts'
 import type { StoredSchema } from '../store/records.ts'
 import type { SchemaState } from '../store/state.ts'
@@ -40,7 +41,10 @@ export function findSchema(
   throw errors.schemaNotFound()
 }
 
-/** Finds a version with an id. Each context has its own ids, so `subject` names the subject or the context that the id is from. */
+/**
+ * Finds a version with an id. Each context has its own ids, so `subject` names the subject or the context
+ * that the id is from.
+ */
 export function findId(state: SchemaState, id: number, subject = ''): StoredSchema {
   const { context, subject: name } = qualifiedSubjectOf(subject)
   const best = (versions: readonly StoredSchema[]) =>

@@ -19,7 +19,10 @@ export class ParsedSchemas {
     this.#state = state
   }
 
-  /** Throws a RegistryError if the schema cannot even be compared. `subject` is the one for which it is written. */
+  /**
+   * Throws a RegistryError if the schema cannot even be compared. `subject` is the one for which it is
+   * written.
+   */
   parse(subject: string, { schema: text, schemaType = 'AVRO', references = [] }: SchemaContent): Schema {
     const used = this.#textsOf(subject, references)
     const key = JSON.stringify([schemaType, text, ...used])

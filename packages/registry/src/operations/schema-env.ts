@@ -16,7 +16,10 @@ export interface SchemaEnv {
 
 const sizes = new WeakMap<StoredSchema, number | null>()
 
-/** Returns the size of a stored version. It outlives the cache, so that a subject with many large versions is not parsed repeatedly. */
+/**
+ * Returns the size of a stored version. It outlives the cache, so that a subject with many large versions is
+ * not parsed repeatedly.
+ */
 export function sizeOfStored(env: SchemaEnv, stored: StoredSchema): number | null {
   if (!sizes.has(stored)) {
     const schema = parseStored(env, stored)
@@ -25,7 +28,9 @@ export function sizeOfStored(env: SchemaEnv, stored: StoredSchema): number | nul
   return sizes.get(stored) ?? null
 }
 
-/** Parses a stored version. Returns the error if that fails, because one version must not block its subject. */
+/**
+ * Parses a stored version. Returns the error if that fails, because one version must not block its subject.
+ */
 export function parseStored({ parsed }: SchemaEnv, stored: StoredSchema): Schema | RegistryError {
   try {
     return parsed.parse(stored.subject, stored)

@@ -8,7 +8,10 @@ import { checkWritable } from './delete.ts'
 /** Omitted settings keep their value; null removes one. */
 export type ConfigChange = { readonly [Key in keyof StoredConfig]?: StoredConfig[Key] | null | undefined }
 
-/** Changes the configuration of a subject or a context; null means the default context. Returns the whole configuration. */
+/**
+ * Changes the configuration of a subject or a context; null means the default context. Returns the whole
+ * configuration.
+ */
 export function changeConfig(
   state: SchemaState,
   subject: string | null,
@@ -38,8 +41,8 @@ export function removeConfig(
 }
 
 /**
- * Changes the mode. IMPORT takes schemas with the ids of another registry, so it needs a subject or context without schemas, unless `isForced`.
- * Soft-deleted ones are deleted permanently.
+ * Changes the mode. IMPORT takes schemas with the ids of another registry, so it needs a subject or context
+ * without schemas, unless `isForced`. Soft-deleted ones are deleted permanently.
  */
 export function changeMode(
   state: SchemaState,

@@ -4,8 +4,8 @@ import { ProtobufSchema } from './protobuf/protobuf.ts'
 import { InvalidSchemaError, type ParsedSchema, type Schema, type SchemaType } from './schema.ts'
 
 /**
- * Parses a schema. `references` are the texts of the schemas that it references, by reference name and in dependency order. Throws an
- * InvalidSchemaError.
+ * Parses a schema. `references` are the texts of the schemas that it references, by reference name and in
+ * dependency order. Throws an InvalidSchemaError.
  */
 export function parseSchema(
   type: SchemaType,

@@ -27,19 +27,27 @@ export interface ParsedSchema {
   readonly meaning: string
   /** Returns the text in another format that clients can ask for. An unknown format means `text`. */
   formatted(format: string): string
-  /** Finds the reasons why this schema cannot read data that was written with an older one of the same type. */
+  /**
+   * Finds the reasons why this schema cannot read data that was written with an older one of the same type.
+   */
   whyUnreadable(writer: ParsedSchema): readonly Incompatibility[]
 }
 
 /** A parsed schema with the details that only the registry needs. */
 export interface Schema extends ParsedSchema {
-  /** Why it cannot be registered, although it can be compared: an invalid default, an undefined type. Stored schemas may have defects. */
+  /**
+   * Why it cannot be registered, although it can be compared: an invalid default, an undefined type. Stored
+   * schemas may have defects.
+   */
   readonly defects: readonly string[]
   /** A number that is cheap to compute, and equal for semantically equal schemas. */
   readonly size: number
   /** The text to store for a client that asks for normalization. */
   readonly normalizedForClient: string
-  /** Whether another schema of the same type differs only in layout. Unlike for `meaning`, the order of fields counts. */
+  /**
+   * Whether another schema of the same type differs only in layout. Unlike for `meaning`, the order of fields
+   * counts.
+   */
   isIdentical(other: Schema): boolean
   /** Whether a top-level type has a field of this name. */
   hasField(name: string): boolean

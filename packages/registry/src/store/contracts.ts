@@ -68,7 +68,10 @@ export function withVersion<T extends Contract>(contract: T, version: number): T
   return { ...contract, metadata: { ...contract.metadata, properties } }
 }
 
-/** Returns a contract in canonical form, regardless of its order and of the defaults that its client has spelled out. */
+/**
+ * Returns a contract in canonical form, regardless of its order and of the defaults that its client has
+ * spelled out.
+ */
 export function canonicalContract({ metadata, ruleSet }: Contract): Contract {
   const sorted = (list: unknown) => [...new Set(listIn(list))].sort()
   const tags = Object.entries(objectIn(metadata?.tags)).map(([path, names]) => [path, sorted(names)])
@@ -94,7 +97,10 @@ export function canonicalContract({ metadata, ruleSet }: Contract): Contract {
   }) as Contract
 }
 
-/** Whether a client's contract is that of a stored version. A `confluent:version` that only one of them names does not count. */
+/**
+ * Whether a client's contract is that of a stored version. A `confluent:version` that only one of them names
+ * does not count.
+ */
 export function isSameContract(given: Contract, stored: Contract & { readonly version: number }): boolean {
   const { version } = stored
   const pair: Contract[] = [given, stored]

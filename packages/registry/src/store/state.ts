@@ -214,7 +214,10 @@ export class SchemaState {
   }
 }
 
-/** The names under which a subject's settings may be stored, most specific first. The name of the default context is empty. */
+/**
+ * The names under which a subject's settings may be stored, most specific first. The name of the default
+ * context is empty.
+ */
 function settingNames(name: string | null): string[] {
   const qualified = qualifiedSubjectOf(name ?? '')
   return [...new Set([nameOf(qualified), nameOf({ ...qualified, subject: '' }), `:${globalContext}:`])]

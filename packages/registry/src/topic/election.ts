@@ -42,7 +42,10 @@ export function urlOf({ scheme, host, port }: Identity): string {
   return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-/** Elects the leader: the previous one, else the instance with the lowest address. Pure, because any member may have to decide. */
+/**
+ * Elects the leader: the previous one, else the instance with the lowest address. Pure, because any member
+ * may have to decide.
+ */
 export function elect(members: readonly { memberId: string; identity: Identity }[]): Outcome {
   const urls = new Set(members.map(({ identity }) => urlOf(identity)))
   const eligible = members
@@ -72,7 +75,10 @@ export interface ElectionEvents {
   revoked(): Promise<void>
 }
 
-/** Elects the leader (the one instance that writes) in a consumer group, with the protocol of Confluent's registry. */
+/**
+ * Elects the leader (the one instance that writes) in a consumer group, with the protocol of Confluent's
+ * registry.
+ */
 export class Election {
   readonly #cluster: Cluster
   readonly #options: ElectionOptions
@@ -172,14 +178,17 @@ export class Election {
         const answer = await this.#ask(heartbeat, once, this.#membership())
         if (!this.#isPartOf(answer.errorCode)) return
       } catch (error) {
-        // While the group is unreachable, the leader stays in office. If the others have elected a new one, the brokers fence
-        // this one.
+        // While the group is unreachable, the leader stays in office. If the others have elected a new one,
+        // the brokers fence this one.
         if (!(error instanceof KafkaError && error.isRetriable)) throw error
       }
     }
   }
 
-  /** Whether this member belongs to the current generation. Throws a ServerError for codes that are not retriable. */
+  /**
+   * Whether this member belongs to the current generation. Throws a ServerError for codes that are not
+   * retriable.
+   */
   #isPartOf(code: number): boolean {
     if (code === errorCode.NONE) return true
     if (code === errorCode.UNKNOWN_MEMBER_ID) this.#memberId = ''

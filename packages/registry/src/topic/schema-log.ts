@@ -90,7 +90,10 @@ export class SchemaLog {
     for (const waiter of this.#waiting) if (waiter.offset <= this.nextOffset) waiter.resolve()
   }
 
-  /** Resolves to true when all records before `offset` have been applied, and to false if that takes longer than `timeoutMs`. */
+  /**
+   * Resolves to true when all records before `offset` have been applied, and to false if that takes longer
+   * than `timeoutMs`.
+   */
   async reached(offset: number, timeoutMs: number): Promise<boolean> {
     if (this.nextOffset >= offset) return true
     const { promise, resolve } = Promise.withResolvers<void>()

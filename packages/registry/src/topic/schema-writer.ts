@@ -6,15 +6,18 @@ import { encodeRecord, type SchemaRecord } from '../store/records.ts'
 const partition = 0
 const transactionTimeoutMs = 60_000
 
-/** Another instance is the leader now, or it is unknown whether the last records were written. Call `claim` to recover. */
+/**
+ * Another instance is the leader now, or it is unknown whether the last records were written. Call `claim` to
+ * recover.
+ */
 export class ClaimLostError extends Error {
   override name = 'ClaimLostError'
 }
 
 /**
- * Writes to the registry's topic. Each claim bumps the epoch of the same producer. As soon as its first record is written, the
- * brokers fence all earlier claims. So no two instances can assign the same id, even if one of them does not know yet that it has
- * been replaced.
+ * Writes to the registry's topic. Each claim bumps the epoch of the same producer. As soon as its first
+ * record is written, the brokers fence all earlier claims. So no two instances can assign the same id, even
+ * if one of them does not know yet that it has been replaced.
  */
 export class SchemaWriter {
   readonly #cluster: Cluster
@@ -48,7 +51,8 @@ export class SchemaWriter {
   }
 
   /**
-   * Writes records in one batch. Returns the offset after them. Rejects with a ClaimLostError if the claim is no longer valid.
+   * Writes records in one batch. Returns the offset after them. Rejects with a ClaimLostError if the claim is
+   * no longer valid.
    */
   async append(changes: readonly SchemaRecord[], timeoutMs: number): Promise<number> {
     const timestampMs = this.#cluster.clock.wallMs()

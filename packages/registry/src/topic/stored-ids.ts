@@ -8,7 +8,9 @@ export interface StoredIds {
   readonly highest: number
 }
 
-/** Reads the ids of all schemas from the topic of a registry. Returns null if the cluster has no such topic. */
+/**
+ * Reads the ids of all schemas from the topic of a registry. Returns null if the cluster has no such topic.
+ */
 export async function readStoredIds(cluster: Cluster, topic = '_schemas'): Promise<StoredIds | null> {
   if ((await cluster.topics([topic])).length === 0) return null
   const state = new SchemaState()

@@ -1,11 +1,15 @@
-// Every rule in both directions. `explanations/` has the texts that users get; `--test-update-snapshots` rewrites them.
+// Every rule in both directions. `explanations/` has the texts that users get; `--test-update-snapshots`
+// rewrites them.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseLeniently } from '../../src/schemas/parse.ts'
 import type { SchemaType } from '../../src/schemas/schema.ts'
 
-/** Two schemas, the rules that the second breaks as the reader of the first, and those that the first breaks as the reader. */
+/**
+ * Two schemas, the rules that the second breaks as the reader of the first, and those that the first breaks
+ * as the reader.
+ */
 type Change = readonly [a: unknown, b: unknown, backward: string, forward?: string]
 
 function check(name: string, type: SchemaType, changes: readonly Change[], isLenient = false): void {
@@ -163,7 +167,8 @@ check('JSON arrays', 'JSON', [
   [{ prefixItems: [nil, string] }, { prefixItems: [nil, short] }, 'MAX_LENGTH_ADDED'],
   [{ prefixItems: [nil] }, { prefixItems: [nil, string] }, 'ITEM_ADDED_TO_OPEN_CONTENT_MODEL'],
   [{ prefixItems: [nil, nil], items: false }, { prefixItems: [nil], items: false }, 'ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL'],
-  // These two are equal, but the rules for items are not combined across `allOf`, so only one direction is proved.
+  // These two are equal, but the rules for items are not combined across `allOf`, so only one direction is
+  // proved.
   [{ prefixItems: [nil], items: false }, { allOf: [{ prefixItems: [nil] }], unevaluatedItems: false }, '', 'TYPE_CHANGED'],
   [{ contains: nil }, { contains: nil, unevaluatedItems: false }, unsupported],
   [{}, { contains: string }, 'CONTAINS_ADDED'],

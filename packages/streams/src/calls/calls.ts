@@ -9,8 +9,8 @@ import { type CallLimits, maxCallsPerKey } from './limits.ts'
 const maxProbeRecords = 1_000
 
 /**
- * The record that a call is for; it stays valid while other records are processed. `signal` aborts when the result is no
- * longer needed.
+ * The record that a call is for; it stays valid while other records are processed. `signal` aborts when the
+ * result is no longer needed.
  */
 export interface CalledRecord extends RecordInfo {
   readonly signal: AbortSignal
@@ -29,8 +29,8 @@ interface Call {
 }
 
 /**
- * The calls of one asynchronous step. Calls with the same key run sequentially, others concurrently, and results are forwarded
- * in record order, so downstream steps see what they would after a synchronous step.
+ * The calls of one asynchronous step. Calls with the same key run sequentially, others concurrently, and
+ * results are forwarded in record order, so downstream steps see what they would after a synchronous step.
  */
 export class Calls {
   readonly #limits: CallLimits
@@ -118,8 +118,8 @@ export class Calls {
   }
 
   /**
-   * Calls `onRecord` with the record of the next result, then forwards that result. Throws the last attempt's error if all
-   * attempts failed.
+   * Calls `onRecord` with the record of the next result, then forwards that result. Throws the last attempt's
+   * error if all attempts failed.
    */
   handOn(onRecord: (record: KeptRecord) => void): void {
     const { record, outcome, handOn } = this.#waiting.shift()!

@@ -2,8 +2,8 @@ import { backoff, type Timer } from '@vivarium/platform'
 import type { BreakerLimits } from './limits.ts'
 
 /**
- * How a call's wait ends. `recovered`: the service is up. `recovered-late`: it is up again after an outage. `probe`: retry
- * the call as a probe. `failed`: its record counts as failed.
+ * How a call's wait ends. `recovered`: the service is up. `recovered-late`: it is up again after an outage.
+ * `probe`: retry the call as a probe. `failed`: its record counts as failed.
  */
 export type Verdict = 'recovered' | 'recovered-late' | 'probe' | 'failed'
 
@@ -31,9 +31,10 @@ const probeBackoff = { initialMs: 100, maxMs: 1_000 }
 const outageMs = 1_000
 
 /**
- * Distinguishes an outage from bad records. A call that has exhausted its retries does not fail, but waits here, and the step
- * pauses. Further records serve as probes, twice as many in each round, so that the probes get past a run of bad records. When
- * there are no further records, the waiting calls take turns. The first success ends the pause.
+ * Distinguishes an outage from bad records. A call that has exhausted its retries does not fail, but waits
+ * here, and the step pauses. Further records serve as probes, twice as many in each round, so that the probes
+ * get past a run of bad records. When there are no further records, the waiting calls take turns. The first
+ * success ends the pause.
  */
 export class CircuitBreaker {
   readonly limits: BreakerLimits
@@ -87,7 +88,8 @@ export class CircuitBreaker {
   /** Holds a failed call until the breaker has a verdict. */
   hold({ isProbe }: Attempt, error: unknown): Promise<Verdict> {
     if (this.#hasGivenUp) return Promise.resolve('failed')
-    // A probe that outlasts its pause shares its verdict. Otherwise, probes of bad records would keep causing new pauses.
+    // A probe that outlasts its pause shares its verdict. Otherwise, probes of bad records would keep causing
+    // new pauses.
     if (isProbe && this.#pause === null) return Promise.resolve(this.#lastVerdict)
     const { promise, resolve } = Promise.withResolvers<Verdict>()
     this.#held.add(resolve)
@@ -116,7 +118,8 @@ export class CircuitBreaker {
     const pause = this.#pause!
     const wasOutage = this.#isOutage
     pause.ms += elapsedMs
-    // Nothing is left to probe with, and the call for the newest record succeeded, so assume that the service is up.
+    // Nothing is left to probe with, and the call for the newest record succeeded, so assume that the service
+    // is up.
     if (this.#host.isStarved() && this.#newestSuccess === this.#calls) return this.#end('recovered')
     const cause = pause.error instanceof Error ? pause.error.message : String(pause.error)
     if (pause.ms >= this.limits.maxPauseMs) {

@@ -11,13 +11,22 @@ export interface CallOptions {
   retryBackoffMs?: number
   /** Timeout of one attempt: 5s by default. */
   timeout?: Duration
-  /** Waits out an outage: while all calls fail, the task pauses and probes instead of failing its records. Off by default. */
+  /**
+   * Waits out an outage: while all calls fail, the task pauses and probes instead of failing its records. Off
+   * by default.
+   */
   circuitBreaker?:
     | boolean
     | {
-        /** After this long, the waiting records fail, and so do further ones until a call succeeds: 5m by default. */
+        /**
+         * After this long, the waiting records fail, and so do further ones until a call succeeds: 5m by
+         * default.
+         */
         maxPause?: Duration
-        /** Whether an error may indicate an outage. Other errors fail their record without a pause. By default, any error may. */
+        /**
+         * Whether an error may indicate an outage. Other errors fail their record without a pause. By
+         * default, any error may.
+         */
         isOutage?: (error: unknown) => boolean
       }
   /** @deprecated Use `concurrency`. */
@@ -43,7 +52,10 @@ export interface CallLimits {
   readonly tries: number
 }
 
-/** Maximum number of pending calls per key. They run sequentially, and must finish within the transaction timeout. */
+/**
+ * Maximum number of pending calls per key. They run sequentially, and must finish within the transaction
+ * timeout.
+ */
 export const maxCallsPerKey = 4
 const maxBackoffMs = 60_000
 

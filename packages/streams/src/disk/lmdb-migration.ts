@@ -1,4 +1,5 @@
-// Earlier releases kept the state of a task in an LMDB environment: one database for each store, and two for bookkeeping.
+// Earlier releases kept the state of a task in an LMDB environment: one database for each store, and two for
+// bookkeeping.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -12,7 +13,9 @@ const binary = { keyEncoding: 'binary', encoding: 'binary' } as const
 /** Bytes to copy before yielding to the event loop. */
 const batchBytes = 1024 * 1024
 
-/** Whether the environment is complete. It was written without fsync, so a power failure may have damaged it. */
+/**
+ * Whether the environment is complete. It was written without fsync, so a power failure may have damaged it.
+ */
 export function isIntact(folder: string): boolean {
   const [bootIdFile, marker] = ['/proc/sys/kernel/random/boot_id', join(folder, 'written-since')]
   // Systems without a boot id synced every commit.
@@ -61,13 +64,18 @@ async function copyEntries(name: string, rows: Iterable<Row>, engine: Engine): P
   }
 }
 
-/** The key begins with the store's name and a space; the value begins with the length of the id, and the id. */
+/**
+ * The key begins with the store's name and a space; the value begins with the length of the id, and the id.
+ */
 function longEntry(key: Id, value: Buffer): [store: string, id: Id, stored: Buffer] {
   const idEnd = 4 + value.readUInt32BE(0)
   return [key.slice(0, key.indexOf(' ')), value.toString('latin1', 4, idEnd), value.subarray(idEnd)]
 }
 
-/** The offset is stored under the changelog's name, and the other checkpoint fields under that name plus a suffix. */
+/**
+ * The offset is stored under the changelog's name, and the other checkpoint fields under that name plus a
+ * suffix.
+ */
 function copyMarks(rows: Iterable<Row>, engine: Engine): void {
   const facts = new Map(Array.from(rows, ([key, value]) => [key, value.toString()]))
   for (const [key, text] of facts)

@@ -42,19 +42,25 @@ const options = {
 /**
  * State on disk, in one RocksDB database for each task.
  *
- * Writes go through the write-ahead log without fsync, so after a crash or a power failure the database holds a prefix of them.
- * That is enough, without transactions: an entry is written only after it is committed to its changelog, and a checkpoint (`Mark`)
- * only after its entries. Restoring from the checkpoint therefore overwrites whatever part of a commit has survived.
+ * Writes go through the write-ahead log without fsync, so after a crash or a power failure the database holds
+ * a prefix of them. That is enough, without transactions: an entry is written only after it is committed to
+ * its changelog, and a checkpoint (`Mark`) only after its entries. Restoring from the checkpoint therefore
+ * overwrites whatever part of a commit has survived.
  */
 export class RocksDbEngine implements Engine {
   readonly #folder: string
   readonly #db: RocksDatabase
-  /** The same database, written without its write-ahead log, which would double the writes of a long restore. */
+  /**
+   * The same database, written without its write-ahead log, which would double the writes of a long restore.
+   */
   readonly #unlogged: RocksDatabase
   /** Stores with unlogged writes since the last flush. */
   readonly #unflushed = new Set<string>()
   readonly #onClosed: () => void
-  /** Per store, a lower bound on its ids. Range scans start there, because RocksDB skips tombstones one by one. */
+  /**
+   * Per store, a lower bound on its ids. Range scans start there, because RocksDB skips tombstones one by
+   * one.
+   */
   readonly #floors = new Map<string, Id>()
 
   /** The caller must hold the folder's lock until `onClosed` is called. */
@@ -103,7 +109,9 @@ export class RocksDbEngine implements Engine {
     })
   }
 
-  /** A checkpoint in the write-ahead log must not survive a crash without the entries that bypassed the log. */
+  /**
+   * A checkpoint in the write-ahead log must not survive a crash without the entries that bypassed the log.
+   */
   #flushUnlogged(): void {
     this.#db.flushSync()
     this.#unflushed.clear()

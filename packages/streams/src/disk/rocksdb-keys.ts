@@ -1,8 +1,12 @@
-// All stores of a task share one key space: the store's name, a zero byte, and the id. Like ids, keys are latin1 strings.
+// All stores of a task share one key space: the store's name, a zero byte, and the id. Like ids, keys are
+// latin1 strings.
 import { createHash } from 'node:crypto'
 import type { Id } from '../state/ids.ts'
 
-/** The binding has 4,096 bytes for both bounds of a range, and a store's name has up to 200. Longer ids are stored by hash. */
+/**
+ * The binding has 4,096 bytes for both bounds of a range, and a store's name has up to 200. Longer ids are
+ * stored by hash.
+ */
 export const maxPlainId = 1_800
 
 /** Sorts after every id that has the preceding characters as its prefix. */
@@ -55,7 +59,10 @@ function successor(prefix: string): string {
   return prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1)
 }
 
-/** Decodes the rows of one store, and sorts long ids with a common prefix, which are stored in the order of their hashes. */
+/**
+ * Decodes the rows of one store, and sorts long ids with a common prefix, which are stored in the order of
+ * their hashes.
+ */
 export function* entriesOf(
   store: string,
   rows: Iterable<{ key: unknown; value: Buffer }>,

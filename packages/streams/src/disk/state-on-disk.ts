@@ -22,7 +22,10 @@ type Warn = (message: string) => void
 const lockRetryMs = 20
 const wholly = { recursive: true, force: true }
 
-/** State in a folder that all instances on a machine may share, so that a task moves between them without a restore. */
+/**
+ * State in a folder that all instances on a machine may share, so that a task moves between them without a
+ * restore.
+ */
 export class StateOnDisk implements StateFolders {
   readonly processId: string
   readonly identity: Identity
@@ -61,7 +64,10 @@ export class StateOnDisk implements StateFolders {
     }
   }
 
-  /** Locks the newest generation of a task's state. A hung owner keeps its lock, so its successor starts a new generation. */
+  /**
+   * Locks the newest generation of a task's state. A hung owner keeps its lock, so its successor starts a new
+   * generation.
+   */
   async #lock(task: string, warn: Warn): Promise<{ folder: string; lock: number }> {
     const parent = join(this.#folder, 'rocksdb', task)
     for (let waitedMs = 0; ; waitedMs += lockRetryMs) {
@@ -97,7 +103,10 @@ async function openDatabase(folder: string, onClosed: () => void, warn: Warn): P
   }
 }
 
-/** Replaces the database with the state of an earlier release, if any. After a crash, the migration simply starts over. */
+/**
+ * Replaces the database with the state of an earlier release, if any. After a crash, the migration simply
+ * starts over.
+ */
 async function migrateOnce(legacy: string, database: string, warn: Warn): Promise<void> {
   const dataFile = join(legacy, 'data.mdb')
   if (!existsSync(dataFile)) return

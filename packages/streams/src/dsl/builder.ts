@@ -9,8 +9,8 @@ import type { Table } from './table.ts'
 const maxNameLength = 200
 
 /**
- * Constructors of the classes that a step may return. The classes return one another, so they are injected here to avoid an import
- * cycle.
+ * Constructors of the classes that a step may return. The classes return one another, so they are injected
+ * here to avoid an import cycle.
  */
 export interface Constructors {
   stream<K, V>(flow: Flow): Stream<K, V>
@@ -57,8 +57,8 @@ export class Builder {
   }
 
   /**
-   * Reserves a name. Stores and internal topics are named after their step and outlive the process, so the user must give each
-   * a unique name.
+   * Reserves a name. Stores and internal topics are named after their step and outlive the process, so the
+   * user must give each a unique name.
    */
   claim(name: string): string {
     checkName(name)
@@ -93,14 +93,18 @@ export class Builder {
   }
 }
 
-/** A stream's or table's node in the topology, with the formats of its keys and values where they are known. */
+/**
+ * A stream's or table's node in the topology, with the formats of its keys and values where they are known.
+ */
 export interface Flow {
   readonly builder: Builder
   readonly node: Node
   /** null after a step that changed the keys or values. */
   readonly key: Format<unknown> | null
   readonly value: Format<unknown> | null
-  /** Whether records of one key may be in different partitions, so that a stateful step needs a repartition. */
+  /**
+   * Whether records of one key may be in different partitions, so that a stateful step needs a repartition.
+   */
   readonly isScattered: boolean
 }
 
@@ -114,7 +118,10 @@ export function valueFormat({ value }: Flow): Format<unknown> {
   return value ?? plainJson
 }
 
-/** The formats in which an application reads a topic, and in which it stores and repartitions what it has read. */
+/**
+ * The formats in which an application reads a topic, and in which it stores and repartitions what it has
+ * read.
+ */
 export function sourceFormats<K, V>(
   { key, value }: Pick<Topic<K, V>, 'key' | 'value'>,
   applicationId: string,

@@ -25,7 +25,10 @@ export interface CogroupedSessions<K, R> {
   aggregate(name: string, merge: (a: R, b: R, key: K) => R): Table<Windowed<K>, R>
 }
 
-/** Streams that contribute to one aggregate per key. They share one store, whereas joined aggregates need one each. */
+/**
+ * Streams that contribute to one aggregate per key. They share one store, whereas joined aggregates need one
+ * each.
+ */
 export class Cogrouped<K, R> {
   readonly #inputs: readonly Input<K, R>[]
   readonly #result: { start: () => R; value?: Format<R> }

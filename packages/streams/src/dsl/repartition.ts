@@ -3,8 +3,8 @@ import { internalSource, sink, source } from '../operators/stateless.ts'
 import { type Flow, plainText, valueFormat } from './builder.ts'
 
 /**
- * Repartitions by key through an internal topic, unless the records are already partitioned by key. `isChange`: the records
- * are table updates, each with its old value.
+ * Repartitions by key through an internal topic, unless the records are already partitioned by key.
+ * `isChange`: the records are table updates, each with its old value.
  */
 export function repartitionIfNeeded(
   flow: Flow,

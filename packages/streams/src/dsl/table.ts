@@ -36,8 +36,8 @@ export function historyStore(
 }
 
 /**
- * The latest value of each key. The type `Deleted` is `null` if rows can be deleted, otherwise `never`. It is added to the
- * value type of `toStream()`.
+ * The latest value of each key. The type `Deleted` is `null` if rows can be deleted, otherwise `never`. It is
+ * added to the value type of `toStream()`.
  */
 export class Table<K, V, Deleted extends null = null> {
   /** For use by downstream steps. */
@@ -61,7 +61,8 @@ export class Table<K, V, Deleted extends null = null> {
   filter(test: (value: V, key: K) => boolean): Table<K, V> {
     checkArguments('filter', { test })
     const filtered = this.#derive<V, null>(tableFilter(test), this.flow.value)
-    // Without old values, every update of a filtered-out row emits a tombstone. Kafka Streams allows that only for source tables.
+    // Without old values, every update of a filtered-out row emits a tombstone. Kafka Streams allows that
+    // only for source tables.
     if (isComputed(this.flow.node)) enableSendingOldValues(filtered.flow.node)
     return filtered
   }

@@ -15,7 +15,10 @@ export interface Folding {
   merge?(a: unknown, b: unknown, key: unknown): unknown
 }
 
-/** In tests, aggregates are frozen, so that a function that mutates its argument throws instead of corrupting the state. */
+/**
+ * In tests, aggregates are frozen, so that a function that mutates its argument throws instead of corrupting
+ * the state.
+ */
 export function foldingIn(task: TaskContext, folding: Folding): Folding {
   if (!task.isStrict) return folding
   const { first, add, subtract, merge } = folding
@@ -64,8 +67,8 @@ export function aggregate(spec: StoreSpec, how: Folding): Operator {
 }
 
 /**
- * One result per key, over the current rows of a table: when a row changes, the old value is subtracted before the new one is
- * added.
+ * One result per key, over the current rows of a table: when a row changes, the old value is subtracted
+ * before the new one is added.
  */
 export function aggregateTable(spec: StoreSpec, how: Folding): Operator {
   return {

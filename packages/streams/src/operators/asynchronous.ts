@@ -31,8 +31,8 @@ export function mapValuesAsync(
 const peekLimits = limitsOf({ concurrency: 1_000, retries: 0, timeout: '1m' })
 
 /**
- * Calls a function for each record and forwards the record immediately. If the function returns a promise, the next commit
- * waits for it.
+ * Calls a function for each record and forwards the record immediately. If the function returns a promise,
+ * the next commit waits for it.
  */
 export function peek(action: Callback): Operator {
   return {

@@ -9,8 +9,8 @@ export interface Change {
 }
 
 /**
- * Changes as Kafka Streams writes them: the new value and 1; the old value and 0; or the length of the new value, both, and 2
- * (KIP-904).
+ * Changes as Kafka Streams writes them: the new value and 1; the old value and 0; or the length of the new
+ * value, both, and 2 (KIP-904).
  */
 export function changeFormat(value: Format<unknown>): Format<Change> & Format<unknown> {
   const format: Format<Change> = {
@@ -51,7 +51,8 @@ function zigzag(length: number): Buffer {
 }
 
 /**
- * Rekeys rows. If a row's new key stays the same, this sends one change; otherwise it first deletes the row under the old key.
+ * Rekeys rows. If a row's new key stays the same, this sends one change; otherwise it first deletes the row
+ * under the old key.
  */
 export function rekey(select: Callback, key: Format<unknown>): Operator {
   return {

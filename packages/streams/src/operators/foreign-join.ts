@@ -5,9 +5,9 @@ import { timestamped } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator, Row } from '../topology.ts'
 
-// A foreign-key join sends two messages. Each left row subscribes to its foreign key, in the partition of the right table that
-// has this key. Every change of the right row is sent to all its subscribers. A response identifies the left value that it
-// belongs to, so stale responses are ignored.
+// A foreign-key join sends two messages. Each left row subscribes to its foreign key, in the partition of the
+// right table that has this key. Every change of the right row is sent to all its subscribers. A response
+// identifies the left value that it belongs to, so stale responses are ignored.
 
 export interface ForeignJoin {
   readonly kind: 'inner' | 'left'
@@ -23,8 +23,8 @@ export interface ForeignJoin {
 }
 
 /**
- * `answer`: subscribe, and answer if the right row exists. `always`: answer even if it does not. `leave`: unsubscribe. `clear`:
- * unsubscribe, and answer that the result is deleted.
+ * `answer`: subscribe, and answer if the right row exists. `always`: answer even if it does not. `leave`:
+ * unsubscribe. `clear`: unsubscribe, and answer that the result is deleted.
  */
 const instructions = ['answer', 'always', 'leave', 'clear'] as const
 type Instruction = (typeof instructions)[number]

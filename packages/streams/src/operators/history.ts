@@ -14,8 +14,8 @@ interface Specs {
 }
 
 /**
- * A versioned table, which keeps earlier versions of its rows for a limited time. An out-of-order record changes only the
- * history (KIP-889, KIP-914).
+ * A versioned table, which keeps earlier versions of its rows for a limited time. An out-of-order record
+ * changes only the history (KIP-889, KIP-914).
  */
 export function tableWithHistory(specs: Specs, type = 'table'): Operator {
   return {
@@ -77,7 +77,10 @@ class Versions {
     return item !== undefined && item.tail <= atMs ? item : null
   }
 
-  /** Returns the value that was replaced, or a marker for a record that is older than the row or than the whole history. */
+  /**
+   * Returns the value that was replaced, or a marker for a record that is older than the row or than the
+   * whole history.
+   */
   put(id: Id, value: unknown, timestampMs: number): unknown {
     const time = this.#time
     if (timestampMs > time.value) time.value = timestampMs

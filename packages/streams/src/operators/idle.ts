@@ -1,8 +1,8 @@
 import type { TaskContext } from '../task-context.ts'
 
 /**
- * Advances stream time with the wall clock, by calling `advance`, once the input has stopped for `idleMs`. The caller must
- * call the returned function for each record. With null, time never advances by itself.
+ * Advances stream time with the wall clock, by calling `advance`, once the input has stopped for `idleMs`.
+ * The caller must call the returned function for each record. With null, time never advances by itself.
  */
 export function advanceWhenIdle(
   task: TaskContext,

@@ -45,8 +45,8 @@ export function windowView(spec: StoreSpec, shape: Shape): (task: TaskContext) =
 }
 
 /**
- * The common part of sliding and session windows, whose bounds depend on the records of a key. Emits each update of a
- * window, or only its final result.
+ * The common part of sliding and session windows, whose bounds depend on the records of a key. Emits each
+ * update of a window, or only its final result.
  */
 export class KeyedWindows {
   readonly time: { value: number }

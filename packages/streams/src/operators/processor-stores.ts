@@ -17,8 +17,8 @@ export interface KeyValueStore<K, V> {
 }
 
 /**
- * A processor's window store, which keeps timestamped values per key. Values expire relative to the newest timestamp in the
- * store. Do not mutate a value after putting it.
+ * A processor's window store, which keeps timestamped values per key. Values expire relative to the newest
+ * timestamp in the store. Do not mutate a value after putting it.
  */
 export interface WindowStore<K, V> {
   get(key: K, timeMs: number): V | null

@@ -6,11 +6,12 @@ import { type Folding, foldingIn } from './aggregate.ts'
 import { KeyedWindows, windowView } from './keyed-windows.ts'
 
 /**
- * One result per key and set of records that lie at most `sizeMs` apart (KIP-450). A record at t ends a window, [t − size, t],
- * and another window, [t + 1, t + 1 + size], begins just after it, which exists if it contains records.
+ * One result per key and set of records that lie at most `sizeMs` apart (KIP-450). A record at t ends a
+ * window, [t − size, t], and another window, [t + 1, t + 1 + size], begins just after it, which exists if it
+ * contains records.
  *
- * Because of these two, the latest window that starts before a new one contains exactly the earlier records that belong to the
- * new one, or none of them.
+ * Because of these two, the latest window that starts before a new one contains exactly the earlier records
+ * that belong to the new one, or none of them.
  */
 export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Folding): Operator {
   const { sizeMs, graceMs } = windows
@@ -39,7 +40,8 @@ export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Fold
           // The right window gets this result, which does not include the new record.
           const latest = containing[0]
           const right = latest !== undefined && latest.timestampMs > t ? { ...latest } : undefined
-          // A late record counts only in the windows that are still open, and creates no window that starts after it, as in Kafka Streams.
+          // A late record counts only in the windows that are still open, and creates no window that starts
+          // after it, as in Kafka Streams.
           const previousMs = [containing.find(({ timeMs }) => timeMs === leftMs), before]
             .map(item => item?.timestampMs ?? t)
             .find(timestampMs => timestampMs < t)

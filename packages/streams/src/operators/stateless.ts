@@ -12,7 +12,9 @@ export type Callback = (value: any, key: any, record: RecordInfo) => any
 /** The first step of every stream. */
 export const source: Operator = { type: 'source', build: (_task, next) => [next] }
 
-/** Checks the result of a user's predicate. Rejects a promise, which would be truthy whatever it resolves to. */
+/**
+ * Checks the result of a user's predicate. Rejects a promise, which would be truthy whatever it resolves to.
+ */
 export function holds(result: unknown): boolean {
   if (result instanceof Promise)
     throw new TypeError(
@@ -84,7 +86,10 @@ export function merge(inputCount: number): Operator {
   return { type: 'merge', build: (_task, next) => Array.from({ length: inputCount }, () => next) }
 }
 
-/** Finds the first matching predicate and forwards its index in the old-value argument, which streams do not otherwise use. */
+/**
+ * Finds the first matching predicate and forwards its index in the old-value argument, which streams do not
+ * otherwise use.
+ */
 export function choose(tests: readonly Callback[]): Operator {
   return {
     type: 'branch',
@@ -112,8 +117,8 @@ export function chosen(index: number): Operator {
 }
 
 /**
- * Overrides for the timestamp, headers and partition of written records, which otherwise follow from the key and the input
- * record.
+ * Overrides for the timestamp, headers and partition of written records, which otherwise follow from the key
+ * and the input record.
  */
 export interface SinkOptions<K, V> {
   /** The record's timestamp, in milliseconds since the epoch. */

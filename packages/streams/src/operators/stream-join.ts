@@ -9,7 +9,9 @@ import { forwardAt } from './table.ts'
 
 export type JoinKind = 'inner' | 'left' | 'outer'
 
-/** A right record matches if it is at most `beforeMs` earlier than the left one and at most `afterMs` later. */
+/**
+ * A right record matches if it is at most `beforeMs` earlier than the left one and at most `afterMs` later.
+ */
 export interface JoinWindow {
   readonly beforeMs: number
   readonly afterMs: number

@@ -23,8 +23,8 @@ export function forwardAt(
 }
 
 /**
- * Forwards a result that is due, such as that of a closed window. If that fails, the other results and the current record are still
- * processed.
+ * Forwards a result that is due, such as that of a closed window. If that fails, the other results and the
+ * current record are still processed.
  */
 export function forwardDue(
   task: TaskContext,
@@ -67,7 +67,10 @@ export function storeView(spec: StoreSpec): (task: TaskContext) => View {
   }
 }
 
-/** Keeps the latest value of each key: the first step of a table that is read from a topic or made from a stream. */
+/**
+ * Keeps the latest value of each key: the first step of a table that is read from a topic or made from a
+ * stream.
+ */
 export function tableStore(spec: StoreSpec, type = 'table'): Operator {
   return {
     type,

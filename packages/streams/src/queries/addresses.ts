@@ -9,8 +9,8 @@ export function addressOf(host: string, port: number): string {
 }
 
 /**
- * The address at which other machines most likely reach this one: the source address of its route to the brokers or, if the
- * brokers run on this machine, the address of its first network interface.
+ * The address at which other machines most likely reach this one: the source address of its route to the
+ * brokers or, if the brokers run on this machine, the address of its first network interface.
  */
 export async function ownAddress(brokerHost: string, allowsIpv6: boolean): Promise<string> {
   const [routed] = await Promise.allSettled([sourceAddressFor(brokerHost, allowsIpv6)])

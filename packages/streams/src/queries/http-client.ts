@@ -3,7 +3,10 @@ import { get as getHttp, type IncomingMessage } from 'node:http'
 import { get as getHttps } from 'node:https'
 import type { QueryClientOptions } from '../runtime/options.ts'
 
-/** Sends a request to the query server of an instance. Rejects if there is no complete response within the limits. */
+/**
+ * Sends a request to the query server of an instance. Rejects if there is no complete response within the
+ * limits.
+ */
 export async function queryServer(
   address: string,
   path: string,

@@ -34,7 +34,10 @@ export async function describeApplication(cluster: Cluster, id: string): Promise
   return (await describeGroupOf(cluster, id))?.state ?? null
 }
 
-/** Like `describeApplication`, plus the input topics of each sub-topology, including those that its patterns match. */
+/**
+ * Like `describeApplication`, plus the input topics of each sub-topology, including those that its patterns
+ * match.
+ */
 export async function describeGroupOf(
   cluster: Cluster,
   id: string,

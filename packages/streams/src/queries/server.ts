@@ -18,9 +18,9 @@ import type { Queries, SentEntry } from './remote.ts'
 const maxEntries = 10_000
 
 /**
- * Serves interactive queries over HTTP. Users and other programs request `/tables/NAME` or `/tables/NAME/KEY` and get JSON, no
- * matter which instance has the key. Instances request `/tasks/TASK/NAME` from each other. Also `/status`, `/topology` and
- * `/metrics`.
+ * Serves interactive queries over HTTP. Users and other programs request `/tables/NAME` or `/tables/NAME/KEY`
+ * and get JSON, no matter which instance has the key. Instances request `/tasks/TASK/NAME` from each other.
+ * Also `/status`, `/topology` and `/metrics`.
  */
 export class QueryServer {
   readonly #instance: Instance

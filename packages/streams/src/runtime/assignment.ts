@@ -25,8 +25,9 @@ type Assignee = Worker & TaskAssignment
 const maxWarmups = 2
 
 /**
- * Assigns tasks evenly and stickily: each stays where it is, or where its state is, if possible. A stateful task moves only
- * to a worker that has caught up with it, if there is one (KIP-441). Pure: the same input gives the same assignment.
+ * Assigns tasks evenly and stickily: each stays where it is, or where its state is, if possible. A stateful
+ * task moves only to a worker that has caught up with it, if there is one (KIP-441). Pure: the same input
+ * gives the same assignment.
  */
 export function assignTasks(
   tasks: readonly string[],
@@ -87,8 +88,8 @@ function waitForState(tasks: readonly string[], workers: readonly Assignee[]): v
 }
 
 /**
- * Puts standby replicas in other processes: preferably in other racks, then where the state already exists, then where there are the
- * fewest.
+ * Puts standby replicas in other processes: preferably in other racks, then where the state already exists,
+ * then where there are the fewest.
  */
 function addStandbys(task: string, workers: readonly Assignee[], count: number): void {
   const holders = workers.filter(worker => worker.active.includes(task) || worker.warmup.includes(task))

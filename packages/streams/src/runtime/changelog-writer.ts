@@ -37,8 +37,8 @@ export class ChangelogWriter {
   }
 
   /**
-   * Adds the changes of one kind since the last commit. `deletedAtMs` is the timestamp for tombstones, which have none of
-   * their own.
+   * Adds the changes of one kind since the last commit. `deletedAtMs` is the timestamp for tombstones, which
+   * have none of their own.
    */
   write(producer: Producer, kind: ChangeKind, deletedAtMs: number): void {
     const { spec, pending } = this.#store
@@ -51,7 +51,10 @@ export class ChangelogWriter {
     }
   }
 
-  /** Call it when the changes are committed. Returns the new checkpoint of the store; null if it had no changes. */
+  /**
+   * Call it when the changes are committed. Returns the new checkpoint of the store; null if it had no
+   * changes.
+   */
   committed(producer: Producer, atMs: number): Mark | null {
     if (this.#written === 0) return null
     const { changelog, offset, epoch } = this.#mark

@@ -1,18 +1,25 @@
-// Without transactions, brokers still accept writes from a zombie instance that has lost its task, and those may arrive after its
-// successor's. So each owner of a task tags its changelog records with an epoch, and readers skip records that follow a higher one.
+// Without transactions, brokers still accept writes from a zombie instance that has lost its task, and those
+// may arrive after its successor's. So each owner of a task tags its changelog records with an epoch, and
+// readers skip records that follow a higher one.
 //
-// An owner commits its epoch with the task's offsets before it uses it. The coordinator rejects commits from former members, so no
-// previous owner can write with a higher epoch than the current one.
+// An owner commits its epoch with the task's offsets before it uses it. The coordinator rejects commits from
+// former members, so no previous owner can write with a higher epoch than the current one.
 import type { Header } from '@vivarium/kafka-client'
 
-/** The note (offset metadata) in which a task commits its epoch. The notes of steps have a space in their names. */
+/**
+ * The note (offset metadata) in which a task commits its epoch. The notes of steps have a space in their
+ * names.
+ */
 export const epochNote = 'epoch'
 
 /** Short, because each record has it. */
 const headerName = 'e'
 const epochBytes = 5
 
-/** An epoch above all known ones. It follows the clock in seconds, so that it also grows when offsets and records have expired. */
+/**
+ * An epoch above all known ones. It follows the clock in seconds, so that it also grows when offsets and
+ * records have expired.
+ */
 export function nextEpoch(known: readonly number[], wallClockMs: number): number {
   return Math.max(Math.floor(wallClockMs / 1000), ...known.map(epoch => epoch + 1))
 }

@@ -1,8 +1,9 @@
 import { type Cluster, TransactionalProducer } from '@vivarium/kafka-client'
 
 /**
- * Aborts the transactions that departed members have left open. The assignment does not wait for this, because the new owners
- * of their tasks wait for the offsets anyway. If it fails, the brokers abort the transactions after their timeout.
+ * Aborts the transactions that departed members have left open. The assignment does not wait for this,
+ * because the new owners of their tasks wait for the offsets anyway. If it fails, the brokers abort the
+ * transactions after their timeout.
  */
 export function fence(
   cluster: Cluster,

@@ -11,8 +11,9 @@ export interface IdentityRecord {
 }
 
 /**
- * The identity of an instance, which one live instance holds at a time. After a crash, the next holder takes over its predecessor's
- * transactional id, which aborts the open transaction, and its member id, so that the group does not wait for the session timeout.
+ * The identity of an instance, which one live instance holds at a time. After a crash, the next holder takes
+ * over its predecessor's transactional id, which aborts the open transaction, and its member id, so that the
+ * group does not wait for the session timeout.
  */
 export interface Identity {
   /** The record of a predecessor that did not shut down gracefully; otherwise null. */
@@ -25,7 +26,10 @@ export interface Identity {
 /** The identity of an instance without a state folder. */
 export const transientIdentity: Identity = { inherited: null, save: () => {}, release: () => {} }
 
-/** The id of a static member, which is the same on any disk. Hashed, so that no two pairs of names give the same id. */
+/**
+ * The id of a static member, which is the same on any disk. Hashed, so that no two pairs of names give the
+ * same id.
+ */
 export function staticId(applicationId: string, instanceId: string): string {
   return createHash('sha256').update(`${applicationId} ${instanceId}`).digest('hex').slice(0, 32)
 }

@@ -51,8 +51,8 @@ const maxBatchSize = 32
 const maxTurnMs = 10
 const purgeEveryMs = 30_000
 /**
- * Time after which brokers abort an open transaction, as in Kafka Streams. After a crash, other instances wait that long for
- * its offsets, unless they can abort it themselves.
+ * Time after which brokers abort an open transaction, as in Kafka Streams. After a crash, other instances
+ * wait that long for its offsets, unless they can abort it themselves.
  */
 const transactionTimeoutMs = 10_000
 
@@ -60,8 +60,8 @@ const transactionTimeoutMs = 10_000
 const maxTransactionMs = 900_000
 
 /**
- * One member of an application's group: takes tasks, feeds them records, and commits their results. Only one of these happens
- * at a time; network responses never interrupt a task.
+ * One member of an application's group: takes tasks, feeds them records, and commits their results. Only one
+ * of these happens at a time; network responses never interrupt a task.
  */
 export class Instance {
   readonly topology: Topology
@@ -97,8 +97,8 @@ export class Instance {
   /** Whether tasks had more work at the end of the last turn. */
   #isBusy = false
   /**
-   * Grows while records are processed quickly. With slow records, a round of all tasks could exceed the session or
-   * transaction timeout.
+   * Grows while records are processed quickly. With slow records, a round of all tasks could exceed the
+   * session or transaction timeout.
    */
   #batchSize = 1
 
@@ -204,7 +204,10 @@ export class Instance {
     report(this.topology.applicationId, event, this.#options)
   }
 
-  /** Shuts down gracefully: commits finished work and leaves the group. Every call waits for that, even after a failure. */
+  /**
+   * Shuts down gracefully: commits finished work and leaves the group. Every call waits for that, even after
+   * a failure.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -266,8 +269,8 @@ export class Instance {
   async #run(): Promise<void> {
     while (!this.#isClosing) {
       const fetched = await this.#reader.poll(this.#isBusy ? 0 : Math.min(100, this.#commitEveryMs))
-      // The code below may not await anything between two assignments, so `poll` must yield here, or broker responses would
-      // never be read.
+      // The code below may not await anything between two assignments, so `poll` must yield here, or broker
+      // responses would never be read.
       this.#isBusy = false
       // A task that restarts before this runs fetches from its last commit, and must not get these records.
       const recipients = [...this.tasks.running.values()]
@@ -312,8 +315,8 @@ export class Instance {
   }
 
   /**
-   * After a retriable error, all work since the last commit is repeated, even if the brokers are down for a long time.
-   * Other errors stop the instance.
+   * After a retriable error, all work since the last commit is repeated, even if the brokers are down for a
+   * long time. Other errors stop the instance.
    */
   async #attempt(act: () => Promise<void>): Promise<void> {
     let error = await catchRecoverable(act)
@@ -327,7 +330,10 @@ export class Instance {
     }
   }
 
-  /** Commits all tasks except those whose circuit breaker is open. `isLast`: they may migrate to other instances next. */
+  /**
+   * Commits all tasks except those whose circuit breaker is open. `isLast`: they may migrate to other
+   * instances next.
+   */
   async #commit(isLast = false): Promise<void> {
     if (this.#membership === null) return
     const all = [...this.tasks.running.values()]
@@ -337,7 +343,8 @@ export class Instance {
     const startedMs = this.#clock.monotonicMs()
     await this.#output.commit(tasks, this.#membership)
     for (const task of tasks) if (task.hasForeignWrites) this.tasks.restart(task.id)
-    // Tasks that waited for the commit may have records in their queues, for which no fetch would wake the loop.
+    // Tasks that waited for the commit may have records in their queues, for which no fetch would wake the
+    // loop.
     this.#isBusy = true
     this.commits++
     this.#committedAtMs = this.#clock.monotonicMs()
@@ -426,7 +433,10 @@ export class Instance {
     }
   }
 
-  /** Includes the current matches of patterns, because brokers expire the offsets of topics that no member subscribes to. */
+  /**
+   * Includes the current matches of patterns, because brokers expire the offsets of topics that no member
+   * subscribes to.
+   */
   async #subscribedTopics(): Promise<string[]> {
     const { topology } = this
     const existing = await this.#watch.names()
@@ -437,7 +447,10 @@ export class Instance {
     )
   }
 
-  /** Starts a rebalance if a task waits for a warm-up replica that has caught up. During a rebalance, the next assignment decides. */
+  /**
+   * Starts a rebalance if a task waits for a warm-up replica that has caught up. During a rebalance, the next
+   * assignment decides.
+   */
   #rebalanceForReadyTasks(): void {
     if (this.#membership !== null && this.tasks.ready.some(id => this.work.warmup.includes(id)))
       this.#member.rejoin()

@@ -52,7 +52,10 @@ export async function prepareTopics(
   return tasks
 }
 
-/** Creates the dead letter queue (a topic) if it is missing; without it, the first bad record would block all others. */
+/**
+ * Creates the dead letter queue (a topic) if it is missing; without it, the first bad record would block all
+ * others.
+ */
 export async function prepareDeadLetters(
   cluster: Cluster,
   name: string,
@@ -70,7 +73,10 @@ export async function prepareDeadLetters(
   }
 }
 
-/** Sets CreateTime on internal topics that were created with LogAppendTime, and warns if it lacks the permission. */
+/**
+ * Sets CreateTime on internal topics that were created with LogAppendTime, and warns if it lacks the
+ * permission.
+ */
 export async function ensureCreateTime(
   cluster: Cluster,
   topology: Topology,

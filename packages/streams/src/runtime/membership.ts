@@ -19,7 +19,9 @@ export interface MemberMetadata {
   readonly shape: readonly Part[]
   /** Missing for members of earlier releases. */
   readonly rack?: string | null
-  /** The transactional id of its producer; null without exactly once. Missing for members of earlier releases. */
+  /**
+   * The transactional id of its producer; null without exactly once. Missing for members of earlier releases.
+   */
   readonly transactionalId?: string | null
   /** Transactional ids of all members in the last assignment that it knows. */
   readonly producers?: readonly string[]
@@ -46,11 +48,14 @@ export interface Work {
   /** Transactional ids of all members. */
   readonly producers?: readonly string[]
   /**
-   * Topics that each pattern matches, in the order of the patterns. Instances must agree on them, because they define the
-   * tasks.
+   * Topics that each pattern matches, in the order of the patterns. Instances must agree on them, because
+   * they define the tasks.
    */
   readonly matches?: readonly (readonly string[])[]
-  /** Input topics of each sub-topology, with those matches. Missing if a member of an earlier release made the assignment. */
+  /**
+   * Input topics of each sub-topology, with those matches. Missing if a member of an earlier release made the
+   * assignment.
+   */
   readonly inputs?: readonly (readonly string[])[]
 }
 
@@ -63,8 +68,8 @@ export function encodeMemberMetadata(topics: readonly string[], facts: MemberMet
 }
 
 /**
- * Transactional ids of members that have left the group since the last assignment. A member that crashed may have left a
- * transaction open, which would delay its successors.
+ * Transactional ids of members that have left the group since the last assignment. A member that crashed may
+ * have left a transaction open, which would delay its successors.
  */
 export function departedProducers(members: ReadonlyMap<string, Subscription>): string[] {
   const facts = [...members.values()].map(metadataOf)
@@ -165,7 +170,9 @@ export function decodeWork({ userData }: Assignment): Work {
   return userData === null ? noWork : (JSON.parse(`${userData}`) as Work)
 }
 
-/** Returns the partitions that Kafka's tools show for a member. Topics with fewer partitions may lack some. */
+/**
+ * Returns the partitions that Kafka's tools show for a member. Topics with fewer partitions may lack some.
+ */
 function partitionsOf(topology: Topology, task: string): TopicPartition[] {
   const topics = topology.subTopologies[subOf(task)]!.sources.flatMap(({ source }) => source!.topics)
   return topics.map(topic => ({ topic, partition: partitionOfTask(task) }))

@@ -9,7 +9,8 @@ export type Notes = Pick<ReadonlyMap<string, number>, 'get'>
 const shortNotes = /^\d+( [\w-]{7}=[0-9a-z]+)+$/
 
 /**
- * Writes notes as an offset's metadata: in full if they fit, because earlier releases read only that form, otherwise shortened.
+ * Writes notes as an offset's metadata: in full if they fit, because earlier releases read only that form,
+ * otherwise shortened.
  */
 export function notesText(notes: Iterable<readonly [name: string, value: number]>): string {
   const known = [...notes].filter(([, value]) => value >= 0)
@@ -18,7 +19,10 @@ export function notesText(notes: Iterable<readonly [name: string, value: number]
   return full.length <= maxTextLength ? full : shortText(known)
 }
 
-/** `1700000000000 8Pkl2aQ=0 …`: each number as its difference from the greatest one, which is small for steps of one task. */
+/**
+ * `1700000000000 8Pkl2aQ=0 …`: each number as its difference from the greatest one, which is small for steps
+ * of one task.
+ */
 function shortText(notes: readonly (readonly [string, number])[]): string {
   const greatest = Math.max(...notes.map(([, value]) => value))
   const entries = notes.map(([name, value]) => `${shortName(name)}=${(greatest - value).toString(36)}`)

@@ -5,20 +5,24 @@ import type { RecordError } from '../record-error.ts'
 
 export interface StartOptions extends ClusterOptions {
   /**
-   * `at-least-once`: after a failure some records may be processed again. `exactly-once`: results, state and offsets are
-   * committed together or not at all; consumers must read committed records only. Needs brokers with transactions.
+   * `at-least-once`: after a failure some records may be processed again. `exactly-once`: results, state and
+   * offsets are committed together or not at all; consumers must read committed records only. Needs brokers
+   * with transactions.
    */
   guarantee?: 'at-least-once' | 'exactly-once'
   /**
-   * Folder for local state and the instance's identity, or `memory`. By default, a folder for temporary files. An instance that
-   * restarts with the same folder takes over from its predecessor immediately.
+   * Folder for local state and the instance's identity, or `memory`. By default, a folder for temporary
+   * files. An instance that restarts with the same folder takes over from its predecessor immediately.
    */
   state?: 'memory' | { folder: string }
-  /** Size of the instance's cache of deserialized store entries, estimated from their stored size: 32 MiB by default. */
+  /**
+   * Size of the instance's cache of deserialized store entries, estimated from their stored size: 32 MiB by
+   * default.
+   */
   maxCacheBytes?: number
   /**
-   * Drops stream records whose timestamp is further than this ahead of the local clock. Without a limit, one such record closes all
-   * windows up to its timestamp.
+   * Drops stream records whose timestamp is further than this ahead of the local clock. Without a limit, one
+   * such record closes all windows up to its timestamp.
    */
   maxTimestampAhead?: Duration
   /** Interval at which offsets and state are committed: 1s, or 100ms with exactly once. */
@@ -26,26 +30,30 @@ export interface StartOptions extends ClusterOptions {
   /** Number of standby replicas of each task's state, which let other instances take over immediately. */
   standbys?: number
   /**
-   * This machine's rack, such as an availability zone. Standbys go to other racks, and records are fetched from a replica in this rack
-   * if the brokers have a `replica.selector.class` (KIP-392).
+   * This machine's rack, such as an availability zone. Standbys go to other racks, and records are fetched
+   * from a replica in this rack if the brokers have a `replica.selector.class` (KIP-392).
    */
   rackId?: string
   /** Time after which other instances take over the tasks of a crashed one: 45s by default. */
   sessionTimeout?: Duration
   /**
-   * Enables static membership (`group.instance.id`). An instance that restarts within the session timeout then gets its tasks
-   * back immediately, but the others also wait that long after it shuts down (KIP-345).
+   * Enables static membership (`group.instance.id`). An instance that restarts within the session timeout
+   * then gets its tasks back immediately, but the others also wait that long after it shuts down (KIP-345).
    */
   instanceId?: string
   /** Replication factor of the topics that the application creates; by default, the brokers' setting. */
   replicationFactor?: number
-  /** How to handle records that cannot be deserialized or processed, or whose results cannot be written: `stop` by default. */
+  /**
+   * How to handle records that cannot be deserialized or processed, or whose results cannot be written:
+   * `stop` by default.
+   */
   onError?: ErrorAction | ((error: RecordError) => ErrorAction)
   /** Starts an HTTP server for interactive queries, from other instances and from users. Off by default. */
   queries?: QueryOptions
   /**
-   * Distributes the work over `count` threads. `module` is the URL of the module whose default export is the application:
-   * `import.meta.url` in the module that defines it. A function for `onError` must be an export of it, too.
+   * Distributes the work over `count` threads. `module` is the URL of the module whose default export is the
+   * application: `import.meta.url` in the module that defines it. A function for `onError` must be an export
+   * of it, too.
    */
   workers?: { count: number; module: string }
   /** Called with events. Without it, warnings go to `logger`. */
@@ -54,7 +62,10 @@ export interface StartOptions extends ClusterOptions {
 
 /** Access to the query servers of an application. */
 export interface QueryClientOptions {
-  /** A secret that every request must carry, as `Authorization: Bearer TOKEN`. All instances have the same one. */
+  /**
+   * A secret that every request must carry, as `Authorization: Bearer TOKEN`. All instances have the same
+   * one.
+   */
   token?: string
   /** `ca` verifies the certificates of the instances; by default, Node's trusted certificates do. */
   tls?: Pick<SecureContextOptions, 'ca'> & { servername?: string }
@@ -65,20 +76,26 @@ export interface ConnectOptions extends ClusterOptions {
 }
 
 export interface QueryOptions extends QueryClientOptions {
-  /** Address to listen on: 127.0.0.1 by default, which other machines cannot reach. `0.0.0.0` or `::` means all interfaces. */
+  /**
+   * Address to listen on: 127.0.0.1 by default, which other machines cannot reach. `0.0.0.0` or `::` means
+   * all interfaces.
+   */
   host?: string
   /** By default, any free port. */
   port?: number
   /**
-   * Name or address at which others reach this instance. By default `host`; if that is a wildcard, the address through which this
-   * machine reaches the brokers.
+   * Name or address at which others reach this instance. By default `host`; if that is a wildcard, the
+   * address through which this machine reaches the brokers.
    */
   advertisedHost?: string
   /** By default, the port that it listens on. */
   advertisedPort?: number
   /** Serves HTTPS. The certificate must be valid for the advertised host, or for `servername`. */
   tls?: SecureContextOptions & { servername?: string }
-  /** Origins that may read the responses (CORS), such as `https://shop.example`, or `*` for all. By default, none. */
+  /**
+   * Origins that may read the responses (CORS), such as `https://shop.example`, or `*` for all. By default,
+   * none.
+   */
   allowedOrigins?: readonly string[]
 }
 
@@ -107,8 +124,8 @@ const ownOptions: Record<Exclude<keyof StartOptions, keyof ClusterOptions>, true
 }
 
 /**
- * `deadLetters` names a dead letter queue: a topic that receives the original records, with the error in headers. `start` creates it if
- * it is missing, unless a function returns it.
+ * `deadLetters` names a dead letter queue: a topic that receives the original records, with the error in
+ * headers. `start` creates it if it is missing, unless a function returns it.
  */
 export type ErrorAction = 'stop' | 'skip' | { deadLetters: string }
 

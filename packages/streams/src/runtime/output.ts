@@ -15,8 +15,8 @@ import type { Outbox, RunningTask, Send } from './running-task.ts'
 const maxBufferedBytes = 32 * 1024 * 1024
 
 /**
- * Writes the results of tasks, and commits them together with state and offsets. Tasks cannot wait for partition counts, so
- * records for a new topic are assigned to partitions later.
+ * Writes the results of tasks, and commits them together with state and offsets. Tasks cannot wait for
+ * partition counts, so records for a new topic are assigned to partitions later.
  */
 export class Output {
   readonly #cluster: Cluster
@@ -67,8 +67,8 @@ export class Output {
   }
 
   /**
-   * Returns a buffer for the results of a task that may miss commits. If written immediately, they would be committed with the other
-   * tasks, but without their own offsets.
+   * Returns a buffer for the results of a task that may miss commits. If written immediately, they would be
+   * committed with the other tasks, but without their own offsets.
    */
   outbox(): Outbox {
     const records: Parameters<Send>[] = []
@@ -84,7 +84,10 @@ export class Output {
     }
   }
 
-  /** Sends the records that waited for a partition count, and applies backpressure if too many are unacknowledged. */
+  /**
+   * Sends the records that waited for a partition count, and applies backpressure if too many are
+   * unacknowledged.
+   */
   async settle(): Promise<void> {
     // Topics can grow. Records of a key must go to the same partition as those of other programs.
     for (const name of this.#counts.keys()) {
@@ -116,8 +119,8 @@ export class Output {
   }
 
   /**
-   * A crash between two steps must only repeat work. So results are written before the state that records them as emitted, and a merged
-   * session before the deletion of its parts.
+   * A crash between two steps must only repeat work. So results are written before the state that records
+   * them as emitted, and a merged session before the deletion of its parts.
    */
   async #commitInSteps(tasks: readonly RunningTask[], member: Membership): Promise<void> {
     const claims = tasks.flatMap(({ claim }) => claim)
@@ -139,8 +142,8 @@ export class Output {
       await this.#producer.abort()
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      // The outcome of the transaction is unknown, or another instance has aborted it. The next producer with the same id
-      // resolves this.
+      // The outcome of the transaction is unknown, or another instance has aborted it. The next producer with
+      // the same id resolves this.
       this.#producer.stop()
       this.#producer = this.#newProducer()
       await this.start()

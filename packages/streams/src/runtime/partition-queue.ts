@@ -17,7 +17,9 @@ export class PartitionQueue {
   #position: number
   /** The latest end offset that the brokers have reported. */
   knownEnd: KnownEnd | null = null
-  /** An earlier end offset, which the task will reach even if steady input keeps the latest one out of reach. */
+  /**
+   * An earlier end offset, which the task will reach even if steady input keeps the latest one out of reach.
+   */
   #goal: KnownEnd | null = null
   #readUntilMs = 0
 
@@ -38,7 +40,10 @@ export class PartitionQueue {
     return this.#chunks.length > maxWaitingChunks
   }
 
-  /** Whether the partition has records that are not fetched yet. Records of other partitions must not overtake them. */
+  /**
+   * Whether the partition has records that are not fetched yet. Records of other partitions must not overtake
+   * them.
+   */
   get isBehind(): boolean {
     return this.head === null && this.#position < this.endOffset
   }

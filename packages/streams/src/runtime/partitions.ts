@@ -6,7 +6,10 @@ export class TopologyError extends Error {
   override name = 'TopologyError'
 }
 
-/** Returns the number of partitions of each topic; internal topics derive theirs from the others. Throws TopologyError. */
+/**
+ * Returns the number of partitions of each topic; internal topics derive theirs from the others. Throws
+ * TopologyError.
+ */
 export function planPartitions(
   topology: Topology,
   existing: ReadonlyMap<string, number>,

@@ -4,7 +4,10 @@ import type { RecordError } from '../record-error.ts'
 /** Backoff after a retriable error. It is short because the client has already backed off. */
 export const retryDelayMs = 100
 
-/** Errors of a member that was fenced or whose transaction timed out. It rejoins the group and begins a new transaction. */
+/**
+ * Errors of a member that was fenced or whose transaction timed out. It rejoins the group and begins a new
+ * transaction.
+ */
 const replaced: ReadonlySet<number> = new Set([
   errorCodes.ILLEGAL_GENERATION,
   errorCodes.UNKNOWN_MEMBER_ID,

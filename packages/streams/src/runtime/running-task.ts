@@ -26,7 +26,9 @@ export interface TaskServices {
   readonly host: TaskHost
   /** The buffer behind `host.send`; null if results are written immediately. */
   readonly outbox: Outbox | null
-  /** Handles a record that cannot be deserialized or processed. Returns true to continue with the next one. */
+  /**
+   * Handles a record that cannot be deserialized or processed. Returns true to continue with the next one.
+   */
   onRecordError(error: RecordError): boolean
   /** Receives a sample of the task's input keys. */
   sampleKey(topic: string, key: Uint8Array): void
@@ -43,11 +45,14 @@ export class RunningTask {
   readonly task: Task
   readonly engine: Engine
   readonly queues: readonly PartitionQueue[]
-  /** The task's epoch with the offsets at which it began. They must be committed before it writes to a changelog. */
+  /**
+   * The task's epoch with the offsets at which it began. They must be committed before it writes to a
+   * changelog.
+   */
   claim: readonly PartitionOffset[] = []
   /**
-   * Whether the task has missed a commit, because its circuit breaker was open. It then accepts records only as probes, so that it
-   * can catch up.
+   * Whether the task has missed a commit, because its circuit breaker was open. It then accepts records only
+   * as probes, so that it can catch up.
    */
   isOverdue = false
   readonly #host: TaskHost
@@ -108,7 +113,10 @@ export class RunningTask {
     return note.value
   }
 
-  /** Whether a previous owner has written to a changelog. The task must then restart, to read those records and correct them. */
+  /**
+   * Whether a previous owner has written to a changelog. The task must then restart, to read those records
+   * and correct them.
+   */
   get hasForeignWrites(): boolean {
     return this.#changelogs.values().some(({ hasForeignWrites }) => hasForeignWrites)
   }
@@ -210,7 +218,9 @@ export class RunningTask {
       changelog.write(producer, kind, Math.max(0, this.task.streamTimeMs))
   }
 
-  /** Offsets that have changed since the last commit. The first partition's offset carries the task's notes. */
+  /**
+   * Offsets that have changed since the last commit. The first partition's offset carries the task's notes.
+   */
   uncommittedOffsets(): PartitionOffset[] {
     const notes = notesText(Array.from(this.task.notes, ([name, { value }]) => [name, value]))
     return this.queues

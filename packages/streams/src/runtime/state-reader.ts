@@ -48,8 +48,8 @@ const acceptableLag = 10_000
 const tombstoneRetentionMs = 86_400_000
 
 /**
- * Restores state from changelogs, in parallel with the processing of other tasks: complete stores that a task needs before it
- * can start, and standby replicas. Continues from the end of the local state.
+ * Restores state from changelogs, in parallel with the processing of other tasks: complete stores that a task
+ * needs before it can start, and standby replicas. Continues from the end of the local state.
  */
 export class StateReader {
   readonly #cluster: Cluster
@@ -84,9 +84,9 @@ export class StateReader {
   }
 
   /**
-   * Brings a task's stores up to date, unless the lease ends first. `inputs`: committed offsets of the task's input topics; tables
-   * that are read from these topics are restored up to there. Returns a description of the other stores, by name, and the number of
-   * records restored.
+   * Brings a task's stores up to date, unless the lease ends first. `inputs`: committed offsets of the task's
+   * input topics; tables that are read from these topics are restored up to there. Returns a description of
+   * the other stores, by name, and the number of records restored.
    */
   async restore(
     stores: readonly StoreSpec[],
@@ -113,7 +113,10 @@ export class StateReader {
     return { restored, records: readings.reduce((sum, { records }) => sum + records, 0) }
   }
 
-  /** Keeps a standby replica up to date until the lease ends. Calls `onCaughtUp` as soon as it could replace the active task. */
+  /**
+   * Keeps a standby replica up to date until the lease ends. Calls `onCaughtUp` as soon as it could replace
+   * the active task.
+   */
   async follow(
     stores: readonly StoreSpec[],
     partition: number,
@@ -137,8 +140,9 @@ export class StateReader {
   }
 
   /**
-   * Returns the end offsets of the changelogs. Clears each store that does not come from its changelog, because the cluster is a
-   * different one or the topic was recreated, and each that may have missed tombstones.
+   * Returns the end offsets of the changelogs. Clears each store that does not come from its changelog,
+   * because the cluster is a different one or the topic was recreated, and each that may have missed
+   * tombstones.
    */
   async #prepare(
     stores: readonly StoreSpec[],
@@ -172,8 +176,9 @@ export class StateReader {
   }
 
   /**
-   * These end offsets are past any open transactions, so that restoring waits until they complete. The last owner's commit may not
-   * have reached the changelog yet, and committed records may follow the transaction of an instance that has crashed.
+   * These end offsets are past any open transactions, so that restoring waits until they complete. The last
+   * owner's commit may not have reached the changelog yet, and committed records may follow the transaction
+   * of an instance that has crashed.
    */
   async #endsOf(stores: readonly StoreSpec[], partition: number): Promise<Map<string, number>> {
     const own = stores.filter(spec => !spec.isSourceTopic).map(spec => ({ topic: spec.changelog, partition }))
@@ -181,7 +186,9 @@ export class StateReader {
     return new Map(ends.map(({ topic, offset }) => [topic, offset]))
   }
 
-  /** Stops restoring these stores. What has been read stays, so that a task that comes back continues there. */
+  /**
+   * Stops restoring these stores. What has been read stays, so that a task that comes back continues there.
+   */
   #stop(stores: readonly StoreSpec[], partition: number): void {
     for (const { changelog } of stores) {
       if (this.#readings.delete(`${changelog} ${partition}`))
@@ -190,7 +197,10 @@ export class StateReader {
     this.#scheduleRestores()
   }
 
-  /** Restores one store at a time, so that the first tasks can start early. Standby replicas are read in parallel. */
+  /**
+   * Restores one store at a time, so that the first tasks can start early. Standby replicas are read in
+   * parallel.
+   */
   #scheduleRestores(): void {
     const restoring = [...this.#readings.values()].filter(({ end }) => end !== null)
     for (const [i, reading] of restoring.entries()) this.#reader.pause(reading, i > 0)

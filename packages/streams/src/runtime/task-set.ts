@@ -30,8 +30,9 @@ export interface TaskSetContext {
 }
 
 /**
- * The tasks of one instance: those that it processes, those whose state is being restored, and standby replicas. The leases
- * on a task never overlap: each opens the state only after the previous one has closed it.
+ * The tasks of one instance: those that it processes, those whose state is being restored, and standby
+ * replicas. The leases on a task never overlap: each opens the state only after the previous one has closed
+ * it.
  */
 export class TaskSet {
   readonly running = new Map<string, RunningTask>()
@@ -53,8 +54,8 @@ export class TaskSet {
   }
 
   /**
-   * Tasks that this instance processes, or could immediately. A task that is still reading the last records of its changelog
-   * counts, too: otherwise the group would move it back to the instance that it came from.
+   * Tasks that this instance processes, or could immediately. A task that is still reading the last records
+   * of its changelog counts, too: otherwise the group would move it back to the instance that it came from.
    */
   get ready(): string[] {
     return [...this.#leases].flatMap(([id, { hasCaughtUp }]) => (hasCaughtUp ? [id] : []))
@@ -64,7 +65,9 @@ export class TaskSet {
     return [...this.#leases].flatMap(([id, { role }]) => (role === wanted ? [id] : []))
   }
 
-  /** Applies an assignment. Tasks that stay continue immediately; new ones start when their state is complete. */
+  /**
+   * Applies an assignment. Tasks that stay continue immediately; new ones start when their state is complete.
+   */
   async assign(active: readonly string[], standby: readonly string[]): Promise<void> {
     const roles = new Map<string, Role>()
     for (const id of standby) roles.set(id, 'standby')

@@ -1,5 +1,5 @@
-// Options reach a worker thread by structured cloning, which copies no functions. Functions that may be asynchronous stay in the
-// main thread, and the worker calls them through a port.
+// Options reach a worker thread by structured cloning, which copies no functions. Functions that may be
+// asynchronous stay in the main thread, and the worker calls them through a port.
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import type { StartOptions } from '../runtime/options.ts'
 

@@ -33,7 +33,10 @@ export type WorkerMessage =
 
 const script = new URL(import.meta.url.endsWith('.ts') ? './worker.ts' : './worker.js', import.meta.url)
 
-/** Runs an application in several threads of this process. Each thread is a separate instance, so they share no data. */
+/**
+ * Runs an application in several threads of this process. Each thread is a separate instance, so they share
+ * no data.
+ */
 export class Workers implements Running {
   readonly done: Promise<void>
   readonly #threads: readonly Worker[]

@@ -27,7 +27,10 @@ export interface Commit {
   readonly isBulk?: boolean
 }
 
-/** The origin of a store that is being cleared. It matches no topic, so that clearing starts over if a crash interrupts it. */
+/**
+ * The origin of a store that is being cleared. It matches no topic, so that clearing starts over if a crash
+ * interrupts it.
+ */
 export const clearedOrigin = 'cleared'
 
 /** State cannot be read or written. No record is to blame, so the instance stops, whatever `onError` says. */
@@ -41,8 +44,8 @@ export interface Engine {
   /** Entries from `from` up to `to`, exclusive. */
   range(store: string, from: Id, to: Id): Iterable<readonly [Id, Buffer]>
   /**
-   * Writes changes that are in their changelogs. After a crash, some may be there without their checkpoints, and are read
-   * again.
+   * Writes changes that are in their changelogs. After a crash, some may be there without their checkpoints,
+   * and are read again.
    */
   commit(commit: Commit): void
   /** All numbers are 0 for a changelog of which the state contains nothing. */

@@ -34,8 +34,8 @@ export function keyOf(format: Format<unknown>, id: Id): unknown {
 }
 
 /**
- * Rows with the time of their last change, kept as objects between commits: a row that changes a thousand times is written
- * once.
+ * Rows with the time of their last change, kept as objects between commits: a row that changes a thousand
+ * times is written once.
  */
 export class Rows {
   readonly #store: StateStore

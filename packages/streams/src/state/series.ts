@@ -22,8 +22,8 @@ interface Series {
 const shortestBucketMs = 60_000
 
 /**
- * Items of each key in the order of their time, cached as objects. The state stores them in buckets of time, so that expired
- * items can be deleted together.
+ * Items of each key in the order of their time, cached as objects. The state stores them in buckets of time,
+ * so that expired items can be deleted together.
  */
 export class SeriesStore {
   readonly #store: StateStore
@@ -63,8 +63,8 @@ export class SeriesStore {
   }
 
   /**
-   * Returns the items that a step still waits for, at the start of a task. As long as `isAwaited` is true for an item, the store returns
-   * the same object for it, so that the step sees its changes.
+   * Returns the items that a step still waits for, at the start of a task. As long as `isAwaited` is true for
+   * an item, the store returns the same object for it, so that the step sees its changes.
    */
   hold(streamTimeMs: number, isAwaited: (item: Item) => boolean): { id: Id; item: Item }[] {
     this.#isAwaited = isAwaited
@@ -154,7 +154,10 @@ export class SeriesStore {
     return series
   }
 
-  /** Reads the items of a key from each bucket of time. Skips longer keys with the same prefix, which are stored in between. */
+  /**
+   * Reads the items of a key from each bucket of time. Skips longer keys with the same prefix, which are
+   * stored in between.
+   */
   #load(key: Id): Item[] {
     const items: Item[] = []
     for (const bucket of this.#store.buckets()) {
@@ -180,7 +183,10 @@ export class SeriesStore {
   }
 }
 
-/** Buckets cover half the retention time, so that expired entries take at most half as much space as the others. */
+/**
+ * Buckets cover half the retention time, so that expired entries take at most half as much space as the
+ * others.
+ */
 export function bucketSizeMs(retentionMs: number): number {
   return Math.max(Math.floor(retentionMs / 2), shortestBucketMs)
 }

@@ -7,8 +7,8 @@ import type { StoreSpec } from './store-spec.ts'
 const cachedEntryBytes = 100
 
 /**
- * A task's state store: the committed entries, overlaid with later changes. Changes reach the engine only with the commit, so
- * state and offsets advance together, and a crash loses exactly the uncommitted changes.
+ * A task's state store: the committed entries, overlaid with later changes. Changes reach the engine only
+ * with the commit, so state and offsets advance together, and a crash loses exactly the uncommitted changes.
  */
 export class StateStore {
   readonly spec: StoreSpec
@@ -28,7 +28,10 @@ export class StateStore {
     this.#cache = cache
   }
 
-  /** Whether the objects that are cached for this store take too much memory, judging by the size of its entries. */
+  /**
+   * Whether the objects that are cached for this store take too much memory, judging by the size of its
+   * entries.
+   */
   exceedsCache(count: number): boolean {
     return count * (cachedEntryBytes + this.#entryBytes) > this.#cache.maxCacheBytes
   }
@@ -73,7 +76,10 @@ export class StateStore {
     yield* changed.reverse()
   }
 
-  /** The different time prefixes (eight characters) of all ids, for stores that keep entries in buckets of time. */
+  /**
+   * The different time prefixes (eight characters) of all ids, for stores that keep entries in buckets of
+   * time.
+   */
   buckets(): Id[] {
     const found: Id[] = []
     for (let from = ''; ; from = `${found.at(-1)}\u{ffff}`) {

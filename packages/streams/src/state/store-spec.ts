@@ -5,8 +5,8 @@ import type { Format } from '../formats.ts'
 export interface StoreSpec {
   readonly name: string
   /**
-   * `key-value`: the latest value of each key. `window`: aggregates by window and key. `series`: sliding windows, and records
-   * buffered for a join, by key and time. `session`: sessions by key.
+   * `key-value`: the latest value of each key. `window`: aggregates by window and key. `series`: sliding
+   * windows, and records buffered for a join, by key and time. `session`: sessions by key.
    */
   readonly kind: 'key-value' | 'window' | 'series' | 'session'
   readonly key: Format<unknown>

@@ -27,7 +27,10 @@ export class Books {
     return this.#placed.length
   }
 
-  /** Writes the input in time order. Before it stops, it orders once more for each customer, which closes the windows. */
+  /**
+   * Writes the input in time order. Before it stops, it orders once more for each customer, which closes the
+   * windows.
+   */
   readonly writing: Program = async process => {
     const { world } = process.site
     const { chance } = world

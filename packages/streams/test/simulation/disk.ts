@@ -43,7 +43,10 @@ export class Disk implements AsyncDisposable {
   }
 }
 
-/** Opening and closing take time, as on a real disk. State that is used after closing, or opened twice, is a mistake. */
+/**
+ * Opening and closing take time, as on a real disk. State that is used after closing, or opened twice, is a
+ * mistake.
+ */
 export function foldersOn(disk: Disk, diskMs: number, process: Process): StateFolders {
   const open = new Set<string>()
   const { chance } = process.site.world

@@ -1,4 +1,5 @@
-// With `idle`, windows close when input stops. Input that an instance has only not read yet must not count as late afterwards.
+// With `idle`, windows close when input stops. Input that an instance has only not read yet must not count as
+// late afterwards.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { tumbling } from '../../src/index.ts'

@@ -1,4 +1,5 @@
-// State stays correct when its changelog writes arrive late, arrive without their results, or are no longer in their topic.
+// State stays correct when its changelog writes arrive late, arrive without their results, or are no longer
+// in their topic.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin } from '@vivarium/kafka-client'
@@ -16,7 +17,10 @@ function counting(application: App, report: (result: string) => void): void {
     .peek((count, word) => report(`${word} ${count}`))
 }
 
-/** The first instance is cut off while it writes the count 2 of tea. The second has counted up to 4 when that write arrives. */
+/**
+ * The first instance is cut off while it writes the count 2 of tea. The second has counted up to 4 when that
+ * write arrives.
+ */
 async function lateWrite() {
   const scene = await setUp(counting)
   const { world, site, run, resultOf } = scene

@@ -3,8 +3,8 @@ import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 const runtime = 'streams/src/runtime'
 
 /**
- * Bugs to test the simulation itself: `npm run sim -- streams --planted` inserts each into the real library. If the simulation
- * misses one, it would also miss a real bug of that kind.
+ * Bugs to test the simulation itself: `npm run sim -- streams --planted` inserts each into the real library.
+ * If the simulation misses one, it would also miss a real bug of that kind.
  */
 const bugs: Readonly<Record<string, PlantedBug>> = {
   'reads records of aborted transactions': {

@@ -21,8 +21,8 @@ export interface Outcome {
 const settledMs = 2_000
 
 /**
- * Simulates a stream application. Its instances start and stop, and in most seeds random faults occur. Then all faults end, and
- * the results must be complete; with exactly once, or without faults, they must be exact.
+ * Simulates a stream application. Its instances start and stop, and in most seeds random faults occur. Then
+ * all faults end, and the results must be complete; with exactly once, or without faults, they must be exact.
  */
 export async function live(seed: number): Promise<Outcome> {
   const world = new World(seed)
@@ -95,7 +95,10 @@ async function begin(site: Site, variant: Variant, disks: readonly Disk[]): Prom
   return { site, instances, service, assigned }
 }
 
-/** Waits for the correct results and a stable group, stops the instances, and checks that nothing was added to them meanwhile. */
+/**
+ * Waits for the correct results and a stable group, stops the instances, and checks that nothing was added to
+ * them meanwhile.
+ */
 async function finish({ site, instances, assigned }: Scene, books: Books, demand: Demand): Promise<void> {
   const { world } = site
   const hosts = instances.map(({ host }) => host)

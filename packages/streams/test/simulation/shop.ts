@@ -1,4 +1,5 @@
-// The simulated application. It has one step of each kind of state, and its correct results do not depend on the order of partitions.
+// The simulated application. It has one step of each kind of state, and its correct results do not depend on
+// the order of partitions.
 import { type App, app, json, session, text, topic, tumbling, within } from '../../src/index.ts'
 
 export interface Order {
@@ -21,7 +22,10 @@ export type OutputName = (typeof outputs)[number]
 
 const output = (name: OutputName) => topic(name, { value: json<unknown>() })
 
-/** The shop calls `check` for each order, as it would call another service. With null, all steps are synchronous. */
+/**
+ * The shop calls `check` for each order, as it would call another service. With null, all steps are
+ * synchronous.
+ */
 export function shop(check: (() => Promise<void>) | null, circuitBreaker = false): App {
   const application = app('shop')
   const placed = application.stream(orders)

@@ -1,11 +1,12 @@
-// Readers that wait for records must not delay the fetches of the main flow. In virtual time, where only waiting counts.
+// Readers that wait for records must not delay the fetches of the main flow. In virtual time, where only
+// waiting counts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { first, others, second, setUp, words } from './stage.ts'
 
 /**
- * The time that a dozen records in each of two partitions wait for the application, one after the other. The time of their writes does not
- * count, because a follower's disk may stall at random.
+ * The time that a dozen records in each of two partitions wait for the application, one after the other. The
+ * time of their writes does not count, because a follower's disk may stall at random.
  */
 async function timeWith(side: 'nothing' | 'a global table' | 'a standby replica'): Promise<number> {
   const { run, send, world, results } = await setUp((application, report) => {

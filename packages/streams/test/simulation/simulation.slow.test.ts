@@ -6,7 +6,10 @@ import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
 const onlySeed = process.env.SEED
-/** Which faults a seed brings changes with the brokers' code, so further seeds run until each fault has occurred. */
+/**
+ * Which faults a seed brings changes with the brokers' code, so further seeds run until each fault has
+ * occurred.
+ */
 const seeds = { min: 12, max: 40 }
 
 test('results are complete after all faults, and exact with exactly once', async () => {

@@ -1,5 +1,5 @@
-// An application with each kind of state that the first release had, and its input before and after an upgrade.
-// Stored states depend on this file: add to a copy of it.
+// An application with each kind of state that the first release had, and its input before and after an
+// upgrade. Stored states depend on this file: add to a copy of it.
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { type Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import { until } from '../../../test-support/src/until.ts'

@@ -3,7 +3,10 @@ import type { TargetKind } from './target.ts'
 
 const stallMs = 50
 const memoryFactor = 8
-/** Contention, the JIT compiler or the garbage collector can push one run over a limit, but not this many in a row. */
+/**
+ * Contention, the JIT compiler or the garbage collector can push one run over a limit, but not this many in a
+ * row.
+ */
 const repetitions = 8
 
 interface Usage {
@@ -19,8 +22,9 @@ function usage(): Usage {
 }
 
 /**
- * Feeds a new target with inputs derived from the seed, and checks it at the end. Resolves with the number of inputs;
- * rejects with the failure and how to reproduce it. With `isTimed`, excessive use of CPU or memory is a failure, too.
+ * Feeds a new target with inputs derived from the seed, and checks it at the end. Resolves with the number of
+ * inputs; rejects with the failure and how to reproduce it. With `isTimed`, excessive use of CPU or memory is
+ * a failure, too.
  */
 export async function fuzz(
   name: string,

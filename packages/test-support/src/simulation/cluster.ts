@@ -166,7 +166,10 @@ export async function start({ world, ensemble, brokers }: SimulatedCluster): Pro
   )
 }
 
-/** Advances the virtual time until a task has finished. Rejects after a minute, since a healthy cluster needs less. */
+/**
+ * Advances the virtual time until a task has finished. Rejects after a minute, since a healthy cluster needs
+ * less.
+ */
 export function during<T>(world: World, what: string, task: Promise<T>): Promise<T> {
   return untilFinished(world, task, what)
 }

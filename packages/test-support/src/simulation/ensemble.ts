@@ -66,7 +66,10 @@ export function serverLine(id: number): string {
 
 const observerLine = (id: number) => serverLine(id).replace(':participant', ':observer')
 
-/** Creates `voters` voters and `observers` observers, without starting them, and `spare` machines that may join later. */
+/**
+ * Creates `voters` voters and `observers` observers, without starting them, and `spare` machines that may
+ * join later.
+ */
 export function ensembleOf(
   voters: number,
   world: World,

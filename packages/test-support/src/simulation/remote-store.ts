@@ -21,7 +21,10 @@ const address = 'simulated://records'
 const timeoutMs = 30_000
 const delayMs = 5_000
 
-/** Remote storage that all brokers of a simulated cluster share, and that can fail like any machine. It passes `store-contract.ts`. */
+/**
+ * Remote storage that all brokers of a simulated cluster share, and that can fail like any machine. It passes
+ * `store-contract.ts`.
+ */
 export class SimulatedStore {
   faults: StoreFaults = { ...healthyStore }
   /** Chooses a fault for single requests, besides the random ones. */
@@ -48,7 +51,10 @@ export class SimulatedStore {
     return corruptionRate > 0 && chance.happens(corruptionRate) ? 'corrupted' : null
   }
 
-  /** The store as a process sees it. Requests that have left the process take effect, even if it dies meanwhile. */
+  /**
+   * The store as a process sees it. Requests that have left the process take effect, even if it dies
+   * meanwhile.
+   */
   from({ clock }: Pick<MachineAccess, 'clock'>): ObjectStore {
     const { timeline, chance } = this.#world
     const request = <T>(

@@ -6,7 +6,10 @@ import { clusterOf, type SimulatedCluster } from './cluster.ts'
 export const recoveryMs = 60_000
 const replicas = 2
 const unknownTopicMs = 500
-/** Time until a member that was cut off learns that its partitions were reassigned: a heartbeat, and a new connection. */
+/**
+ * Time until a member that was cut off learns that its partitions were reassigned: a heartbeat, and a new
+ * connection.
+ */
 const newsMs = 500
 
 /** Small limits, so that a run needs little virtual time. */
@@ -55,8 +58,8 @@ export class Site {
   }
 
   /**
-   * Our brokers hold client requests until they know all topics. Apache's at first respond that a topic does not exist, so these do
-   * too, but not for long enough that a client believes it.
+   * Our brokers hold client requests until they know all topics. Apache's at first respond that a topic does
+   * not exist, so these do too, but not for long enough that a client believes it.
    */
   #answerEarly({ earlyRequests }: Pick<KafkaBroker, 'earlyRequests'>): void {
     let untilMs: number | null = null
@@ -79,7 +82,10 @@ export class Site {
     this.#troubles.push({ fromMs: this.world.nowMs, toMs: Number.POSITIVE_INFINITY })
   }
 
-  /** Records a failure whose effects are over, after which only records handled since `fromMs` may be handled twice. */
+  /**
+   * Records a failure whose effects are over, after which only records handled since `fromMs` may be handled
+   * twice.
+   */
   mishap(name: string, fromMs: number): void {
     this.note(name)
     this.#troubles.push({ fromMs, toMs: this.world.nowMs })

@@ -39,7 +39,10 @@ export const epochMs = 1_700_000_000_000
  */
 const maxClockReads = 100_000
 
-/** Code with its own timers, connections and random numbers: one process from start to exit, or the test itself. */
+/**
+ * Code with its own timers, connections and random numbers: one process from start to exit, or the test
+ * itself.
+ */
 export class Actor implements SimulatedProcess {
   readonly name: string
   /**

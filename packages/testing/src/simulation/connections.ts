@@ -9,7 +9,10 @@ export type Protocol = 'kafka' | 'zookeeper'
 
 const maxFrameBytes = 256 * 1024 * 1024
 
-/** The network of a client library. Any address reaches the simulated cluster, so programs can keep their configuration. */
+/**
+ * The network of a client library. Any address reaches the simulated cluster, so programs can keep their
+ * configuration.
+ */
 export function networkOf(actor: Actor, network: Network, protocol: Protocol): Network {
   return {
     listen: network.listen,

@@ -3,9 +3,9 @@ import { devNull, tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 
 /**
- * The disk of one instance of a program: a copy-on-write layer over the real file system. The instance reads the
- * real files until it writes them, and its writes go to a temporary directory. That directory survives the restarts
- * of the instance, as a persistent volume does, and is deleted at the end of the run.
+ * The disk of one instance of a program: a copy-on-write layer over the real file system. The instance reads
+ * the real files until it writes them, and its writes go to a temporary directory. That directory survives
+ * the restarts of the instance, as a persistent volume does, and is deleted at the end of the run.
  *
  * All methods must be called outside the simulation, because they use the real file functions.
  */

@@ -27,11 +27,13 @@ export interface ModuleOptions<Exports> {
   /** Variables to add to `process.env`, of which each process has its own copy. */
   env?: Environment | ((context: ProcessContext) => Environment)
   /**
-   * The exports that the program gets instead of some modules, such as `{ pg: { Pool }, './db.ts': database }`. A
-   * path is relative to the program's module.
+   * The exports that the program gets instead of some modules, such as
+   * `{ pg: { Pool }, './db.ts': database }`. A path is relative to the program's module.
    */
   mocks?: Readonly<Record<string, unknown>>
-  /** Starts a program whose module only exports functions. It is called in each process, with fresh exports. */
+  /**
+   * Starts a program whose module only exports functions. It is called in each process, with fresh exports.
+   */
   start?: (exports: Exports, context: ProcessContext) => unknown
 }
 

@@ -5,9 +5,9 @@ import { type Actor, context } from './actor.ts'
 const durationMs = 0.1
 
 /**
- * Makes real asynchronous work repeatable, such as reading a file or deriving a key. Simulated time stands still
- * until the work has finished, and the program gets the result in an event that was scheduled when the work began.
- * The speed of the real machine therefore changes neither the time nor the order of the results.
+ * Makes real asynchronous work repeatable, such as reading a file or deriving a key. Simulated time stands
+ * still until the work has finished, and the program gets the result in an event that was scheduled when the
+ * work began. The speed of the real machine therefore changes neither the time nor the order of the results.
  */
 export class RealWork {
   #pending = 0
@@ -22,7 +22,9 @@ export class RealWork {
     return this.#last
   }
 
-  /** Runs work outside the simulation. It starts after all earlier work, so that file operations cannot race. */
+  /**
+   * Runs work outside the simulation. It starts after all earlier work, so that file operations cannot race.
+   */
   perform<T>(actor: Actor, work: () => T | Promise<T>): Promise<T> {
     if (actor.isOver) return new Promise(() => {})
     const outcome = this.#last.then(() => context.run(undefined, work))

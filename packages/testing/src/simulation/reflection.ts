@@ -4,7 +4,9 @@ import { realGlobal } from './actor.ts'
 /** The global through which values pass between this module and the inspector. */
 const slotName = '__vivariumReflected'
 
-/** The URLs of scripts by their ids. Listing the scripts is slow, so it is repeated only for an unknown id. */
+/**
+ * The URLs of scripts by their ids. Listing the scripts is slow, so it is repeated only for an unknown id.
+ */
 const scriptUrls = new Map<string, string>()
 
 interface Properties {
@@ -42,7 +44,10 @@ export class Reflection {
     Reflect.deleteProperty(realGlobal, slotName)
   }
 
-  /** Returns the URL of the file that defines a function, and the variables of its scopes, the outermost scope last. */
+  /**
+   * Returns the URL of the file that defines a function, and the variables of its scopes, the outermost scope
+   * last.
+   */
   closureOf(target: object): { url: string; scopes: () => Record<string, unknown>[] } {
     const { internalProperties = [] } = this.#propertiesOf(target)
     const internal = (key: string) => internalProperties.find(({ name }) => name === key)?.value

@@ -133,8 +133,8 @@ export class Run {
   }
 
   /**
-   * Runs events until an actor has run. The next call begins with a turn of the real event loop, in which Node finishes that actor's
-   * `nextTick` callbacks and reports its unhandled rejections.
+   * Runs events until an actor has run. The next call begins with a turn of the real event loop, in which
+   * Node finishes that actor's `nextTick` callbacks and reports its unhandled rejections.
    */
   #advance(): Promise<void> {
     const { exitCode } = process

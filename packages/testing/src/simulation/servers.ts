@@ -14,15 +14,18 @@ const settingsFile = '/settings.properties'
  */
 const minBrokerTickMs = 500
 
-/** A well-configured cluster. Idle followers fetch rarely, because their requests would be most of the work of a run. */
+/**
+ * A well-configured cluster. Idle followers fetch rarely, because their requests would be most of the work of
+ * a run.
+ */
 function brokerDefaults(brokers: number): Settings {
   const replicas = Math.min(brokers, 3)
   const minIsr = Math.max(1, replicas - 1)
   return {
     'zookeeper.session.timeout.ms': 12_000,
     'zookeeper.connection.timeout.ms': 120_000,
-    // Heartbeats between brokers would be about half of all events. They only detect a frozen broker, and no fault
-    // freezes a broker. The other brokers still notice a crash at once, because its connections close.
+    // Heartbeats between brokers would be about half of all events. They only detect a frozen broker, and no
+    // fault freezes a broker. The other brokers still notice a crash at once, because its connections close.
     'vivarium.fast.failover.timeout.ms': 0,
     'default.replication.factor': replicas,
     'min.insync.replicas': minIsr,

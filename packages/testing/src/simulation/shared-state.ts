@@ -1,13 +1,14 @@
 /**
  * Names the variables at the top of modules that a simulation has changed.
  *
- * A program that is given as a function shares its modules with all processes of all runs. A cache there survives a
- * simulated crash, which hides bugs, and survives the run, which makes correct programs fail. The user needs the name
- * of that cache. So a survey follows the closures from the test's function through the user's own files, and takes a
- * fingerprint of each top-level variable. Surveys before and after the runs are compared.
+ * A program that is given as a function shares its modules with all processes of all runs. A cache there
+ * survives a simulated crash, which hides bugs, and survives the run, which makes correct programs fail. The
+ * user needs the name of that cache. So a survey follows the closures from the test's function through the
+ * user's own files, and takes a fingerprint of each top-level variable. Surveys before and after the runs are
+ * compared.
  *
- * The survey is a bounded heuristic, and only words messages: it never decides whether a test passes. It does not look
- * into libraries, whose lazy initialization is harmless, except at public counters such as `size`.
+ * The survey is a bounded heuristic, and only words messages: it never decides whether a test passes. It does
+ * not look into libraries, whose lazy initialization is harmless, except at public counters such as `size`.
  */
 import { relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -67,7 +67,10 @@ async function search({ runs }: CheckedOptions, execute: Execute, state: SharedS
     )
 }
 
-/** Finds out whether a failed run shows a bug of the programs, or only state that earlier runs have left behind. */
+/**
+ * Finds out whether a failed run shows a bug of the programs, or only state that earlier runs have left
+ * behind.
+ */
 async function explain(failed: Run, which: string, execute: Execute, state: SharedState): Promise<Error> {
   if (failed.failure!.isRefusal) return failureOf(failed, which, [])
   const changed = state.changedVariables()

@@ -43,7 +43,10 @@ export interface Simulation {
   process(name: string, module: URL | string): void
   // biome-ignore lint/suspicious/noExplicitAny: the exports have no type unless the caller passes `typeof import(…)`
   process<Exports = any>(name: string, options: ModuleOptions<Exports>, module: URL | string): void
-  /** Runs a function in simulated processes. It is called again for each restart, but its modules keep their state. */
+  /**
+   * Runs a function in simulated processes. It is called again for each restart, but its modules keep their
+   * state.
+   */
   process(name: string, program: Program): void
   process(name: string, options: { instances?: number }, program: Program): void
   /**

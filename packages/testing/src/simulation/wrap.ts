@@ -141,8 +141,9 @@ export function callRemote<T>(caller: Actor, call: RemoteCall<T>): Promise<T> {
 }
 
 /**
- * Binds a function that a process passes to a wrapped object, such as the body of a transaction. If the process exits, the
- * function's promise rejects, so that the object can roll back as a database does when a connection closes.
+ * Binds a function that a process passes to a wrapped object, such as the body of a transaction. If the
+ * process exits, the function's promise rejects, so that the object can roll back as a database does when a
+ * connection closes.
  */
 function callback(caller: Actor, task: Method): Method {
   const scope = new AsyncResource('SimulatedCallback')

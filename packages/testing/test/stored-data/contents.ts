@@ -6,7 +6,9 @@ const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 const topics = ['codecs', 'compacted', 'shortened', 'transactions']
 const groups = ['billing', 'shipping']
 const keys = 10
-/** The number of records in the active segment of the compacted topic, which the log cleaner never touches. */
+/**
+ * The number of records in the active segment of the compacted topic, which the log cleaner never touches.
+ */
 const recordsInActiveSegment = 12
 
 /** Writes examples of all kinds of data that users store. */

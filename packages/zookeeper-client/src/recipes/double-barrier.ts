@@ -1,13 +1,14 @@
 /**
- * A double barrier: members start a round of work together, and end it together. The protocol is that of Curator's
- * `DistributedDoubleBarrier`.
+ * A double barrier: members start a round of work together, and end it together. The protocol is that of
+ * Curator's `DistributedDoubleBarrier`.
  *
  *     /barriers/benchmark/client-1    ephemeral; one for each member, from entering until leaving
  *     /barriers/benchmark/client-2
  *     /barriers/benchmark/ready       persistent; from the moment that all have entered until all have left
  *
  * Invariants:
- * - `ready` outlives the member that creates it, so a waiter that was disconnected at that moment still sees it.
+ * - `ready` outlives the member that creates it, so a waiter that was disconnected at that moment still sees
+ *   it.
  * - `ready` without any member is left over from an earlier round. The next member to enter deletes it.
  * - The member with the lowest name is the last to delete its znode. Curator's members treat the absence of
  *   that znode as the end of the round.

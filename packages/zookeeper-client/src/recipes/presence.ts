@@ -1,5 +1,6 @@
 /**
- * An ephemeral znode that stands for a running process, such as a member of a group or an instance of a service.
+ * An ephemeral znode that stands for a running process, such as a member of a group or an instance of a
+ * service.
  *
  * In a rolling update, two live processes use the same name. With these rules, the newer process wins, and
  * the two do not keep replacing each other's znode:
@@ -31,7 +32,10 @@ import { inTurnFor, Turns } from './turns.ts'
 /** The open `Presence` objects of each client, grouped by znode path and ordered from oldest to newest. */
 const presences = new WeakMap<ZooKeeper, Map<string, Presence[]>>()
 
-/** An ephemeral znode that the client creates again when it is gone, for example after the session has expired. */
+/**
+ * An ephemeral znode that the client creates again when it is gone, for example after the session has
+ * expired.
+ */
 export class Presence implements AsyncDisposable {
   readonly path: string
   readonly #zk: ZooKeeper
@@ -179,7 +183,10 @@ export class Presence implements AsyncDisposable {
     this.#isReplaced = false
   }
 
-  /** Reads the parent, and then the znode. The parent is null if it is missing, or if the client may not read it. */
+  /**
+   * Reads the parent, and then the znode. The parent is null if it is missing, or if the client may not read
+   * it.
+   */
   async #read(options: { watch?: () => void }): Promise<{ parent: Znode | null; stat: Stat | null }> {
     const [parent = null, stat] = await Promise.all([
       this.#zk.getData(parentOf(this.path) ?? '/').catch(ignore(errorCode.NONODE, errorCode.NOAUTH)),

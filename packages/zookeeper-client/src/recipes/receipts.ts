@@ -1,23 +1,26 @@
 /**
  * Finds out whether a write was applied when its reply is lost.
  *
- * After CONNECTIONLOSS, the data alone often cannot tell. A queue item that is gone may have been taken by another
- * consumer, and a counter that has risen by one may have been raised by another client. So the transaction also creates
- * a receipt: an ephemeral znode with a unique name. The write was applied if and only if the receipt exists.
+ * After CONNECTIONLOSS, the data alone often cannot tell. A queue item that is gone may have been taken by
+ * another consumer, and a counter that has risen by one may have been raised by another client. So the
+ * transaction also creates a receipt: an ephemeral znode with a unique name. The write was applied if and
+ * only if the receipt exists.
  *
  *     /queues/mails/qn-0000000007     deleted  ┐ in one multi
  *     /queues/mails.receipt-<uuid>    created  ┘ and deleted as soon as the client knows the outcome
  *
- * The receipt is a sibling of the recipe's znode, because Curator and earlier releases of this client would mistake a
- * child for an item or a setting. Recipes that list children leave receipts out.
+ * The receipt is a sibling of the recipe's znode, because Curator and earlier releases of this client would
+ * mistake a child for an item or a setting. Recipes that list children leave receipts out.
  *
  * Invariants:
- * - A missing receipt proves something only in the session that would own it. If the session has expired, or the
- *   servers refuse the receipt, the caller's `isUntouched` may still prove that nothing was applied. Otherwise the
- *   outcome is reported as unknown, and never guessed.
+ * - A missing receipt proves something only in the session that would own it. If the session has expired, or
+ *   the servers refuse the receipt, the caller's `isUntouched` may still prove that nothing was applied.
+ *   Otherwise the outcome is reported as unknown, and never guessed.
  * - A write that the servers allow never fails because of its receipt.
- * - Receipts do not pile up. A client that may not delete a receipt creates no more receipts below that parent.
- * - The client looks for the receipt with a write. A read may come from a follower that lacks the transaction yet.
+ * - Receipts do not pile up. A client that may not delete a receipt creates no more receipts below that
+ *   parent.
+ * - The client looks for the receipt with a write. A read may come from a follower that lacks the transaction
+ *   yet.
  */
 import { errorCode, parentOf, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { abortable, warnOf, withDeadline } from '../abortable.ts'

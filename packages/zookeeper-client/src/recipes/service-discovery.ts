@@ -110,7 +110,9 @@ export class ServiceDirectory<Payload = unknown> {
     }
   }
 
-  /** The names of all services. A service without running instances disappears from the list after a while. */
+  /**
+   * The names of all services. A service without running instances disappears from the list after a while.
+   */
   async names(): Promise<string[]> {
     return (await namesBelow(this.#zk, this.#path)).filter(name => !isReceipt(name))
   }

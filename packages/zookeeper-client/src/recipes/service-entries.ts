@@ -1,5 +1,6 @@
-// The JSON in the znode of a service instance, as Curator's `JsonInstanceSerializer` reads and writes it. Jackson stores the
-// Java class of a payload with it: as the property `@class` of an object, and as `[class, value]` for a list or a long.
+// The JSON in the znode of a service instance, as Curator's `JsonInstanceSerializer` reads and writes it.
+// Jackson stores the Java class of a payload with it: as the property `@class` of an object, and as
+// `[class, value]` for a list or a long.
 import { isJsonObject, tryParseJson } from '@vivarium/platform/internal/base'
 
 /** A running instance of a service. */

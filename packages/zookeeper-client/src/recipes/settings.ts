@@ -1,5 +1,5 @@
-// The types of the settings of a SharedConfig, and their text in znodes. Strings, numbers and booleans are stored as plain
-// text, as people type them into zkCli. Lists and objects are stored as JSON.
+// The types of the settings of a SharedConfig, and their text in znodes. Strings, numbers and booleans are
+// stored as plain text, as people type them into zkCli. Lists and objects are stored as JSON.
 import { isJsonObject, tryParseJson } from '@vivarium/platform/internal/base'
 import { describe } from '../arguments.ts'
 

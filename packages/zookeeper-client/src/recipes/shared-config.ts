@@ -263,7 +263,8 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
       const operations = [...paths].flatMap(path =>
         conditionally(path, snapshot.get(path)?.stat.version, texts.get(path)),
       )
-      // The transaction writes all settings or none, so a single unchanged znode proves that it was not applied.
+      // The transaction writes all settings or none, so a single unchanged znode proves that it was not
+      // applied.
       const isUntouched = async () => {
         for (const path of texts.keys()) {
           const before = snapshot.get(path)?.stat.mzxid

@@ -1,10 +1,10 @@
 /**
  * Reads a fixed set of znodes as of one moment, while anybody writes them.
  *
- * Separate reads can straddle a transaction, and return a mixture that never existed. Writers such as zkCli and Curator
- * keep no common version that would show that. But ZooKeeper sends the event of a watch before any reply that shows a later
- * state. So if every znode is watched and no event has arrived by the last reply, all znodes still had the values that
- * were read when the server sent that reply:
+ * Separate reads can straddle a transaction, and return a mixture that never existed. Writers such as zkCli
+ * and Curator keep no common version that would show that. But ZooKeeper sends the event of a watch before
+ * any reply that shows a later state. So if every znode is watched and no event has arrived by the last
+ * reply, all znodes still had the values that were read when the server sent that reply:
  *
  *     read user ── old                                   read user ── new
  *                     multi(user, password) ── event ──►
@@ -16,8 +16,8 @@
  * too old for that, or the znodes are too large for one reply.
  *
  * Invariants:
- * - Each znode is either watched since it was read, or marked as stale. Servers report the changes during a disconnection
- *   before any other reply, so that holds across connections and sessions.
+ * - Each znode is either watched since it was read, or marked as stale. Servers report the changes during a
+ *   disconnection before any other reply, so that holds across connections and sessions.
  * - A snapshot is never older than the one before it.
  */
 import { orMissing, type Source } from '../follow.ts'

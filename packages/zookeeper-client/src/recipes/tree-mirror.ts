@@ -1,8 +1,9 @@
 /**
  * A copy of a subtree that is kept current with one-shot watches.
  *
- * Persistent recursive watches would need fewer requests at the start. But they lose the changes during a disconnection,
- * so the whole subtree would have to be read again each time. Servers report what one-shot watches have missed.
+ * Persistent recursive watches would need fewer requests at the start. But they lose the changes during a
+ * disconnection, so the whole subtree would have to be read again each time. Servers report what one-shot
+ * watches have missed.
  *
  * Invariants:
  * - The data and the child list of each znode in the copy are either watched, or marked as stale. So the cost

@@ -8,15 +8,16 @@ import type { Process, Site, Workload } from './site.ts'
 const path = '/config/billing'
 
 /**
- * `user`, `password` and `hosts` are always written together, with the same text. An operator raises `first` and then
- * `second`, in separate writes. `count` changes only by compare and set.
+ * `user`, `password` and `hosts` are always written together, with the same text. An operator raises `first`
+ * and then `second`, in separate writes. `count` changes only by compare and set.
  */
 const defaults = { user: 'nobody', password: 'nobody', hosts: ['nobody'], first: 0, second: 0, count: 0 }
 type Values = SettingsOf<typeof defaults>
 
 /**
- * Programs read and write a configuration, beside an operator who uses plain requests as zkCli and Curator do. Every
- * configuration that anyone sees has existed, none is older than the one before, and no conditional update is lost.
+ * Programs read and write a configuration, beside an operator who uses plain requests as zkCli and Curator
+ * do. Every configuration that anyone sees has existed, none is older than the one before, and no conditional
+ * update is lost.
  */
 export function configuring(site: Site): Workload {
   const { chance } = site.world

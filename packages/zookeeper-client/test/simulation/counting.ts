@@ -4,7 +4,9 @@ import type { Site, Workload } from './site.ts'
 
 const path = '/counters/invoices'
 
-/** Programs raise a counter. Each increment is applied once, or is reported as unknown after a long outage. */
+/**
+ * Programs raise a counter. Each increment is applied once, or is reported as unknown after a long outage.
+ */
 export function counting(site: Site): Workload {
   const increments = new Increments(site)
   const hosts = site.hosts('counter', 3, async process => {

@@ -19,7 +19,10 @@ interface Round {
   isOpen: boolean
 }
 
-/** Programs work in rounds between barriers. Nobody passes a barrier too early, and nobody waits at one forever. */
+/**
+ * Programs work in rounds between barriers. Nobody passes a barrier too early, and nobody waits at one
+ * forever.
+ */
 export function meeting(site: Site): Workload {
   const { world } = site
   const style = world.chance.pick(['enter and leave', 'enter and leave', 'enter and exit', 'gate'] as const)

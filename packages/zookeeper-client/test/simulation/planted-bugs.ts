@@ -3,8 +3,8 @@ import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 const recipes = 'zookeeper-client/src/recipes'
 
 /**
- * Bugs to test the simulation itself: `npm run sim -- recipes --planted` inserts each into the real recipes, which once had
- * most of them. If the simulation misses one, it would also miss a real bug of that kind.
+ * Bugs to test the simulation itself: `npm run sim -- recipes --planted` inserts each into the real recipes,
+ * which once had most of them. If the simulation misses one, it would also miss a real bug of that kind.
  */
 const bugs: Readonly<Record<string, PlantedBug>> = {
   'writes the settings of a configuration one by one': {

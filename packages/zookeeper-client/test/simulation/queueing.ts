@@ -5,7 +5,10 @@ import type { Process, Site, Workload } from './site.ts'
 
 const path = '/queues/mails'
 
-/** Programs add and take items. No item is taken twice, and none is lost unless that is reported or its taker is killed. */
+/**
+ * Programs add and take items. No item is taken twice, and none is lost unless that is reported or its taker
+ * is killed.
+ */
 export function queueing(site: Site): Workload {
   const added = new Set<string>()
   const refused = new Set<string>()

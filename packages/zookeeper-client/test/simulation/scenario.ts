@@ -30,8 +30,9 @@ export const workloads: readonly ((site: Site) => Workload)[] = [
 ]
 
 /**
- * Simulates programs that share one kind of recipe on three servers, while servers and programs are killed, paused and
- * partitioned, replies get lost and sessions expire. Then all faults end, and the workload checks its invariants.
+ * Simulates programs that share one kind of recipe on three servers, while servers and programs are killed,
+ * paused and partitioned, replies get lost and sessions expire. Then all faults end, and the workload checks
+ * its invariants.
  */
 export async function live(seed: number): Promise<Outcome> {
   const site = new Site(new World(seed))

@@ -18,7 +18,9 @@ export interface Workload {
   survivesKills?: boolean
   /** Takes an action of an operator, between two faults. */
   operate?(): Promise<void>
-  /** Runs when all faults have ended, while the programs still run. `zk` is a client that has seen no fault. */
+  /**
+   * Runs when all faults have ended, while the programs still run. `zk` is a client that has seen no fault.
+   */
   check(zk: ZooKeeper): Promise<void>
 }
 
@@ -26,7 +28,10 @@ export interface Workload {
 export class Site {
   readonly world: World
   readonly ensemble: Ensemble
-  /** In a calm run, connections break and replies get lost, but no process is paused or killed, and no session expires. */
+  /**
+   * In a calm run, connections break and replies get lost, but no process is paused or killed, and no session
+   * expires.
+   */
   readonly isCalm: boolean
   readonly problems: string[] = []
   /** Kinds of faults and other events that have occurred. */

@@ -5,8 +5,8 @@ import { type Acl, type Id, openAcl, permission } from '@vivarium/zookeeper-prot
 export const superScheme = 'super'
 
 /**
- * Whether one of the identities has one of the `permissions`. An empty ACL grants everything. An entry `sasl:<anySaslUser>` applies
- * to every SASL user.
+ * Whether one of the identities has one of the `permissions`. An empty ACL grants everything. An entry
+ * `sasl:<anySaslUser>` applies to every SASL user.
  */
 export function isAllowed(
   acl: readonly Acl[],
@@ -61,8 +61,9 @@ function parseRange(range: string): { network: string; bits: number; family: 4 |
 const authenticating = new Set(['digest', 'sasl', 'x509'])
 
 /**
- * Returns the ACL to store for the one that a client gave: without duplicates, and with the client's own identities in place of
- * `auth`. Returns null if it is not valid (INVALIDACL). `hasSasl`: clients can authenticate with SASL.
+ * Returns the ACL to store for the one that a client gave: without duplicates, and with the client's own
+ * identities in place of `auth`. Returns null if it is not valid (INVALIDACL). `hasSasl`: clients can
+ * authenticate with SASL.
  */
 export function storableAcl(
   given: readonly Acl[] | null,

@@ -10,7 +10,8 @@ export interface DigestSettings {
 }
 
 /**
- * Returns the identities that an auth packet authenticates; null if authentication fails. The client already has its `ip` identity.
+ * Returns the identities that an auth packet authenticates; null if authentication fails. The client already
+ * has its `ip` identity.
  */
 export function identitiesIn(
   { scheme, auth }: { scheme: string | null; auth: Buffer | null },
@@ -30,7 +31,10 @@ export function identitiesIn(
     : [{ scheme, id }]
 }
 
-/** `user:base64(hash("user:password"))`, the identity behind a digest password. Source: DigestAuthenticationProvider. */
+/**
+ * `user:base64(hash("user:password"))`, the identity behind a digest password. Source:
+ * DigestAuthenticationProvider.
+ */
 function digestIdentity(userAndPassword: string, hash: string): string {
   const user = userAndPassword.split(':', 1)[0]
   return `${user}:${nodeCrypto().createHash(hash).update(userAndPassword).digest('base64')}`

@@ -9,13 +9,17 @@ export interface ClientLogins {
   readonly users: ReadonlyMap<string, string> | null
   /** The keytab that verifies the clients' tickets, with GSSAPI. */
   readonly kerberos?: KerberosOptions | undefined
-  /** The names of this ensemble, if clients may use the scheme `ensemble`. Without names, they may send any. */
+  /**
+   * The names of this ensemble, if clients may use the scheme `ensemble`. Without names, they may send any.
+   */
   readonly ensembleNames?: ReadonlySet<string> | undefined
   /** Whether ACLs may name SASL users, who authenticate here or at another server. */
   readonly mayBeInAcls: boolean
   /** Users who bypass all ACLs. */
   readonly superUsers: ReadonlySet<string>
-  /** Before its first request, a client must have an identity of one of these schemes; null: it needs none. */
+  /**
+   * Before its first request, a client must have an identity of one of these schemes; null: it needs none.
+   */
   readonly requiredSchemes: ReadonlySet<string> | null
   /** Whether a client may continue unauthenticated after its authentication has failed. */
   readonly mayFail: boolean

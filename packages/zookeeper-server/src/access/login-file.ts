@@ -41,7 +41,9 @@ export class LoginFile {
     return this.#sections.has(section)
   }
 
-  /** The Kerberos options of a section; undefined if it has none. ZooKeeper ignores the option `serviceName`. */
+  /**
+   * The Kerberos options of a section; undefined if it has none. ZooKeeper ignores the option `serviceName`.
+   */
   kerberos(section: string, role: 'initiator' | 'acceptor'): KerberosOptions | undefined {
     const entry = this.#sections.get(section)?.find(({ module }) => module === kerberosModule)
     const source = { key: `section ${section} of ${this.#path}`, where: this.#where }

@@ -18,8 +18,8 @@ export interface MemberLoginSettings {
 }
 
 /**
- * For a rolling upgrade, an operator enables the three settings one at a time, each on all servers: `enableSasl`,
- * `learnerRequireSasl`, `serverRequireSasl`. Throws a ConfigError for any other order.
+ * For a rolling upgrade, an operator enables the three settings one at a time, each on all servers:
+ * `enableSasl`, `learnerRequireSasl`, `serverRequireSasl`. Throws a ConfigError for any other order.
  */
 export function readMemberLogins(
   values: AccessValues,

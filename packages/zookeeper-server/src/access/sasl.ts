@@ -37,8 +37,8 @@ export function gssapiServer(
 }
 
 /**
- * The name of a Kerberos principal in ACLs: the rules shorten it, and then host and realm are appended again. A principal to which no
- * rule applies keeps its whole name. Source: SaslServerCallbackHandler.
+ * The name of a Kerberos principal in ACLs: the rules shorten it, and then host and realm are appended again.
+ * A principal to which no rule applies keeps its whole name. Source: SaslServerCallbackHandler.
  */
 export function aclName(
   { principal, defaultRealm }: KerberosPeer,

@@ -3,7 +3,8 @@ import { jsonText } from './json.ts'
 import type { AdminView } from './view.ts'
 
 /**
- * Returns a page of Apache's AdminServer: a command, or the list of all commands at `commandUrl`. Returns null for any other path.
+ * Returns a page of Apache's AdminServer: a command, or the list of all commands at `commandUrl`. Returns
+ * null for any other path.
  */
 export function adminPage(
   path: string,

@@ -7,7 +7,10 @@ export class NumberText {
   }
 }
 
-/** Values in AdminServer responses. Session ids and zxids are `bigint`, because they exceed what a `number` holds exactly. */
+/**
+ * Values in AdminServer responses. Session ids and zxids are `bigint`, because they exceed what a `number`
+ * holds exactly.
+ */
 export type Json =
   | null
   | boolean

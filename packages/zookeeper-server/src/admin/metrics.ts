@@ -118,8 +118,8 @@ const summaries: Read<Sampled> = {
 }
 
 /**
- * Apache's metrics of queues, threads and caches that this server does not have, and of steps that it does not measure. They are
- * reported without samples, so that programs that look for their names keep working.
+ * Apache's metrics of queues, threads and caches that this server does not have, and of steps that it does
+ * not measure. They are reported without samples, so that programs that look for their names keep working.
  */
 const idleGauges = `
   connection_drop_probability non_mtls_local_conn_count non_mtls_remote_conn_count outstanding_tls_handshake`

@@ -7,8 +7,8 @@ import type { ServerSettings } from '../settings.ts'
 import { type Json, jsonText } from './json.ts'
 
 /**
- * An HTTP request. Clients and proxies can put any address into headers, so only the connection's address is trusted
- * (CVE-2024-51504).
+ * An HTTP request. Clients and proxies can put any address into headers, so only the connection's address is
+ * trusted (CVE-2024-51504).
  */
 export interface CommandRequest {
   readonly query: URLSearchParams
@@ -29,7 +29,10 @@ type OwnedServer = Pick<ZooKeeperServer, 'database' | 'role' | 'stats'>
 
 const allPermissions = Object.values(permission).filter(bit => bit !== permission.ALL)
 
-/** Guards a command that returns or replaces all data. It requires all permissions on `/`, and is rate-limited. */
+/**
+ * Guards a command that returns or replaces all data. It requires all permissions on `/`, and is
+ * rate-limited.
+ */
 export class CommandGuard {
   readonly #command: 'snapshot' | 'restore'
   readonly #server: OwnedServer

@@ -4,7 +4,10 @@ import type { ServerSettings } from '../settings.ts'
 import { UnusableSnapshot } from '../storage/replacement.ts'
 import { type CommandAnswer, CommandGuard, type CommandRequest } from './owners-only.ts'
 
-/** The command `restore` of the AdminServer: receives a snapshot and replaces the server's data with it. Source: RestoreCommand. */
+/**
+ * The command `restore` of the AdminServer: receives a snapshot and replaces the server's data with it.
+ * Source: RestoreCommand.
+ */
 export class RestoreCommand {
   readonly #server: ZooKeeperServer
   readonly #isMember: boolean
@@ -29,7 +32,8 @@ export class RestoreCommand {
   async #answer(request: CommandRequest, snapshot: AsyncIterable<Buffer>): Promise<CommandAnswer> {
     const refusal = this.#guard.refusalOf(request)
     if (refusal !== null) return refusal
-    // In Apache ZooKeeper, a restored ensemble member diverges from the others, and loses the restored znodes at its next restart.
+    // In Apache ZooKeeper, a restored ensemble member diverges from the others, and loses the restored znodes
+    // at its next restart.
     if (this.#isMember)
       return this.#guard.refuse(
         409,
@@ -40,7 +44,8 @@ export class RestoreCommand {
     this.#isBusy = true
     try {
       const zxid = await this.#server.restore(snapshot)
-      // A rejected snapshot does not start the rate-limit interval, so that the right one can follow immediately.
+      // A rejected snapshot does not start the rate-limit interval, so that the right one can follow
+      // immediately.
       this.#guard.used()
       return this.#guard.done({ last_zxid: zxid })
     } catch (error) {

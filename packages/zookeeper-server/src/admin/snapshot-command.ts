@@ -8,7 +8,10 @@ import { type CommandAnswer, CommandGuard, type CommandRequest } from './owners-
 
 const chunkBytes = 256 * 1024
 
-/** The command `snapshot` of the AdminServer: writes a snapshot and sends it, as a backup. Source: SnapshotCommand. */
+/**
+ * The command `snapshot` of the AdminServer: writes a snapshot and sends it, as a backup. Source:
+ * SnapshotCommand.
+ */
 export class SnapshotCommand {
   readonly #database: Database
   readonly #disk: Disk

@@ -17,7 +17,10 @@ export interface AuditEvent {
 const fields = ['session', 'user', 'ip', 'operation', 'znode', 'znode_type', 'acl', 'result'] as const
 const maxValueLength = 8192
 
-/** Writes the audit log in Apache's format: `key=value`, separated by tabs. Source: AuditEvent, Slf4jAuditLogger. */
+/**
+ * Writes the audit log in Apache's format: `key=value`, separated by tabs. Source: AuditEvent,
+ * Slf4jAuditLogger.
+ */
 export class AuditLog {
   readonly #log: Log
   /** The user in events that no client has caused. */
@@ -39,7 +42,10 @@ export class AuditLog {
   }
 }
 
-/** Clients choose their user names and paths. With a tab or a line break, they could forge fields or whole events. */
+/**
+ * Clients choose their user names and paths. With a tab or a line break, they could forge fields or whole
+ * events.
+ */
 function escaped(value: string): string {
   const start = value.length > maxValueLength ? `${value.slice(0, maxValueLength)}…` : value
   return start.replace(

@@ -7,8 +7,8 @@ import type { AuditEvent, AuditLog } from './audit-log.ts'
 import { isAudited, performed, requested } from './operations.ts'
 
 /**
- * Records the writes of one server's clients while it has one role. Only the client's own server knows who has sent a write, so it
- * remembers that until the commit, even if the client disconnects.
+ * Records the writes of one server's clients while it has one role. Only the client's own server knows who
+ * has sent a write, so it remembers that until the commit, even if the client disconnects.
  */
 export class AuditedWrites {
   readonly #log: AuditLog

@@ -42,7 +42,10 @@ export function requested({ opCode: code, body }: WriteRequest): Operation {
   return describe(code, body.reader())
 }
 
-/** Describes the changes that a successful request has made, with the final names of sequential znodes. Source: AuditHelper. */
+/**
+ * Describes the changes that a successful request has made, with the final names of sequential znodes.
+ * Source: AuditHelper.
+ */
 export function performed(request: WriteRequest, applied: Applied): Operation[] {
   if (applied.parts === null) return [withPath(requested(request), applied)]
   if (request.opCode !== opCode.multi)

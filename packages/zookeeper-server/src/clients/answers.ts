@@ -36,8 +36,8 @@ export class Answers {
   }
 
   /**
-   * Call when all written replies are sent. `lastZxid` is the newest transaction in the tree. They share one timestamp, because
-   * reading the clock costs more than counting them.
+   * Call when all written replies are sent. `lastZxid` is the newest transaction in the tree. They share one
+   * timestamp, because reading the clock costs more than counting them.
    */
   leave(clock: Clock, lastZxid: bigint, stats: ServerStats): void {
     if (this.#reads.count === 0 && this.#updates.count === 0) return

@@ -81,7 +81,9 @@ export class Authentication {
     this.#replies.header(xid, 0n, errorCode.OK)
   }
 
-  /** A client that has reached the wrong ensemble loses only its connection, so that it tries its next server. */
+  /**
+   * A client that has reached the wrong ensemble loses only its connection, so that it tries its next server.
+   */
   #checkEnsemble(xid: number, name: string, names: ReadonlySet<string>): void {
     const outcome = name === '' || names.size === 0 ? 'skip' : names.has(name) ? 'success' : 'fail'
     this.#host.stats.ensembleAuth[outcome]++
@@ -136,7 +138,7 @@ export class Authentication {
     this.isMissing = this.#isMissing()
   }
 
-  // ---- rejections -----------------------------------------------------------------------------------------------------
+  // ---- rejections -----------------------------------------------------------------------------------------
 
   /** Rejects any other request from a client that must authenticate first. */
   demand(xid: number): void {

@@ -99,7 +99,7 @@ export class Clients implements ConnectionHost {
     )
   }
 
-  // ---- the role -----------------------------------------------------------------------------------------------------
+  // ---- the role -------------------------------------------------------------------------------------------
 
   /** The role in which clients are served; null while there is none. */
   get role(): Role | null {
@@ -125,7 +125,7 @@ export class Clients implements ConnectionHost {
     this.outstanding = 0
   }
 
-  // ---- the port -----------------------------------------------------------------------------------------------------
+  // ---- the port -------------------------------------------------------------------------------------------
 
   /** Accepts connections, if the settings name a client port. */
   async open(): Promise<void> {
@@ -200,7 +200,8 @@ export class Clients implements ConnectionHost {
   async #moveTo(address: { host: string; port: number }): Promise<void> {
     const before = this.#listener
     if (before !== null && formatAddress(before.address) === formatAddress(address)) return
-    // Open the new port before closing the old one. Only if the port number stays the same must the old listener be closed first.
+    // Open the new port before closing the old one. Only if the port number stays the same must the old
+    // listener be closed first.
     const isSamePort = before?.address.port === address.port
     if (isSamePort) await before?.close()
     if (this.#isClosed) return
@@ -210,7 +211,8 @@ export class Clients implements ConnectionHost {
       if (!isSamePort) await before?.close()
     } catch (error) {
       if (before === null) throw error
-      // The reconfiguration already took effect. If the server stopped now, its clients would not get their replies.
+      // The reconfiguration already took effect. If the server stopped now, its clients would not get their
+      // replies.
       this.log.error(`Clients still connect at ${formatAddress(before.address)}: ${(error as Error).message}`)
       if (isSamePort) await this.#listen({ ...before.address, key })
     }
@@ -226,7 +228,7 @@ export class Clients implements ConnectionHost {
     for (const connection of this.connections) connection.close()
   }
 
-  // ---- connections --------------------------------------------------------------------------------------------------
+  // ---- connections ----------------------------------------------------------------------------------------
 
   #accept(socket: Connection): void {
     const { host } = socket.remote
@@ -283,7 +285,7 @@ export class Clients implements ConnectionHost {
     }
   }
 
-  // ---- throttling ----------------------------------------------------------------------------------------------------
+  // ---- throttling -----------------------------------------------------------------------------------------
 
   submit(connection: ClientConnection, operation: PendingOperation): void {
     if (this.#requestThrottle.admits(connection, operation)) this.#process(connection, operation)
@@ -300,7 +302,9 @@ export class Clients implements ConnectionHost {
     this.#requestThrottle.finished(operation)
   }
 
-  /** Divides the limit on outstanding requests between the voters. Like Apache, it does not count the leader. */
+  /**
+   * Divides the limit on outstanding requests between the voters. Like Apache, it does not count the leader.
+   */
   shareLimit(voters: number): void {
     const { globalOutstandingLimit } = this.#settings.values
     this.limits.outstanding = Math.max(1, Math.floor(globalOutstandingLimit / Math.max(1, voters - 1)))

@@ -7,8 +7,9 @@ export type Admission = 'global' | 'local' | 'renewed'
 const resolution = 1_000_000
 
 /**
- * Limits the rate of new sessions with a token bucket. Optionally also drops clients at random, with a probability that rises while
- * the bucket is empty (BLUE), to spread out a reconnect storm. Source: the settings `connection_throttle_*`.
+ * Limits the rate of new sessions with a token bucket. Optionally also drops clients at random, with a
+ * probability that rises while the bucket is empty (BLUE), to spread out a reconnect storm. Source: the
+ * settings `connection_throttle_*`.
  */
 export class ConnectionThrottle {
   readonly #values: ServerSettings['values']
@@ -56,8 +57,8 @@ export class ConnectionThrottle {
   }
 
   /**
-   * Decides at random whether to drop a client. At intervals, raises the probability if the bucket is empty, and lowers it if the
-   * bucket is nearly full.
+   * Decides at random whether to drop a client. At intervals, raises the probability if the bucket is empty,
+   * and lowers it if the bucket is nearly full.
    */
   #shouldDrop(nowMs: number): boolean {
     const values = this.#values

@@ -55,7 +55,10 @@ export interface ConnectionHost extends RequestHost, AuthenticationHost {
   readonly failover: ClientFailover
   readonly limits: RequestHost['limits'] & {
     readonly maxBuffer: number
-    /** Maximum number of outstanding requests, over all connections, before the server stops reading from clients. */
+    /**
+     * Maximum number of outstanding requests, over all connections, before the server stops reading from
+     * clients.
+     */
     readonly outstanding: number
   }
   /** Passes the connect request to the role, if the throttle admits another session now. */
@@ -69,7 +72,10 @@ export interface ConnectionHost extends RequestHost, AuthenticationHost {
 /** The server stops reading from a client that has this many bytes of unread replies. */
 const maxUnsentBytes = 4 * 1024 * 1024
 const maxEarlyFrames = 10_000
-/** Oversized requests get an error reply. A length above this cannot be a request at all, so the connection is closed. */
+/**
+ * Oversized requests get an error reply. A length above this cannot be a request at all, so the connection is
+ * closed.
+ */
 const maxRefusedBytes = 64 * 1024 * 1024
 const noPassword = Buffer.alloc(16)
 
@@ -141,7 +147,7 @@ export class ClientConnection implements Requester {
     return !this.#isPaused
   }
 
-  // ---- receiving -----------------------------------------------------------------------------------------------------
+  // ---- receiving ------------------------------------------------------------------------------------------
 
   #receive(chunk: Buffer): void {
     if (this.#state === 'closed') return
@@ -185,8 +191,8 @@ export class ClientConnection implements Requester {
   }
 
   /**
-   * Apache closes the connection here. This server replies with CONNECTIONLOSS, the error that Apache's client would report, and
-   * serves the other requests.
+   * Apache closes the connection here. This server replies with CONNECTIONLOSS, the error that Apache's
+   * client would report, and serves the other requests.
    */
   #refuseOversized(head: Buffer, length: number): void {
     if (this.#state === 'closed') return
@@ -280,7 +286,7 @@ export class ClientConnection implements Requester {
     return role.isLocal?.(this.sessionId) ? null : failover.terms()
   }
 
-  // ---- the session ------------------------------------------------------------------------------------------------
+  // ---- the session ----------------------------------------------------------------------------------------
 
   sessionGranted(id: bigint, timeoutMs: number, password: Buffer, session: Session | null): void {
     if (this.#state === 'closed') return
@@ -326,7 +332,10 @@ export class ClientConnection implements Requester {
     this.#replies.end(start)
   }
 
-  /** Whether the request is handled here: it authenticates the client, or is refused because the client must authenticate first. */
+  /**
+   * Whether the request is handled here: it authenticates the client, or is refused because the client must
+   * authenticate first.
+   */
   #authenticated(bytes: Buffer, start: number, end: number): boolean {
     const code = bytes.readInt32BE(start + 4)
     const isProof = code === opCode.auth || code === opCode.sasl
@@ -351,7 +360,7 @@ export class ClientConnection implements Requester {
     this.answers.latencyMs.reset()
   }
 
-  // ---- backpressure -------------------------------------------------------------------------------------------------
+  // ---- backpressure ---------------------------------------------------------------------------------------
 
   /** Whether the server has too many outstanding requests, and some of them are from this client. */
   get #isThrottled(): boolean {
@@ -375,7 +384,7 @@ export class ClientConnection implements Requester {
     this.socket.resume()
   }
 
-  // ---- closing --------------------------------------------------------------------------------------------------------
+  // ---- closing --------------------------------------------------------------------------------------------
 
   /** Sends the pending replies, then closes the connection. */
   closeAfterFlush(): void {

@@ -49,8 +49,8 @@ export class LargeFrame {
   }
 
   /**
-   * Call when the frame is complete. Returns the bytes that are reserved for its request, or 0 if it is not large; null if there
-   * is no memory for it.
+   * Call when the frame is complete. Returns the bytes that are reserved for its request, or 0 if it is not
+   * large; null if there is no memory for it.
    */
   arrived(length: number): number | null {
     if (!this.#all.isLarge(length)) return 0

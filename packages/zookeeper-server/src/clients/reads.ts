@@ -39,8 +39,8 @@ export interface ReadContext extends WatchContext {
 }
 
 /**
- * The error for a reply that exceeds the clients' size limit. They report the same one when such a reply makes them close the
- * connection.
+ * The error for a reply that exceeds the clients' size limit. They report the same one when such a reply
+ * makes them close the connection.
  */
 export const tooLong: number = errorCode.CONNECTIONLOSS
 
@@ -70,8 +70,8 @@ export const readOpCodes: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Answers a read: writes the body of the reply and returns 0, or returns an error code, and the written bytes must be discarded.
- * Throws a MalformedBytesError if the request cannot be read.
+ * Answers a read: writes the body of the reply and returns 0, or returns an error code, and the written bytes
+ * must be discarded. Throws a MalformedBytesError if the request cannot be read.
  */
 export function answerRead(code: number, reader: ByteReader, context: ReadContext, out: ByteWriter): number {
   switch (code) {
@@ -119,8 +119,8 @@ function mayRead(acl: readonly Acl[], context: ReadContext, permissions: number 
 }
 
 /**
- * Reads the path at the start of a request, and finds its znode by the bytes of the path. Callers that need the path as text use
- * `pathAt`.
+ * Reads the path at the start of a request, and finds its znode by the bytes of the path. Callers that need
+ * the path as text use `pathAt`.
  */
 function namedNode(reader: ByteReader, { tree }: ReadContext): Znode | undefined {
   const at = reader.position

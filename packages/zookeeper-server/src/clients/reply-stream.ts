@@ -7,7 +7,9 @@ import type { ServerStats } from '../stats.ts'
 const keptBytes = 256 * 1024
 const keptWriters = 64
 
-/** Shares memory for replies between connections, because few of them have replies to send at the same time. */
+/**
+ * Shares memory for replies between connections, because few of them have replies to send at the same time.
+ */
 export class ReplyWriters {
   readonly #idle: ByteWriter[] = []
 
@@ -24,8 +26,8 @@ export class ReplyWriters {
 }
 
 /**
- * Sends a client its replies in the order in which they are written. Each event is sent before the first reply that could show its
- * change. Everything written in one event-loop tick is sent together.
+ * Sends a client its replies in the order in which they are written. Each event is sent before the first
+ * reply that could show its change. Everything written in one event-loop tick is sent together.
  */
 export class ReplyStream {
   /** Number of sent frames, for `cons`. */
@@ -35,7 +37,10 @@ export class ReplyStream {
   readonly #writers: ReplyWriters
   readonly #onLeaving: () => void
   #out: ByteWriter | null = null
-  /** Events to be sent before the current reply, because a client must be notified of a change before it can read it. */
+  /**
+   * Events to be sent before the current reply, because a client must be notified of a change before it can
+   * read it.
+   */
   #events: Buffer[] = []
   #isFlushQueued = false
 

@@ -64,7 +64,10 @@ export interface RequestHost {
   }
   /** Requests of all connections that wait for their transaction. */
   outstanding: number
-  /** Passes a write or sync to the role, now or when the throttle admits it. Then `committed`, `settled` or `synced` is called. */
+  /**
+   * Passes a write or sync to the role, now or when the throttle admits it. Then `committed`, `settled` or
+   * `synced` is called.
+   */
   submit(client: Requester, operation: PendingOperation): void
   /** Call when a write or sync was answered, or its client has disconnected. */
   finished(operation: PendingOperation): void
@@ -73,7 +76,10 @@ export interface RequestHost {
 export const requestHeaderBytes = 8
 const noBody = new Span(Buffer.alloc(0))
 
-/** The requests of one connection, answered in order. A read is answered immediately, unless it follows a pending write or sync. */
+/**
+ * The requests of one connection, answered in order. A read is answered immediately, unless it follows a
+ * pending write or sync.
+ */
 export class Requests {
   readonly #client: Requester
   readonly #host: RequestHost
@@ -99,8 +105,8 @@ export class Requests {
   }
 
   /**
-   * Handles the request in `bytes` from `start` to `end`. Returns whether it must wait; then it keeps its `largeBytes` reserved
-   * until it is answered.
+   * Handles the request in `bytes` from `start` to `end`. Returns whether it must wait; then it keeps its
+   * `largeBytes` reserved until it is answered.
    */
   take(bytes: Buffer, start: number, end: number, receivedMs: number, largeBytes: number): boolean {
     const xid = bytes.readInt32BE(start)
@@ -172,7 +178,7 @@ export class Requests {
     }
   }
 
-  // ---- reads --------------------------------------------------------------------------------------------------------
+  // ---- reads ----------------------------------------------------------------------------------------------
 
   #readContext(): ReadContext {
     const { identities, sessionId } = this.#client
@@ -228,11 +234,11 @@ export class Requests {
     )
   }
 
-  // ---- writes and syncs ---------------------------------------------------------------------------------------------
+  // ---- writes and syncs -----------------------------------------------------------------------------------
 
   /**
-   * Answers the oldest waiting write after its transaction was applied. Returns false if the transaction does not belong to this
-   * connection.
+   * Answers the oldest waiting write after its transaction was applied. Returns false if the transaction does
+   * not belong to this connection.
    */
   committed(xid: number, code: number, applied: Applied, zxid: bigint): boolean {
     const operation = this.#queue.peek()
@@ -255,7 +261,8 @@ export class Requests {
       writeResult(out, code === opCode.error ? operation.opCode : code, applied)
     this.#replies.end(start)
     this.#answers.updated(operation.xid, operation.opCode, operation.receivedMs)
-    // Call this after the reply is written: the next request may be answered immediately, and its reply must come later.
+    // Call this after the reply is written: the next request may be answered immediately, and its reply must
+    // come later.
     this.#host.finished(operation)
     if (operation.opCode === opCode.closeSession) this.#client.closeAfterFlush()
     else this.#answerInTurn()

@@ -13,9 +13,10 @@ import {
 } from './configuration.ts'
 
 /**
- * Stores the members of the ensemble in Apache's files beside `zoo.cfg`. `zoo.cfg.dynamic.<version>` is the committed
- * configuration, to which `dynamicConfigFile` in `zoo.cfg` refers; `zoo.cfg.dynamic.next` is a proposed one; `zoo.cfg.bak` is the
- * operator's original file. Source: QuorumPeerConfig and QuorumPeer.setQuorumVerifier.
+ * Stores the members of the ensemble in Apache's files beside `zoo.cfg`. `zoo.cfg.dynamic.<version>` is the
+ * committed configuration, to which `dynamicConfigFile` in `zoo.cfg` refers; `zoo.cfg.dynamic.next` is a
+ * proposed one; `zoo.cfg.bak` is the operator's original file. Source: QuorumPeerConfig and
+ * QuorumPeer.setQuorumVerifier.
  */
 export class ConfigurationFiles {
   readonly #disk: Disk
@@ -34,8 +35,8 @@ export class ConfigurationFiles {
   }
 
   /**
-   * Returns the configuration that was proposed but not committed when this server stopped; null if there was none. Throws a
-   * ConfigError.
+   * Returns the configuration that was proposed but not committed when this server stopped; null if there was
+   * none. Throws a ConfigError.
    */
   async readProposed(): Promise<Configuration | null> {
     const text = (await this.#disk.readFile(this.#nextPath).catch(nullIfMissing))?.toString('utf8')

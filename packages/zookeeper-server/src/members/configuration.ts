@@ -29,7 +29,10 @@ export function electionAddresses({ endpoints }: Peer): Address[] {
 
 /** The members of an ensemble, and the rule for their quorums. */
 export interface Configuration {
-  /** zxid of the transaction that created it; 0 for one from an operator's file that the ensemble has not committed yet. */
+  /**
+   * zxid of the transaction that created it; 0 for one from an operator's file that the ensemble has not
+   * committed yet.
+   */
   version: bigint
   peers: readonly Peer[]
   /** Members of each group; empty for plain majorities. */
@@ -47,8 +50,8 @@ export function peerOf(configuration: Configuration, sid: Sid): Peer | null {
 }
 
 /**
- * Whether a leader must step down in another configuration, because it is not a voter there, or its learners must connect to
- * another address.
+ * Whether a leader must step down in another configuration, because it is not a voter there, or its learners
+ * must connect to another address.
  */
 export function isDisplaced(before: Peer | null, after: Peer | null): boolean {
   if (before === null || after === null || after.isObserver) return true
@@ -68,8 +71,8 @@ export function ruleOf(configuration: Configuration): QuorumRule {
 }
 
 /**
- * Whether a configuration is newer than the current one and has other members. One that only got its first version has the same
- * members.
+ * Whether a configuration is newer than the current one and has other members. One that only got its first
+ * version has the same members.
  */
 export function isSuccessor(next: Configuration, current: Configuration): boolean {
   return next.version > current.version && memberLines(next).join() !== memberLines(current).join()
@@ -122,7 +125,10 @@ export function configurationIn(entry: Buffer): Configuration {
   return parseConfiguration(text, `transaction 0x${formatZxid(header.zxid)}`)
 }
 
-/** Reads the members from `server.N`, `group.N` and `weight.N` lines. Throws ConfigError naming line, problem and fix. */
+/**
+ * Reads the members from `server.N`, `group.N` and `weight.N` lines. Throws ConfigError naming line, problem
+ * and fix.
+ */
 export function readConfiguration(
   properties: ReadonlyMap<string, Property>,
   version: bigint,

@@ -3,8 +3,8 @@ import { type Configuration, configurationText, isSuccessor, ruleOf } from './co
 import type { ConfigurationFiles } from './configuration-files.ts'
 
 /**
- * The committed configuration, and the newest one that this server knows. If they differ, the newer one may have been committed
- * without this server, so every decision also needs its quorum.
+ * The committed configuration, and the newest one that this server knows. If they differ, the newer one may
+ * have been committed without this server, so every decision also needs its quorum.
  */
 export class Membership {
   #committed: Configuration
@@ -57,7 +57,10 @@ export class Membership {
     return this.currentRule.voters.has(sid) || this.nextRule?.voters.has(sid) === true
   }
 
-  /** Call when a configuration was proposed. Resolves once it is stored, so that this server knows it after a crash. */
+  /**
+   * Call when a configuration was proposed. Resolves once it is stored, so that this server knows it after a
+   * crash.
+   */
   async see(configuration: Configuration): Promise<void> {
     if (this.#files === null) return
     // The configuration may still be being written.
@@ -66,7 +69,10 @@ export class Membership {
     await this.#write(files => files.propose(configuration))
   }
 
-  /** Call when a configuration was committed. Returns false if this server already uses that one or a newer one. */
+  /**
+   * Call when a configuration was committed. Returns false if this server already uses that one or a newer
+   * one.
+   */
   activate(configuration: Configuration): boolean {
     if (this.#files === null || configuration.version <= this.#committed.version) return false
     this.#committed = configuration

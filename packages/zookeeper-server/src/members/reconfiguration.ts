@@ -14,8 +14,8 @@ import {
 } from './configuration.ts'
 
 /**
- * Returns the configuration that a client requests in transaction `zxid`: a complete one, or changes to `current`. Throws a
- * Refusal. Source: the reconfig case of PrepRequestProcessor.
+ * Returns the configuration that a client requests in transaction `zxid`: a complete one, or changes to
+ * `current`. Throws a Refusal. Source: the reconfig case of PrepRequestProcessor.
  */
 export function reconfigured(
   current: Configuration,

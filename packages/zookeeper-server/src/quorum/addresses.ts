@@ -12,8 +12,8 @@ import {
 const staggerMs = 250
 
 /**
- * Connects to the first address that accepts the connection. Tries one after another, and moves on immediately if a connection is
- * refused. Rejects with an error that names each address if all fail.
+ * Connects to the first address that accepts the connection. Tries one after another, and moves on
+ * immediately if a connection is refused. Rejects with an error that names each address if all fail.
  */
 export function connectToAny<A extends Address>(
   { network, clock }: { network: Network; clock: Clock },
@@ -51,8 +51,8 @@ export function connectToAny<A extends Address>(
 }
 
 /**
- * Listens on all available addresses of a server, or on their ports of all interfaces. `key` is the setting that names them.
- * Rejects with CannotListen if none is available.
+ * Listens on all available addresses of a server, or on their ports of all interfaces. `key` is the setting
+ * that names them. Rejects with CannotListen if none is available.
  */
 export async function listenOnAny(
   network: Network,

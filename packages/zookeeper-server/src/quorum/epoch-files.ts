@@ -6,8 +6,9 @@ import { DataError } from '../storage/data-error.ts'
 import { versionFolder } from '../storage/file-names.ts'
 
 /**
- * Stores the epochs that a server has accepted (`acceptedEpoch`) and joined (`currentEpoch`) in Apache's files. They are replaced
- * atomically and synced, because a server that forgot an accepted epoch could help to elect two leaders.
+ * Stores the epochs that a server has accepted (`acceptedEpoch`) and joined (`currentEpoch`) in Apache's
+ * files. They are replaced atomically and synced, because a server that forgot an accepted epoch could help
+ * to elect two leaders.
  */
 export class EpochFiles {
   readonly #disk: Disk
@@ -36,8 +37,9 @@ export class EpochFiles {
     const fix =
       'restore both epoch files and the log from the same backup, or empty this data directory except for myid: the server then copies everything from the others'
     if (files.#current < epochOfData && files.#accepted >= epochOfData) {
-      // The server stopped after it had adopted a leader's history, but before it stored that leader's epoch. Its data is a prefix
-      // of that history, so it counts as a follower in the epoch of its last transaction.
+      // The server stopped after it had adopted a leader's history, but before it stored that leader's epoch.
+      // Its data is a prefix of that history, so it counts as a follower in the epoch of its last
+      // transaction.
       log.warn(
         `The file currentEpoch says ${files.#current}, but the last transaction is from epoch ${epochOfData}: correcting the file`,
       )
@@ -81,8 +83,8 @@ export class EpochFiles {
   }
 
   /**
-   * Writes one file at a time: on a slow disk, the epoch from an earlier role may still be being written when the next one is
-   * accepted. Only the caller of a failed write gets its error.
+   * Writes one file at a time: on a slow disk, the epoch from an earlier role may still be being written when
+   * the next one is accepted. Only the caller of a failed write gets its error.
    */
   #replace(name: string, epoch: bigint, done: () => void): Promise<void> {
     const before = this.#writing.catch(() => {})

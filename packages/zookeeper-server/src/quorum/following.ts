@@ -27,8 +27,8 @@ import { ObserverMaster } from './observer-master.ts'
 import { PeerStream } from './peer-stream.ts'
 
 /**
- * Backoff before the first retry, because a newly elected leader may not be listening yet. It doubles up to the configured
- * interval.
+ * Backoff before the first retry, because a newly elected leader may not be listening yet. It doubles up to
+ * the configured interval.
  */
 const firstRetryMs = 5
 const maxConnectAttempts = 5
@@ -136,7 +136,8 @@ export class Following implements Upstream, LogListener {
   }
 
   /**
-   * The server to which this one is connected: its leader or, for an observer, perhaps a follower; null if there is no connection.
+   * The server to which this one is connected: its leader or, for an observer, perhaps a follower; null if
+   * there is no connection.
    */
   get master(): Sid | null {
     return this.#master
@@ -152,7 +153,10 @@ export class Following implements Upstream, LogListener {
     return this.#observers === null ? [] : [['synced_observers', this.#observers.synced]]
   }
 
-  /** Connects to the first of `masters` that accepts the connection, and follows it. Rejects with the reason when that ends. */
+  /**
+   * Connects to the first of `masters` that accepts the connection, and follows it. Rejects with the reason
+   * when that ends.
+   */
   async run(masters: readonly Master[]): Promise<never> {
     const { tickMs, initLimit, syncLimit, myId, membership } = this.#context
     const stream = await this.#connect(masters)
@@ -261,8 +265,9 @@ export class Following implements Upstream, LogListener {
   }
 
   /**
-   * Handles changes of the members. A proposed configuration is stored before it is acknowledged, and a committed one takes effect
-   * before its transaction is applied. Returns true if this server must then leave its leader or change its role.
+   * Handles changes of the members. A proposed configuration is stored before it is acknowledged, and a
+   * committed one takes effect before its transaction is applied. Returns true if this server must then leave
+   * its leader or change its role.
    */
   async #followMembers({ type, zxid, data }: QuorumPacket): Promise<boolean> {
     const { membership } = this.#context
@@ -431,7 +436,7 @@ export class Following implements Upstream, LogListener {
     for (const { entry } of this.#learner.uncommitted) database.applyTentatively(entry as Buffer)
   }
 
-  // ---- requests to the leader ------------------------------------------------------------------------------------------------
+  // ---- requests to the leader -----------------------------------------------------------------------------
 
   forward({ sessionId, xid, opCode, body, authInfo }: ForwardedRequest): void {
     assert(this.#stream !== null, 'a learner serves only while it has a leader')

@@ -115,7 +115,9 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     }
   }
 
-  /** A configuration that has never been committed gets its first version from this epoch (ZOOKEEPER-1783). */
+  /**
+   * A configuration that has never been committed gets its first version from this epoch (ZOOKEEPER-1783).
+   */
   async #numberConfiguration(epoch: bigint): Promise<void> {
     const { membership } = this.#context
     if (membership.isDynamic && membership.lastSeen.version === 0n)
@@ -123,7 +125,8 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
   }
 
   /**
-   * Call when a better candidate has appeared. If no quorum follows this server yet, one will probably follow that candidate.
+   * Call when a better candidate has appeared. If no quorum follows this server yet, one will probably follow
+   * that candidate.
    */
   betterCandidateAppeared(): void {
     if (this.#leader.phase === 'discovery') this.#end('another server has a newer history and should lead')
@@ -192,7 +195,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     for (const { entry } of this.#leader.outstanding()) database.applyTentatively(entry as Buffer)
   }
 
-  // ---- messages from learners -------------------------------------------------------------------------------------------------
+  // ---- messages from learners -----------------------------------------------------------------------------
 
   introduced(learner: LearnerHandler, acceptedEpoch: bigint): void {
     const { sid } = learner
@@ -243,7 +246,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     return this.#context.clock.monotonicMs()
   }
 
-  // ---- synchronisation --------------------------------------------------------------------------------------------------------
+  // ---- synchronisation ------------------------------------------------------------------------------------
 
   /** Returns the proposals that are not committed yet. */
   underWay(): { zxid: bigint; entry: Buffer }[] {
@@ -267,10 +270,11 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     this.#context.established(this.#leader.epoch!)
   }
 
-  // ---- broadcast ----------------------------------------------------------------------------------------------------------------
+  // ---- broadcast ------------------------------------------------------------------------------------------
 
   propose(zxid: bigint, entry: Buffer): void {
-    // The epoch has no zxids left. Requests that arrive before this server stops leading are lost (ZOOKEEPER-1277).
+    // The epoch has no zxids left. Requests that arrive before this server stops leading are lost
+    // (ZOOKEEPER-1277).
     if (counterOf(zxid) === lastCounter) this.#hasRolledOver = true
     if (this.#hasRolledOver)
       return this.#end(
@@ -354,7 +358,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     for (const learner of this.#learners) learner.ping(this.#leader.lastProposed, this.#leader.round)
   }
 
-  // ---- for operators ------------------------------------------------------------------------------------------------
+  // ---- for operators --------------------------------------------------------------------------------------
 
   get stateText(): string {
     return `leading - ${this.#leader.phase}`

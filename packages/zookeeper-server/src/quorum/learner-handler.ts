@@ -55,7 +55,10 @@ export class LearnerHandler {
   sid: Sid = -1n
   isObserver = false
   isUpToDate = false
-  /** Proposals and commits that are queued until the learner is synchronised; null if nothing is forwarded to it yet. */
+  /**
+   * Proposals and commits that are queued until the learner is synchronised; null if nothing is forwarded to
+   * it yet.
+   */
   #kept: Kept[] | null = null
   #keptBytes = 0
   #isForwarding = false
@@ -176,8 +179,8 @@ export class LearnerHandler {
   }
 
   /**
-   * Sends the transactions or the database that a learner lacks after `peerLastZxid`, NEWLEADER, the pending proposals, and
-   * everything that was proposed or committed in the meantime.
+   * Sends the transactions or the database that a learner lacks after `peerLastZxid`, NEWLEADER, the pending
+   * proposals, and everything that was proposed or committed in the meantime.
    */
   synchronize(peerLastZxid: bigint, epoch: bigint): void {
     this.#syncSinceMs = this.#context.clock.monotonicMs()
@@ -204,7 +207,8 @@ export class LearnerHandler {
     if (plan.mode === 'read-log') {
       const txns = await database.readLog(plan.fromZxid, logSyncBytes)
       plan = continuePlan(peerLastZxid, txns === null ? null : txns.filter(txn => txn.zxid <= processed))
-      // The snapshot is of the current database, so it already includes the commits kept while the log was read.
+      // The snapshot is of the current database, so it already includes the commits kept while the log was
+      // read.
       if (plan.mode === 'snap') {
         this.#kept = this.#underWay()
         this.#keptBytes = 0
@@ -261,8 +265,9 @@ export class LearnerHandler {
   }
 
   /**
-   * Returns uncommitted proposals for a voter. They are sent after NEWLEADER, because everything before it is history. If they were
-   * sent before it and committed after it, Apache's learners before 3.9.3 would fail (ZOOKEEPER-4394).
+   * Returns uncommitted proposals for a voter. They are sent after NEWLEADER, because everything before it is
+   * history. If they were sent before it and committed after it, Apache's learners before 3.9.3 would fail
+   * (ZOOKEEPER-4394).
    */
   #underWay(): Kept[] {
     if (this.isObserver) return []
@@ -273,7 +278,8 @@ export class LearnerHandler {
 
   async #sendSnapshot(): Promise<void> {
     const { database } = this.#context
-    // The snapshot is only guaranteed to hold the transactions up to its first chunk. Later ones are sent after it, too.
+    // The snapshot is only guaranteed to hold the transactions up to its first chunk. Later ones are sent
+    // after it, too.
     this.stream.send(packetType.SNAP, database.tree.lastProcessedZxid)
     for await (const chunk of database.serialize()) await this.stream.sendRaw(chunk)
     await this.stream.sendRaw(endOfSnapshot)

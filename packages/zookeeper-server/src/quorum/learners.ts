@@ -42,7 +42,9 @@ export class Learners {
     )
   }
 
-  /** Call when a learner has sent its id. Closes an older connection of the same server, which must be dead. */
+  /**
+   * Call when a learner has sent its id. Closes an older connection of the same server, which must be dead.
+   */
   introduced(handler: LearnerHandler): void {
     this.#greeting.delete(handler)
     const { sid } = handler

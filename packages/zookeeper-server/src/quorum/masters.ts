@@ -8,8 +8,8 @@ export interface Master extends Address {
 }
 
 /**
- * Returns the servers to which a follower or an observer may connect: the leader or, with `observerMasterPort`, any other voter.
- * Each `turn` starts with a different one.
+ * Returns the servers to which a follower or an observer may connect: the leader or, with
+ * `observerMasterPort`, any other voter. Each `turn` starts with a different one.
  */
 export function mastersUnder(
   leader: Peer,

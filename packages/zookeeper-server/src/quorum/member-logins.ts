@@ -21,7 +21,8 @@ interface LoginMessage {
 /** Called in the same tick in which authentication ends, so that no byte after it is lost. */
 export interface LoginOutcome {
   /**
-   * `rest`: the bytes after the SASL exchange; null if the peer closed the connection without authenticating, which was allowed.
+   * `rest`: the bytes after the SASL exchange; null if the peer closed the connection without authenticating,
+   * which was allowed.
    */
   done(rest: Buffer | null): void
   /** The connection is already closed. */
@@ -29,8 +30,8 @@ export interface LoginOutcome {
 }
 
 /**
- * Authenticates quorum peers to each other, on both ports, before any other message. Only the initial message on the election port
- * comes earlier. Source: SaslQuorumAuthLearner, SaslQuorumAuthServer.
+ * Authenticates quorum peers to each other, on both ports, before any other message. Only the initial message
+ * on the election port comes earlier. Source: SaslQuorumAuthLearner, SaslQuorumAuthServer.
  */
 export class MemberLogins {
   readonly #mechanisms: MemberMechanisms | null
@@ -39,7 +40,10 @@ export class MemberLogins {
   readonly #counts: { success: number; fail: number; skip: number }
   #admittedNow = 0
 
-  /** `mechanisms`: null if peers need not authenticate. `counts` counts the results of inbound authentications. */
+  /**
+   * `mechanisms`: null if peers need not authenticate. `counts` counts the results of inbound
+   * authentications.
+   */
   constructor(
     mechanisms: MemberMechanisms | null,
     world: { clock: Clock; log: Log },
@@ -120,8 +124,8 @@ export class MemberLogins {
   }
 
   /**
-   * `take` returns whether authentication is complete, and throws if it has failed. It gets null if the other side sends something
-   * else. `start` runs before the first message.
+   * `take` returns whether authentication is complete, and throws if it has failed. It gets null if the other
+   * side sends something else. `start` runs before the first message.
    */
   #exchange(
     connection: Connection,

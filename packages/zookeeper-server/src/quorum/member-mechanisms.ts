@@ -100,7 +100,10 @@ export class MemberMechanisms {
     )
   }
 
-  /** Any user of the realm can get a ticket, so the principal must be that of a member's host. Source: SaslQuorumServerCallbackHandler. */
+  /**
+   * Any user of the realm can get a ticket, so the principal must be that of a member's host. Source:
+   * SaslQuorumServerCallbackHandler.
+   */
   async #authorize({ principal }: KerberosPeer): Promise<SaslStep> {
     const hosts = await Promise.all(this.#memberHosts().map(host => this.#principalHost(host)))
     if (hosts.includes(parsePrincipal(principal)?.instance?.toLowerCase() ?? ''))

@@ -10,7 +10,9 @@ import type { ServerSettings } from '../settings.ts'
 export interface MemberContext extends RoleContext, MemberLimits {
   readonly own: Peer
   readonly membership: Membership
-  /** Uses a configuration that was committed. Returns true if this server's role or leader changed with it. */
+  /**
+   * Uses a configuration that was committed. Returns true if this server's role or leader changed with it.
+   */
   activate(configuration: Configuration, nextLeader: Sid | null): boolean
   readonly clients: Clients
   readonly network: Network
@@ -43,11 +45,16 @@ interface MemberLimits {
   readonly connectLimit: number
   readonly connectRetryMs: number
   readonly listenOnAll: boolean
-  /** The port on which a follower serves observers (0: none), and how many bytes each of them may lag behind. */
+  /**
+   * The port on which a follower serves observers (0: none), and how many bytes each of them may lag behind.
+   */
   readonly observerMaster: { port: number; sizeLimit: number }
   /** The limits of a reconfiguration. */
   readonly reconfigurable: { fewestVoters: number; mayHaveSeveralAddresses: boolean }
-  /** How many bytes of the log may be read for a learner if the transactions in memory do not suffice; 0: none. */
+  /**
+   * How many bytes of the log may be read for a learner if the transactions in memory do not suffice; 0:
+   * none.
+   */
   readonly logSyncBytes: number
 }
 

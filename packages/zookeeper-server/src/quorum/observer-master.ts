@@ -12,7 +12,8 @@ const maxTouched = 1_000_000
 
 /**
  * Lets observers connect to a follower instead of the leader, so that the leader's load does not grow with
- * their number. The follower sends them its committed transactions, and forwards their requests to the leader.
+ * their number. The follower sends them its committed transactions, and forwards their requests to the
+ * leader.
  *
  * Source: ObserverMaster (ZOOKEEPER-3140).
  */
@@ -68,7 +69,10 @@ export class ObserverMaster implements LearnerMaster {
     for (const learner of this.#learners) learner.ping(this.#context.database.tree.lastProcessedZxid, 0)
   }
 
-  /** Sends a committed transaction to the observers. `nextLeader` is given only for a reconfiguration, and leads from then on. */
+  /**
+   * Sends a committed transaction to the observers. `nextLeader` is given only for a reconfiguration, and
+   * leads from then on.
+   */
   commit(zxid: bigint, entry: Buffer, nextLeader?: Sid): void {
     for (const learner of this.#learners) learner.commit(zxid, entry, nextLeader)
   }
@@ -83,7 +87,7 @@ export class ObserverMaster implements LearnerMaster {
     return touches
   }
 
-  // ---- messages from observers ----------------------------------------------------------------------------------------------
+  // ---- messages from observers ----------------------------------------------------------------------------
 
   introduced(learner: LearnerHandler): void {
     if (!learner.isObserver)
@@ -94,8 +98,8 @@ export class ObserverMaster implements LearnerMaster {
 
   epochAccepted(learner: LearnerHandler, _currentEpoch: bigint, lastZxid: bigint): void {
     const { lastProcessedZxid } = this.#context.database.tree
-    // The observer's transactions of this epoch were committed by the leader. It must not truncate them only because this server
-    // lags behind.
+    // The observer's transactions of this epoch were committed by the leader. It must not truncate them only
+    // because this server lags behind.
     if (lastZxid > lastProcessedZxid && lastZxid >> 32n === this.#epoch) {
       throw new Error(
         `observer ${learner.sid} is ahead of this server: its last zxid is 0x${formatZxid(lastZxid)}, the last committed here 0x${formatZxid(lastProcessedZxid)}`,

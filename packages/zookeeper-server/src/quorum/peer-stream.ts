@@ -11,8 +11,8 @@ const maxIdentityBytes = 1024 * 1024
 const maxBufferedBytes = 16 * 1024 * 1024
 
 /**
- * A connection between leader and learner. It carries quorum packets without a length prefix and, after SNAP, a database as raw
- * bytes. Everything written in one event-loop tick is sent together.
+ * A connection between leader and learner. It carries quorum packets without a length prefix and, after SNAP,
+ * a database as raw bytes. Everything written in one event-loop tick is sent together.
  */
 export class PeerStream implements ByteSource {
   readonly #connection: Connection
@@ -64,7 +64,7 @@ export class PeerStream implements ByteSource {
     this.#heardMs = this.#clock.monotonicMs()
   }
 
-  // ---- receiving ----------------------------------------------------------------------------------------------------------
+  // ---- receiving ------------------------------------------------------------------------------------------
 
   #receive(chunk: Buffer): void {
     if (this.#error !== null) return
@@ -82,15 +82,16 @@ export class PeerStream implements ByteSource {
   }
 
   #checkTime(): void {
-    // The read timeout runs only while this server is waiting for data. While it is busy with its disk, the peer may be waiting for
-    // it.
+    // The read timeout runs only while this server is waiting for data. While it is busy with its disk, the
+    // peer may be waiting for it.
     if (this.#waiting === null) return
     if (this.#clock.monotonicMs() - this.#heardMs <= this.#limitMs) return
     this.close(new Error(`no packet from ${this.remoteText} for ${Math.round(this.#limitMs)} ms`))
   }
 
   /**
-   * Returns the next packet, or null if it has not arrived completely. Throws a MalformedBytesError if the bytes are not a packet.
+   * Returns the next packet, or null if it has not arrived completely. Throws a MalformedBytesError if the
+   * bytes are not a packet.
    */
   next(): QuorumPacket | null {
     const buffer = this.#buffer
@@ -144,8 +145,8 @@ export class PeerStream implements ByteSource {
   /** Resolves when more bytes have arrived; rejects if the connection ends first. */
   more(): Promise<void> {
     if (this.#error !== null) return Promise.reject(this.#error)
-    // The buffered bytes do not suffice, so continue reading even above the limit. Memory stays bounded, because packets have a
-    // maximum size, and a database is read in pieces.
+    // The buffered bytes do not suffice, so continue reading even above the limit. Memory stays bounded,
+    // because packets have a maximum size, and a database is read in pieces.
     if (this.#isPaused) {
       this.#isPaused = false
       this.#connection.resume()
@@ -179,7 +180,7 @@ export class PeerStream implements ByteSource {
     return this.read(length)
   }
 
-  // ---- sending --------------------------------------------------------------------------------------------------------------
+  // ---- sending --------------------------------------------------------------------------------------------
 
   send(
     type: number,

@@ -50,7 +50,9 @@ const readOnlyAfterMs = 2_000
 /** Backoff before a server with a corrupt log asks its peers for records again, while there is no leader. */
 const repairBackoffMs = 2_000
 
-/** A member of an ensemble. It elects a leader, leads or follows, and starts a new election when that ends. */
+/**
+ * A member of an ensemble. It elects a leader, leads or follows, and starts a new election when that ends.
+ */
 export class QuorumPeer implements Voter {
   readonly #world: ServerWorld
   readonly #role: RoleContext
@@ -77,7 +79,8 @@ export class QuorumPeer implements Voter {
   /** Whether this server needs a full snapshot from a leader. */
   #needsDatabase: boolean
   /**
-   * Whether data on disk is lost. A quorum may have relied on it, so this server does not vote before it has a leader's history.
+   * Whether data on disk is lost. A quorum may have relied on it, so this server does not vote before it has
+   * a leader's history.
    */
   #isDamaged: boolean
   /** Index of the observer master to try first. It differs between observers. */
@@ -186,7 +189,10 @@ export class QuorumPeer implements Voter {
     }
   }
 
-  /** Follows the leader that a reconfiguration named, but only once. If that server does not lead, an election follows. */
+  /**
+   * Follows the leader that a reconfiguration named, but only once. If that server does not lead, an election
+   * follows.
+   */
   #takeAppointment(leader: Sid): PeerState {
     this.#appointed = null
     const state = this.#elections.appoint(leader)
@@ -195,8 +201,8 @@ export class QuorumPeer implements Voter {
   }
 
   /**
-   * Returns null if a server with corrupt data has waited long enough for a leader, and should ask the others for its lost records
-   * again.
+   * Returns null if a server with corrupt data has waited long enough for a leader, and should ask the others
+   * for its lost records again.
    */
   async #elect(): Promise<PeerState | null> {
     const startedMs = this.#clock.monotonicMs()
@@ -213,7 +219,7 @@ export class QuorumPeer implements Voter {
     return state
   }
 
-  // ---- election ------------------------------------------------------------------------------------------------------------
+  // ---- election -------------------------------------------------------------------------------------------
 
   async #lookForLeader(): Promise<PeerState | null> {
     this.#reconfigureElection()
@@ -253,7 +259,7 @@ export class QuorumPeer implements Voter {
     this.#current?.betterCandidateAppeared()
   }
 
-  // ---- members ----------------------------------------------------------------------------------------------------------------
+  // ---- members --------------------------------------------------------------------------------------------
 
   get own(): Peer {
     return this.#own
@@ -273,7 +279,7 @@ export class QuorumPeer implements Voter {
     return { current: currentRule, next: nextRule, isObserver: this.#own.isObserver || this.#isDamaged }
   }
 
-  // ---- repair of corrupt data ---------------------------------------------------------------------------------------------------
+  // ---- repair of corrupt data -----------------------------------------------------------------------------
 
   get #hasDamagedLog(): boolean {
     return this.#isDamaged && this.#database.damage !== null
@@ -314,8 +320,8 @@ export class QuorumPeer implements Voter {
   }
 
   /**
-   * Uses a committed configuration. If this server is not in it, it keeps its addresses and follows without a vote until it is
-   * stopped.
+   * Uses a committed configuration. If this server is not in it, it keeps its addresses and follows without a
+   * vote until it is stopped.
    */
   #activate(configuration: Configuration, nextLeader: Sid | null): boolean {
     const before = this.membership.committed
@@ -353,7 +359,7 @@ export class QuorumPeer implements Voter {
     return cannotBind(error.cause, error.address, error.key, this.#settings.file)
   }
 
-  // ---- leading and following ----------------------------------------------------------------------------------------------------
+  // ---- leading and following ------------------------------------------------------------------------------
 
   #context(): MemberContext {
     const failover = this.#failover
@@ -428,7 +434,7 @@ export class QuorumPeer implements Voter {
     }
   }
 
-  // ---- for operators ----------------------------------------------------------------------------------------------------------------
+  // ---- for operators --------------------------------------------------------------------------------------
 
   /** `leading - broadcast`, `following - synchronization - diff`, `looking - election` */
   get stateText(): string {

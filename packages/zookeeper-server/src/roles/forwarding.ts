@@ -20,14 +20,17 @@ export interface ForwardedRequest {
 export interface Upstream {
   /** Asks the leader to order this request. */
   forward(request: ForwardedRequest): void
-  /** Calls `onSynced` when this server has everything that was committed when the leader received the request. */
+  /**
+   * Calls `onSynced` when this server has everything that was committed when the leader received the request.
+   */
   sync(request: ForwardedRequest, onSynced: () => void): void
   /** Asks the leader whether a session is alive. */
   revalidate(sessionId: bigint, timeoutMs: number, onAnswer: (isAlive: boolean) => void): void
 }
 
 /**
- * The role of a follower or observer. Forwards the writes of its clients to the leader, and answers them when they are committed.
+ * The role of a follower or observer. Forwards the writes of its clients to the leader, and answers them when
+ * they are committed.
  */
 export class Forwarding extends Serving {
   readonly name: 'follower' | 'observer'
@@ -44,7 +47,7 @@ export class Forwarding extends Serving {
     this.#upstream = upstream
   }
 
-  // ---- writes -------------------------------------------------------------------------------------------------------
+  // ---- writes ---------------------------------------------------------------------------------------------
 
   protected override order({ sessionId, xid, opCode: code, body, identities }: WriteRequest): void {
     this.#upstream.forward({ sessionId, xid, opCode: code, body: body.slice(), authInfo: identities })
@@ -64,7 +67,8 @@ export class Forwarding extends Serving {
   /** Returns the connection that sent the request of a transaction, if it is still open. */
   #senderOf({ clientId, cxid }: TxnHeader): ClientConnection | undefined {
     const abandoned = this.#abandoned.size === 0 ? undefined : this.#abandoned.get(clientId)
-    // The leader orders a session's requests as they were forwarded, so those of the closed connection come first.
+    // The leader orders a session's requests as they were forwarded, so those of the closed connection come
+    // first.
     if (abandoned === undefined || abandoned[0] !== cxid) return this.connections.get(clientId)
     abandoned.shift()
     if (abandoned.length === 0) this.#abandoned.delete(clientId)
@@ -88,7 +92,7 @@ export class Forwarding extends Serving {
     )
   }
 
-  // ---- sessions -----------------------------------------------------------------------------------------------------
+  // ---- sessions -------------------------------------------------------------------------------------------
 
   protected override track(): null {
     return null

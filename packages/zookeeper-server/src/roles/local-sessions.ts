@@ -13,7 +13,9 @@ interface Events {
   upgrade(connection: ClientConnection, session: Session): void
 }
 
-/** Sessions that only this server knows (`localSessionsEnabled`). They need no transaction in the ensemble. */
+/**
+ * Sessions that only this server knows (`localSessionsEnabled`). They need no transaction in the ensemble.
+ */
 export class LocalSessions {
   readonly #clock: Clock
   readonly #mayUpgrade: boolean
@@ -79,7 +81,10 @@ export class LocalSessions {
   }
 }
 
-/** Whether a request creates ephemeral znodes. Returns false for malformed requests, which the leader will reject. */
+/**
+ * Whether a request creates ephemeral znodes. Returns false for malformed requests, which the leader will
+ * reject.
+ */
 function makesEphemeral({ opCode: code, body }: PendingOperation): boolean {
   const isEphemeral = (create: Buffer) => {
     const flags = create.length < 4 ? 0 : create.readInt32BE(create.length - 4)

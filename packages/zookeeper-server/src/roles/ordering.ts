@@ -20,7 +20,10 @@ import { expireSessions } from './session-expiry.ts'
 
 const quotaWarningEveryMs = 1000
 
-/** Replicates transactions: on the leader through the other servers, on a standalone server through its own disk. */
+/**
+ * Replicates transactions: on the leader through the other servers, on a standalone server through its own
+ * disk.
+ */
 export interface Quorum {
   /** Proposes a transaction, and calls `commit` once a quorum has it on disk. zxids are consecutive. */
   propose(zxid: bigint, entry: Buffer): void
@@ -85,7 +88,7 @@ export class Ordering extends Serving {
     this.log.warn(message)
   }
 
-  // ---- writes -------------------------------------------------------------------------------------------------------
+  // ---- writes ---------------------------------------------------------------------------------------------
 
   protected override order(request: WriteRequest): void {
     const prepared = this.#preparer.prepare(request, this.#wallMs())
@@ -104,7 +107,10 @@ export class Ordering extends Serving {
     return this.#tickWallMs
   }
 
-  /** Applies the oldest pending transaction, which is now committed, and answers the client if it is connected here. */
+  /**
+   * Applies the oldest pending transaction, which is now committed, and answers the client if it is connected
+   * here.
+   */
   commit(zxid: bigint): void {
     const prepared = this.#inFlight.shift()
     assert(
@@ -119,7 +125,8 @@ export class Ordering extends Serving {
       const nowMs = this.context.clock.monotonicMs()
       return this.sessionSettled(id, true, this.tracker.get(id) ?? this.tracker.add(id, txn.timeOut, nowMs))
     }
-    // The client may have reconnected in the meantime. Only the connection that sent the request gets the answer.
+    // The client may have reconnected in the meantime. Only the connection that sent the request gets the
+    // answer.
     if (owner instanceof ClientConnection) owner.requests.committed(header.cxid, header.type, applied, zxid)
     if (header.type !== opCode.closeSession) return
     this.tracker.remove(header.clientId)
@@ -139,7 +146,7 @@ export class Ordering extends Serving {
     }
   }
 
-  // ---- sessions -----------------------------------------------------------------------------------------------------
+  // ---- sessions -------------------------------------------------------------------------------------------
 
   protected override track(connection: ClientConnection, id: bigint, timeoutMs: number): Session {
     const session = this.tracker.add(id, timeoutMs, this.context.clock.monotonicMs())
@@ -172,7 +179,7 @@ export class Ordering extends Serving {
     this.order(ownRequest(id, opCode.closeSession))
   }
 
-  // ---- on behalf of learners ----------------------------------------------------------------------------------------
+  // ---- on behalf of learners ------------------------------------------------------------------------------
 
   /** Orders a request from a client of learner `sid`. */
   submitForLearner(sid: bigint, { sessionId, xid, opCode: code, body, authInfo }: ForwardedRequest): void {

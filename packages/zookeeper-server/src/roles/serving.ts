@@ -38,8 +38,8 @@ export interface RoleContext {
 }
 
 /**
- * Common base of the roles: lets clients open and resume sessions. Holds only state that ends with the role. Subclasses decide how
- * to handle writes and global sessions.
+ * Common base of the roles: lets clients open and resume sessions. Holds only state that ends with the role.
+ * Subclasses decide how to handle writes and global sessions.
  */
 export abstract class Serving implements Role {
   abstract readonly name: Role['name']
@@ -60,7 +60,8 @@ export abstract class Serving implements Role {
     this.context = context
     const { clock, database, settings } = context
     this.log = context.log.named('ZooKeeperServer')
-    // The new epoch has begun, even without a transaction. Clients of other members may already have seen its zxid.
+    // The new epoch has begun, even without a transaction. Clients of other members may already have seen its
+    // zxid.
     if (startZxid > database.tree.lastProcessedZxid) database.tree.lastProcessedZxid = startZxid
     this.#ids = new SessionIds(context.myId, BigInt(Math.floor(clock.wallMs())))
     this.#audited = context.audit && new AuditedWrites(context.audit)
@@ -79,7 +80,7 @@ export abstract class Serving implements Role {
     for (const timer of this.timers) timer.cancel()
   }
 
-  // ---- sessions -----------------------------------------------------------------------------------------------------
+  // ---- sessions -------------------------------------------------------------------------------------------
 
   connect(connection: ClientConnection, request: ConnectRequest): void {
     const { database, settings } = this.context
@@ -163,14 +164,14 @@ export abstract class Serving implements Role {
   }
 
   /**
-   * Call when the end of a session is committed. Closes the connection of an expired session. If the client closed the session,
-   * it already has its answer.
+   * Call when the end of a session is committed. Closes the connection of an expired session. If the client
+   * closed the session, it already has its answer.
    */
   protected sessionClosed({ clientId }: TxnHeader): void {
     this.connections.get(clientId)?.close()
   }
 
-  // ---- requests -----------------------------------------------------------------------------------------------------
+  // ---- requests -------------------------------------------------------------------------------------------
 
   submit(connection: ClientConnection, operation: PendingOperation): void {
     if (this.#checksEagerly && this.#isForbidden(connection, operation)) {
@@ -198,7 +199,8 @@ export abstract class Serving implements Role {
     if (txn.type === 'closeSession')
       this.#audited.sessionClosing(header.clientId, database.tree.ephemeralsOf(header.clientId))
     const applied = database.apply(decoded, entry)
-    // The transaction that makes a local session global comes before the write that needs it, and has the xid 0.
+    // The transaction that makes a local session global comes before the write that needs it, and has the
+    // xid 0.
     if (txn.type !== 'createSession') this.#audited.committed(header, applied)
     return applied
   }

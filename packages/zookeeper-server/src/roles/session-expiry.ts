@@ -2,8 +2,8 @@ import type { Clock, Timer } from '@vivarium/platform'
 import type { Session, SessionTracker } from '../sessions/session-tracker.ts'
 
 /**
- * Thousands of sessions may expire together, for example after a network failure. Expire them in batches, and serve other clients
- * in between.
+ * Thousands of sessions may expire together, for example after a network failure. Expire them in batches, and
+ * serve other clients in between.
  */
 const expiryBatchSize = 200
 

@@ -8,16 +8,16 @@ export interface Session {
   /** End of the interval in which the session expires if its client stays silent. */
   expiresAtMs: number
   /**
-   * The connection of the client, or of the learner that has it. Requests from elsewhere are rejected, because the session has
-   * moved.
+   * The connection of the client, or of the learner that has it. Requests from elsewhere are rejected,
+   * because the session has moved.
    */
   owner: unknown
   isClosing: boolean
 }
 
 /**
- * Tracks sessions and finds expired ones. Expiry times are rounded up to whole ticks, so that `touch` usually only compares two
- * numbers.
+ * Tracks sessions and finds expired ones. Expiry times are rounded up to whole ticks, so that `touch` usually
+ * only compares two numbers.
  */
 export class SessionTracker {
   readonly #tickMs: number

@@ -1,4 +1,7 @@
-/** Adler-32 of `bytes`, continued from `seed` (1 at the beginning), unsigned. The checksum of ZooKeeper's files. */
+/**
+ * Adler-32 of `bytes`, continued from `seed` (1 at the beginning), unsigned. The checksum of ZooKeeper's
+ * files.
+ */
 export function adler32(bytes: Uint8Array, seed = 1): number {
   let a = seed & 0xffff
   let b = seed >>> 16

@@ -3,7 +3,9 @@ import { join } from 'node:path'
 import { ConfigError, type DirectorySetting, type Disk } from '@vivarium/platform'
 import { versionFolder } from './file-names.ts'
 
-/** For `datadir.autocreate=false`. Rejects with a ConfigError if nobody has prepared one of the directories. */
+/**
+ * For `datadir.autocreate=false`. Rejects with a ConfigError if nobody has prepared one of the directories.
+ */
 export async function requireDirectories(
   disk: Disk,
   directories: readonly DirectorySetting[],
@@ -22,7 +24,10 @@ export async function requireDirectories(
   }
 }
 
-/** Returns the files with which an operator allows one start with an empty database, despite `db.autocreate=false`. */
+/**
+ * Returns the files with which an operator allows one start with an empty database, despite
+ * `db.autocreate=false`.
+ */
 export async function initializeFiles(
   disk: Disk,
   directories: readonly DirectorySetting[],

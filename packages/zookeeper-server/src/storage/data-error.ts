@@ -1,4 +1,6 @@
-/** A data directory that cannot be used. The message names the file, the position, the problem and the fix. */
+/**
+ * A data directory that cannot be used. The message names the file, the position, the problem and the fix.
+ */
 export class DataError extends Error {
   override name = 'DataError'
   readonly problem: string
@@ -9,5 +11,8 @@ export class DataError extends Error {
   }
 }
 
-/** The fix for lost files. Members of an ensemble can copy them from the leader, but a standalone server needs a backup. */
+/**
+ * The fix for lost files. Members of an ensemble can copy them from the leader, but a standalone server needs
+ * a backup.
+ */
 export const restoreFromBackup = 'restore the file from a backup'

@@ -33,8 +33,8 @@ export type RepairOutcome = 'unfit' | 'fits' | 'whole'
 const maxFuzzyTxns = 100_000
 
 /**
- * A server's copy of the replicated state: tree, sessions and watches in memory, log and snapshots on disk. Does not depend on
- * clients or peers.
+ * A server's copy of the replicated state: tree, sessions and watches in memory, log and snapshots on disk.
+ * Does not depend on clients or peers.
  */
 export class Database {
   readonly tree: DataTree
@@ -114,7 +114,9 @@ export class Database {
     })
   }
 
-  /** The newest transaction in the log, or in the tree if that is newer (after a snapshot from the leader). */
+  /**
+   * The newest transaction in the log, or in the tree if that is newer (after a snapshot from the leader).
+   */
   get lastLoggedZxid(): bigint {
     const { lastProcessedZxid } = this.tree
     if (lastProcessedZxid > this.#lastLoggedZxid) return lastProcessedZxid
@@ -130,8 +132,8 @@ export class Database {
   }
 
   /**
-   * Loads the data from disk. Rejects with a DataError if it is invalid. If there is none, and `mayCreate` is false, stores nothing and
-   * returns false.
+   * Loads the data from disk. Rejects with a DataError if it is invalid. If there is none, and `mayCreate` is
+   * false, stores nothing and returns false.
    */
   async open(mayCreate = true): Promise<boolean> {
     const { disk, clock } = this.#world
@@ -166,7 +168,10 @@ export class Database {
     return this.#damage
   }
 
-  /** Replaces the corrupt part of the log with another server's records if they fit, and then loads everything again. */
+  /**
+   * Replaces the corrupt part of the log with another server's records if they fit, and then loads everything
+   * again.
+   */
   async repairLog(records: Buffer): Promise<RepairOutcome> {
     if (this.#damage === null || !(await repairLog(this.#world.disk, this.#damage, records))) return 'unfit'
     try {
@@ -180,15 +185,18 @@ export class Database {
     return 'whole'
   }
 
-  /** Returns the records after transaction `before` in the format of the log, for a server that has lost its own. */
+  /**
+   * Returns the records after transaction `before` in the format of the log, for a server that has lost its
+   * own.
+   */
   async recordsAfter(before: bigint, maxBytes: number): Promise<Buffer> {
     await this.flush()
     return recordsAfter(this.#world.disk, this.#folders.logs, before, maxBytes)
   }
 
   /**
-   * Stops using invalid data on disk until a leader's database replaces it. The files stay until then, because they may still be
-   * repaired.
+   * Stops using invalid data on disk until a leader's database replaces it. The files stay until then,
+   * because they may still be repaired.
    */
   async abandon(): Promise<void> {
     this.#isAbandoned = true
@@ -233,13 +241,14 @@ export class Database {
   }
 
   /**
-   * Compares the tree's digest with the leader's. If they differ, the servers have different trees. This cannot be repaired
-   * automatically, so warn the operator.
+   * Compares the tree's digest with the leader's. If they differ, the servers have different trees. This
+   * cannot be repaired automatically, so warn the operator.
    */
   #compareDigest(zxid: bigint, digest: TreeDigest): void {
     if (digest.version !== digestVersion) return
     const isSame = this.tree.hasDigest(digest)
-    // A snapshot is fuzzy: the tree stays ahead until the transactions that were made during the snapshot are applied again.
+    // A snapshot is fuzzy: the tree stays ahead until the transactions that were made during the snapshot are
+    // applied again.
     if (isSame || this.#fuzzyTxns > 0) {
       this.#fuzzyTxns = isSame ? 0 : this.#fuzzyTxns - 1
       return
@@ -254,7 +263,7 @@ export class Database {
     this.#apply(decodeEntry(entry), entry)
   }
 
-  // ---- snapshots --------------------------------------------------------------------------------------------------------
+  // ---- snapshots ------------------------------------------------------------------------------------------
 
   #snapshotIfDue(): void {
     if (!this.#schedule.isFileFull) return
@@ -302,7 +311,8 @@ export class Database {
     const written = this.#schedule.snapshotBegun()
     await writeSnapshot(disk, this.#folders.snapshots, this.tree, this.sessions, packing)
     if (this.#isRestored) {
-      // The older logs are this server's own history, which may differ from the leader's. They must never be sent to a learner.
+      // The older logs are this server's own history, which may differ from the leader's. They must never be
+      // sent to a learner.
       await this.#removeLogs()
       await this.#removeSnapshotsAfter(this.tree.lastProcessedZxid)
       this.keepsReplacedFiles = false
@@ -354,8 +364,9 @@ export class Database {
   }
 
   /**
-   * Replaces the whole database with `tree`, as in a single transaction, and returns its zxid. There must be no writes in the meantime.
-   * The old state stays on disk as a snapshot. If this rejects, the old state is still in use, unless `onFailure` was called.
+   * Replaces the whole database with `tree`, as in a single transaction, and returns its zxid. There must be
+   * no writes in the meantime. The old state stays on disk as a snapshot. If this rejects, the old state is
+   * still in use, unless `onFailure` was called.
    */
   async replaceBy(tree: DataTree): Promise<bigint> {
     const { disk } = this.#world
@@ -365,8 +376,8 @@ export class Database {
     await this.snapshotsDone()
     const prepared = await prepareReplacement(disk, restoringFolder(snapshots), tree, this.lastLoggedZxid)
     try {
-      // A crash before this step keeps the old state. After it, a start uses the new one, because the log ends before the newest
-      // snapshot.
+      // A crash before this step keeps the old state. After it, a start uses the new one, because the log
+      // ends before the newest snapshot.
       await disk.rename(prepared, join(snapshots, basename(prepared)))
       await disk.syncDirectory(snapshots)
       await disk.removeTree(restoringFolder(snapshots))
@@ -378,7 +389,7 @@ export class Database {
     return this.lastLoggedZxid
   }
 
-  // ---- for learners -------------------------------------------------------------------------------------------------------
+  // ---- for learners ---------------------------------------------------------------------------------------
 
   async *serialize(): AsyncGenerator<Buffer> {
     yield* serializeDatabase(this.tree, this.sessions)
@@ -400,7 +411,9 @@ export class Database {
     return [...this.#committed]
   }
 
-  /** Committed transactions from `fromZxid` on, from the log files; null if they do not reach back that far. */
+  /**
+   * Committed transactions from `fromZxid` on, from the log files; null if they do not reach back that far.
+   */
   async readLog(fromZxid: bigint, maxBytes: number): Promise<CommittedTxn[] | null> {
     try {
       const end = this.#lastLoggedZxid
@@ -410,7 +423,8 @@ export class Database {
       return await readCommitted(this.#world.disk, this.#folders.logs, fromZxid, limits)
     } catch (error) {
       if (!(error instanceof DataError)) throw error
-      // The tree in memory is complete. At its next start, this server will find the corruption and repair it.
+      // The tree in memory is complete. At its next start, this server will find the corruption and repair
+      // it.
       this.#log.error(
         'Cannot read the log for followers that are catching up: sending them a full snapshot instead',
         error,
@@ -420,8 +434,8 @@ export class Database {
   }
 
   /**
-   * Truncates the log after `zxid` and loads the tree from disk again. If that is impossible, rejects with a DataError and changes
-   * nothing.
+   * Truncates the log after `zxid` and loads the tree from disk again. If that is impossible, rejects with a
+   * DataError and changes nothing.
    */
   async truncate(zxid: bigint): Promise<void> {
     const { disk } = this.#world
@@ -480,7 +494,8 @@ export class Database {
     for (const txn of recovered.committed) this.#committed.push(txn)
     this.#lastLoggedZxid = recovered.lastZxid
     this.#schedule.replayed(recovered.replayed)
-    // If this log stayed, new transactions would seem to follow it. A crash may have prevented its removal earlier.
+    // If this log stayed, new transactions would seem to follow it. A crash may have prevented its removal
+    // earlier.
     if (recovered.isLogStale) await this.#removeLogs()
     return recovered
   }

@@ -18,7 +18,10 @@ export function snapshotName(zxid: bigint): string {
 export interface NamedFile {
   path: string
   name: string
-  /** The zxid in the name: the first transaction of a log, or the last one that a snapshot is guaranteed to hold. */
+  /**
+   * The zxid in the name: the first transaction of a log, or the last one that a snapshot is guaranteed to
+   * hold.
+   */
   zxid: bigint
 }
 

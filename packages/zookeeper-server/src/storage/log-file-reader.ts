@@ -43,8 +43,9 @@ export interface LogRecord {
 }
 
 /**
- * Reads the records of one log file in order, one batch per disk read. A position where no complete record starts is either the end
- * of the log or corruption. A record that may have been acknowledged is never skipped:
+ * Reads the records of one log file in order, one batch per disk read. A position where no complete record
+ * starts is either the end of the log or corruption. A record that may have been acknowledged is never
+ * skipped:
  *
  * | found                                                  | left by                                  | result         |
  * |--------------------------------------------------------|------------------------------------------|----------------|
@@ -63,8 +64,8 @@ export async function* readLogFile(disk: Disk, path: string, isNewest: boolean):
     if (!(await reader.readHeader(isNewest))) return
     do {
       const { records, damage } = reader.takeWhole()
-      // Return these records before checking how the log ends. A caller that reads the log while it is being written stops at its
-      // own end.
+      // Return these records before checking how the log ends. A caller that reads the log while it is being
+      // written stops at its own end.
       if (records.length > 0) yield records
       if (damage !== null) throw damage
     } while (await reader.readOn())
@@ -140,7 +141,10 @@ class RecordReader {
     return isWhole ? length : null
   }
 
-  /** Reads until the buffer may have the next record. Returns false if there cannot be one; `checkEnd` then finds the reason. */
+  /**
+   * Reads until the buffer may have the next record. Returns false if there cannot be one; `checkEnd` then
+   * finds the reason.
+   */
   async readOn(): Promise<boolean> {
     if (this.#claimedLength() === null) await this.#read(recordHeadBytes)
     const length = this.#claimedLength()
@@ -150,8 +154,8 @@ class RecordReader {
   }
 
   /**
-   * Reads until the buffer has `length` bytes. If the file is too short, reads nothing, so that a wrong length does not allocate
-   * memory.
+   * Reads until the buffer has `length` bytes. If the file is too short, reads nothing, so that a wrong
+   * length does not allocate memory.
    */
   async #read(length: number): Promise<void> {
     if (length > this.#sizeBytes - this.#position) return
@@ -173,7 +177,8 @@ class RecordReader {
     if (length < 0 || length > maxEntryBytes)
       throw this.#damaged(`a record with an impossible length of ${length} bytes`)
     const isBlank = length === 0
-    // Check this in older files, too. If the next file begins a new epoch, its zxids do not show that some are missing here.
+    // Check this in older files, too. If the next file begins a new epoch, its zxids do not show that some
+    // are missing here.
     if ((await nextRecord(this.#file, this.#sizeBytes, this.#position, this.#lastZxid)) !== null)
       throw this.#damaged(
         isBlank ? 'an empty record before valid ones' : 'an incomplete record before valid ones',

@@ -8,9 +8,9 @@ export const logMagic = 0x5a4b4c47
 export const logVersion = 2
 export const logHeaderBytes = 16
 /**
- * Position, in the header, of the transaction before the first one in the file. The first transaction of an epoch may follow any
- * other, so without this field nobody would notice that the end of the previous file is lost. Apache's servers write 0 there
- * (dbid), and only print it.
+ * Position, in the header, of the transaction before the first one in the file. The first transaction of an
+ * epoch may follow any other, so without this field nobody would notice that the end of the previous file is
+ * lost. Apache's servers write 0 there (dbid), and only print it.
  */
 export const beforeAt = 8
 
@@ -34,7 +34,9 @@ export function writeRecord(out: ByteWriter, entry: Buffer): void {
   out.uint8(endOfRecord)
 }
 
-/** Whether no transaction is missing between two in a log: zxids are consecutive, and an epoch begins with 1. */
+/**
+ * Whether no transaction is missing between two in a log: zxids are consecutive, and an epoch begins with 1.
+ */
 export function follows(zxid: bigint, before: bigint): boolean {
   return zxid === before + 1n || (epochOf(zxid) > epochOf(before) && counterOf(zxid) === 1n)
 }

@@ -1,18 +1,21 @@
 import type { DiskFile } from '@vivarium/platform'
 import { isOutOfSpace } from '@vivarium/platform/internal'
 
-/** Zeros are written up to this far ahead of the records, if the file grows in steps of at least twice this size. */
+/**
+ * Zeros are written up to this far ahead of the records, if the file grows in steps of at least twice this
+ * size.
+ */
 const maxBytesAhead = 1024 * 1024
 /** Apache's rule (FilePadding): the file is extended when less space than this is left. */
 const minBytesLeft = 4096
 
 /**
- * Preallocates a log file ahead of its records. The file grows in large steps, as in Apache, so that a sync need not store a new
- * length. Zeros are written ahead of the records to allocate blocks: a sync that must allocate them waits for the file system's
- * journal, too (PostgreSQL has wal_init_zero for this).
+ * Preallocates a log file ahead of its records. The file grows in large steps, as in Apache, so that a sync
+ * need not store a new length. Zeros are written ahead of the records to allocate blocks: a sync that must
+ * allocate them waits for the file system's journal, too (PostgreSQL has wal_init_zero for this).
  *
- * Zeros and records are never written to the same range at the same time. Each has its own file handle, because the kernel reports
- * a failed write once to every handle, so neither can miss an error.
+ * Zeros and records are never written to the same range at the same time. Each has its own file handle,
+ * because the kernel reports a failed write once to every handle, so neither can miss an error.
  */
 export class LogPadding {
   readonly #records: DiskFile
@@ -60,7 +63,8 @@ export class LogPadding {
 
   #fillBehind(end: number): void {
     if (this.#zeros === null || this.#filling !== null || this.#filledTo - end >= this.#aheadBytes) return
-    // If the records have reached the end of the zeros, leave a gap, so that the next records do not have to wait for zeros.
+    // If the records have reached the end of the zeros, leave a gap, so that the next records do not have to
+    // wait for zeros.
     const from = this.#filledTo > end ? this.#filledTo : end + Math.ceil(this.#aheadBytes / 16)
     const to = Math.min(from + this.#piece.length, this.#length)
     if (to <= from) return
@@ -73,7 +77,8 @@ export class LogPadding {
       await zeros.writeDurably([this.#piece.subarray(0, to - from)], from)
       this.#filledTo = to
     } catch (error) {
-      // If the disk has no space for zeros, it may still have some for records, whose writes report their own errors.
+      // If the disk has no space for zeros, it may still have some for records, whose writes report their own
+      // errors.
       if (!isOutOfSpace(error)) this.#error = error as Error
     }
     this.#filling = null

@@ -56,8 +56,8 @@ export async function damageOf(disk: Disk, met: DamagedLog): Promise<LogDamage> 
 }
 
 /**
- * Returns the last transaction of the corrupt part; null if unknown. Within an epoch, zxids are consecutive. If a new epoch
- * follows, the header of its file may name the transaction before it.
+ * Returns the last transaction of the corrupt part; null if unknown. Within an epoch, zxids are consecutive.
+ * If a new epoch follows, the header of its file may name the transaction before it.
  */
 function lastBetween(before: bigint, after: bigint | null, named: bigint): bigint | null {
   const last = named === 0n && after !== null ? after - 1n : named
@@ -65,7 +65,8 @@ function lastBetween(before: bigint, after: bigint | null, named: bigint): bigin
 }
 
 /**
- * Returns the first transaction of the next log file, and the one before it that its header names; null if there is no such file.
+ * Returns the first transaction of the next log file, and the one before it that its header names; null if
+ * there is no such file.
  */
 async function beginOfNextFile(disk: Disk, path: string): Promise<{ after: bigint | null; named: bigint }> {
   const files = await listFiles(disk, dirname(path), 'log')
@@ -87,7 +88,8 @@ async function endOfWritten(file: DiskFile, sizeBytes: number, start: number): P
 }
 
 /**
- * Returns the records after transaction `before` in the format of the log, at most `maxBytes`, for a server that has lost its own.
+ * Returns the records after transaction `before` in the format of the log, at most `maxBytes`, for a server
+ * that has lost its own.
  */
 export async function recordsAfter(
   disk: Disk,
@@ -115,9 +117,9 @@ export async function recordsAfter(
 }
 
 /**
- * Replaces corrupt records with those of another server's log. Returns false and changes nothing unless these are provably the lost
- * ones: they must fill the gap exactly if something follows it, and either their zxids are the only possible ones, or the remains
- * of each corrupt record match.
+ * Replaces corrupt records with those of another server's log. Returns false and changes nothing unless these
+ * are provably the lost ones: they must fill the gap exactly if something follows it, and either their zxids
+ * are the only possible ones, or the remains of each corrupt record match.
  */
 export async function repairLog(disk: Disk, damage: LogDamage, records: Buffer): Promise<boolean> {
   const file = await disk.open(damage.path, 'read-write')
@@ -170,8 +172,8 @@ const zxidOf = [recordHeadBytes + zxidAt, recordHeadBytes + zxidAt + 8] as const
 const maxFlippedBytes = 8
 
 /**
- * Whether the remains of a corrupt record can only belong to this one. Records are often similar, so a small difference proves
- * nothing if it includes the zxid and the checksum.
+ * Whether the remains of a corrupt record can only belong to this one. Records are often similar, so a small
+ * difference proves nothing if it includes the zxid and the checksum.
  */
 function resembles(record: Buffer, left: Buffer): boolean {
   const isSame = ([start, end]: readonly [number, number]) =>

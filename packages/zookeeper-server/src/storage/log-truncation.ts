@@ -6,8 +6,8 @@ import { readLogFile } from './log-file-reader.ts'
 import { logHeaderBytes } from './log-format.ts'
 
 /**
- * Removes everything after `zxid` from the log files of `folder`. The log must be closed. Rejects and changes nothing if the log
- * lacks `zxid`, unless `mayLackIt`, because a snapshot ends exactly there.
+ * Removes everything after `zxid` from the log files of `folder`. The log must be closed. Rejects and changes
+ * nothing if the log lacks `zxid`, unless `mayLackIt`, because a snapshot ends exactly there.
  */
 export async function truncateLog(
   disk: Disk,

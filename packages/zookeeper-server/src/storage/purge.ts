@@ -15,7 +15,8 @@ export async function purge(disk: Disk, folders: Folders, keep: number): Promise
 }
 
 /**
- * Finds files that the newest `keep` complete snapshots do not need: older snapshots, and logs that end before the oldest kept one.
+ * Finds files that the newest `keep` complete snapshots do not need: older snapshots, and logs that end
+ * before the oldest kept one.
  */
 export async function needlessFiles(disk: Disk, folders: Folders, keep: number): Promise<string[]> {
   const whole = []
@@ -26,7 +27,8 @@ export async function needlessFiles(disk: Disk, folders: Folders, keep: number):
   const oldestKept = whole.at(-1)
   if (oldestKept === undefined) return []
   const logs = await listFiles(disk, folders.logs, 'log')
-  // A log may begin before a snapshot and end long after it. So keep the newest log that begins at or before the snapshot.
+  // A log may begin before a snapshot and end long after it. So keep the newest log that begins at or before
+  // the snapshot.
   const firstNeeded = logs.findLast(file => file.zxid <= oldestKept.zxid)?.zxid ?? oldestKept.zxid
   return [
     ...(await listFiles(disk, folders.snapshots, 'snapshot')).filter(file => file.zxid < oldestKept.zxid),

@@ -20,7 +20,10 @@ export interface Recovered {
   /** The newest `keepCommitted` transactions. */
   committed: CommittedTxn[]
   isEmpty: boolean
-  /** Whether the log ends before the snapshot. The snapshot then came from a leader or a backup and does not continue the log. */
+  /**
+   * Whether the log ends before the snapshot. The snapshot then came from a leader or a backup and does not
+   * continue the log.
+   */
   isLogStale: boolean
   /** The newest log file that was replayed, and the end of its last record; null if there was none. */
   newestLog: { path: string; end: number } | null
@@ -32,8 +35,9 @@ export interface Recovered {
 }
 
 /**
- * Loads the newest complete snapshot into `tree` and replays the log after it. Throws a DataError if the files cannot be trusted.
- * `log-file-reader.ts` lists the states of a single log file; these are the states of a data directory:
+ * Loads the newest complete snapshot into `tree` and replays the log after it. Throws a DataError if the
+ * files cannot be trusted. `log-file-reader.ts` lists the states of a single log file; these are the states
+ * of a data directory:
  *
  * | found                                         | left by                                       | result                     |
  * |-----------------------------------------------|-----------------------------------------------|----------------------------|
@@ -179,15 +183,18 @@ function missing(
 }
 
 /**
- * The error for an unreadable snapshot without which the log has a gap. An epoch's first transaction may follow any other, so the
- * gap would not be noticed with an older snapshot.
+ * The error for an unreadable snapshot without which the log has a gap. An epoch's first transaction may
+ * follow any other, so the gap would not be noticed with an older snapshot.
  */
 function unconnected(path: string, zxid: bigint): DataError {
   const what = `this snapshot cannot be read, and the logs lack its last transaction, 0x${formatZxid(zxid)}`
   return new DataError(path, what, restoreFromBackup)
 }
 
-/** Refuses to start from an older state than that of the newest snapshot, whose name tells its zxid even if it cannot be read. */
+/**
+ * Refuses to start from an older state than that of the newest snapshot, whose name tells its zxid even if it
+ * cannot be read.
+ */
 async function expectNewestState(disk: Disk, folder: string, lastZxid: bigint): Promise<void> {
   const newest = (await listFiles(disk, folder, 'snapshot')).at(-1)
   if (newest !== undefined && newest.zxid > lastZxid)
@@ -199,8 +206,8 @@ async function expectNewestState(disk: Disk, folder: string, lastZxid: bigint): 
 }
 
 /**
- * Loads the newest readable snapshot. Sessions are null if there is no snapshot. `unusable`: newer snapshots that could not be
- * read.
+ * Loads the newest readable snapshot. Sessions are null if there is no snapshot. `unusable`: newer snapshots
+ * that could not be read.
  */
 async function loadSnapshot(
   disk: Disk,
@@ -242,8 +249,9 @@ async function loadSnapshot(
 }
 
 /**
- * Rewrites a log, up to the end of its last record. After an interrupted or failed write, records may be only in the page cache,
- * and this server is about to rely on them. A sync does not help: after a failed one, the kernel marks those pages as clean.
+ * Rewrites a log, up to the end of its last record. After an interrupted or failed write, records may be only
+ * in the page cache, and this server is about to rely on them. A sync does not help: after a failed one, the
+ * kernel marks those pages as clean.
  */
 export async function rewriteLog(
   disk: Disk,

@@ -11,7 +11,10 @@ export class UnusableSnapshot extends Error {
   override name = 'UnusableSnapshot'
 }
 
-/** Directory for unfinished restores. It is inside the snapshot directory, so that one rename can complete a restore. */
+/**
+ * Directory for unfinished restores. It is inside the snapshot directory, so that one rename can complete a
+ * restore.
+ */
 export function restoringFolder(snapshots: string): string {
   return join(snapshots, 'restoring')
 }
@@ -68,8 +71,8 @@ async function store(
 }
 
 /**
- * Writes `tree` to `folder` as a snapshot that is newer than transaction `last`. Leaves out sessions and their ephemeral znodes:
- * clients must notice the restore, and old locks must not reappear.
+ * Writes `tree` to `folder` as a snapshot that is newer than transaction `last`. Leaves out sessions and
+ * their ephemeral znodes: clients must notice the restore, and old locks must not reappear.
  */
 export async function prepareReplacement(
   disk: Disk,

@@ -3,8 +3,8 @@ import { type SnapshotPacking, snapshotPackings } from '../settings-keys.ts'
 import { DataError } from './data-error.ts'
 
 /**
- * Compresses and decompresses snapshots, which begin with `head`. Works outside the event loop, with code that is loaded on first
- * use.
+ * Compresses and decompresses snapshots, which begin with `head`. Works outside the event loop, with code
+ * that is loaded on first use.
  */
 export interface Packer {
   suffix: string

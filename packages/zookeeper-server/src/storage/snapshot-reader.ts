@@ -13,8 +13,8 @@ const maxStringBytes = 16 * 1024 * 1024
 const maxDataBytes = 256 * 1024 * 1024
 
 /**
- * Reads a database (sessions, ACLs, znodes, end mark) and replaces the contents of `tree` with it. Returns the sessions with their
- * timeouts. Rejects if the stream ends early or is not a valid snapshot.
+ * Reads a database (sessions, ACLs, znodes, end mark) and replaces the contents of `tree` with it. Returns
+ * the sessions with their timeouts. Rejects if the stream ends early or is not a valid snapshot.
  */
 export async function deserializeDatabase(source: ByteSource, tree: DataTree): Promise<Map<bigint, number>> {
   const input = new StreamReader(source)
@@ -22,7 +22,8 @@ export async function deserializeDatabase(source: ByteSource, tree: DataTree): P
   const sessions = new Map<bigint, number>()
   for (let left = await input.int(); left > 0; left--) sessions.set(await input.long(), await input.int())
   const acls = await readAcls(input, tree)
-  // This loop runs for millions of znodes, so it awaits only missing data, and reads each length together with the bytes before it.
+  // This loop runs for millions of znodes, so it awaits only missing data, and reads each length together
+  // with the bytes before it.
   let pathLength = checkedLength(await input.int(), 0, maxStringBytes)
   while (pathLength !== 1) {
     let head = input.take(pathLength + 4)

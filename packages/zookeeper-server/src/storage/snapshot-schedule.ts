@@ -1,11 +1,20 @@
 import type { Random } from '@vivarium/platform'
 
 export interface SnapshotLimits {
-  /** The log rolls after a random number of transactions, between half this value and this value (`snapCount`). */
+  /**
+   * The log rolls after a random number of transactions, between half this value and this value
+   * (`snapCount`).
+   */
   txns: number
-  /** The log also rolls at a random size between half this value and this value (`snapSizeLimitInKb`); 0 or less: no limit. */
+  /**
+   * The log also rolls at a random size between half this value and this value (`snapSizeLimitInKb`); 0 or
+   * less: no limit.
+   */
   bytes: number
-  /** The next snapshot is due when the log after the last one has this many transactions per znode (`snapLogFactor`). */
+  /**
+   * The next snapshot is due when the log after the last one has this many transactions per znode
+   * (`snapLogFactor`).
+   */
   txnsPerZnode: number
 }
 
@@ -21,11 +30,11 @@ interface Logged {
 }
 
 /**
- * Decides when the log rolls, and when a snapshot is written. Partly random, so that the servers of an ensemble do not all do it at
- * once.
+ * Decides when the log rolls, and when a snapshot is written. Partly random, so that the servers of an
+ * ensemble do not all do it at once.
  *
- * Apache's servers write a snapshot with each file. With a million znodes, they write all of them again after a twentieth has
- * changed. Here, a large database waits until the log has grown to a similar size.
+ * Apache's servers write a snapshot with each file. With a million znodes, they write all of them again after
+ * a twentieth has changed. Here, a large database waits until the log has grown to a similar size.
  */
 export class SnapshotSchedule {
   readonly #limits: SnapshotLimits

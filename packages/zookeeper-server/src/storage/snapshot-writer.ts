@@ -18,8 +18,9 @@ const chunkBytes = 256 * 1024
 const unsyncedBytes = 8 * 1024 * 1024
 
 /**
- * Serialises the database as the body of a snapshot: sessions, ACLs, znodes, end mark, in chunks. The tree may change between two
- * chunks, so the result is fuzzy. Replaying the transactions after the first chunk's `lastProcessedZxid` corrects it.
+ * Serialises the database as the body of a snapshot: sessions, ACLs, znodes, end mark, in chunks. The tree
+ * may change between two chunks, so the result is fuzzy. Replaying the transactions after the first chunk's
+ * `lastProcessedZxid` corrects it.
  */
 export function* serializeDatabase(tree: DataTree, sessions: ReadonlyMap<bigint, number>): Generator<Buffer> {
   const startZxid = tree.lastProcessedZxid
@@ -30,7 +31,8 @@ export function* serializeDatabase(tree: DataTree, sessions: ReadonlyMap<bigint,
     writeSessions(out, sessions)
     writeAcls(out, tree)
     for (const node of tree.nodes) {
-      // Skip znodes that were created after the start. The replay creates them, and the table of ACLs above may lack theirs.
+      // Skip znodes that were created after the start. The replay creates them, and the table of ACLs above
+      // may lack theirs.
       if (node.czxid > startZxid) continue
       const before = aclsBefore.size === 0 ? undefined : aclsBefore.get(node.path)
       node.writePersisted(out, before ?? node.aclKey)
@@ -65,8 +67,8 @@ function writeAcls(out: ByteWriter, tree: DataTree): void {
 }
 
 /**
- * Writes a snapshot file in Apache's format. It is synced and then renamed, so that a file of that name is complete. Resolves with
- * its path.
+ * Writes a snapshot file in Apache's format. It is synced and then renamed, so that a file of that name is
+ * complete. Resolves with its path.
  */
 export async function writeSnapshot(
   disk: Disk,
@@ -93,8 +95,8 @@ export async function writeSnapshot(
       await sealed.write()
       await sealed.syncNowAndThen()
     }
-    // An empty tree has the digest 0. The tree may have changed during the snapshot, so a replay up to this zxid must lead to this
-    // digest.
+    // An empty tree has the digest 0. The tree may have changed during the snapshot, so a replay up to this
+    // zxid must lead to this digest.
     const digest = { zxid: tree.lastProcessedZxid, value: zxid === 0n ? 0n : tree.digest }
     sealed.seal()
     const tail = new ByteWriter(20)
@@ -120,7 +122,10 @@ export async function writeSnapshot(
   return path
 }
 
-/** Writes in order and computes the running checksum. A seal is the checksum of all bytes before it, followed by `/`. */
+/**
+ * Writes in order and computes the running checksum. A seal is the checksum of all bytes before it, followed
+ * by `/`.
+ */
 class SealedWriter {
   readonly #file: DiskFile
   readonly #pack: (bytes: Buffer) => Promise<Buffer>
@@ -151,7 +156,10 @@ class SealedWriter {
     this.#head = Buffer.alloc(0)
   }
 
-  /** Syncs at intervals. A single sync at the end would keep the disk busy for a long time, and the log would have to wait. */
+  /**
+   * Syncs at intervals. A single sync at the end would keep the disk busy for a long time, and the log would
+   * have to wait.
+   */
   async syncNowAndThen(): Promise<void> {
     if (this.#position - this.#syncedPosition < unsyncedBytes) return
     this.#syncedPosition = this.#position

@@ -15,9 +15,10 @@ export interface LogBatch {
 }
 
 /**
- * Returns all transactions from `fromZxid` on, over all files, in batches. Returns each only once, although an Apache follower logs
- * transactions again when it resyncs (ZOOKEEPER-4541); `repeated` counts these. `newest` is the newest transaction read so far,
- * which may be before `fromZxid`. `end` is the end of the batch in its file. `isStart`: the log is not being written yet.
+ * Returns all transactions from `fromZxid` on, over all files, in batches. Returns each only once, although
+ * an Apache follower logs transactions again when it resyncs (ZOOKEEPER-4541); `repeated` counts these.
+ * `newest` is the newest transaction read so far, which may be before `fromZxid`. `end` is the end of the
+ * batch in its file. `isStart`: the log is not being written yet.
  */
 export async function* readLog(
   disk: Disk,
@@ -54,8 +55,8 @@ export interface CommittedTxn {
 }
 
 /**
- * Returns committed transactions from `fromZxid` on, for a learner. Returns null if the log begins later, has a gap, or has more
- * than `maxBytes` of them. After transaction `end`, the log is still being written.
+ * Returns committed transactions from `fromZxid` on, for a learner. Returns null if the log begins later, has
+ * a gap, or has more than `maxBytes` of them. After transaction `end`, the log is still being written.
  */
 export async function readCommitted(
   disk: Disk,
@@ -84,7 +85,8 @@ export async function readCommitted(
 export async function newestLogged(disk: Disk, folder: string): Promise<bigint | null> {
   const files = await listFiles(disk, folder, 'log')
   let newest: bigint | null = null
-  // A file that was created just before a crash may be empty. Then the previous one has the newest transaction.
+  // A file that was created just before a crash may be empty. Then the previous one has the newest
+  // transaction.
   for (const [index, file] of [...files.entries()].reverse()) {
     for await (const batch of readLogFile(disk, file.path, index === files.length - 1))
       for (const { zxid } of batch) if (newest === null || zxid > newest) newest = zxid
@@ -107,9 +109,9 @@ export async function namedBefore(disk: Disk, { path, zxid }: NamedFile): Promis
 }
 
 /**
- * Returns files that may have `fromZxid` or later transactions. Leaves out an empty newest file. At startup, such a file is left
- * from a crash and is removed, because later it would look like an older file that lost its header. Otherwise it is just being
- * created.
+ * Returns files that may have `fromZxid` or later transactions. Leaves out an empty newest file. At startup,
+ * such a file is left from a crash and is removed, because later it would look like an older file that lost
+ * its header. Otherwise it is just being created.
  */
 async function filesFrom(
   disk: Disk,

@@ -20,8 +20,8 @@ export interface TxnLogOptions {
 /** Gets notified when transactions are durable. */
 export interface LogListener {
   /**
-   * The transaction and all earlier ones survive a power loss. `isLast`: no further call follows at this moment, so that a listener
-   * that only needs the newest one can ignore the others.
+   * The transaction and all earlier ones survive a power loss. `isLast`: no further call follows at this
+   * moment, so that a listener that only needs the newest one can ignore the others.
    */
   durable(zxid: bigint, entry: Buffer, isLast: boolean): void
 }
@@ -42,8 +42,9 @@ interface Batch {
 const keptBatchBytes = 4 * 1024 * 1024
 
 /**
- * The transaction log in Apache's format. Appends are group-committed: everything that arrives during one write to
- * the disk is written by the next. Listeners are notified in order, and only of durable transactions.
+ * The transaction log in Apache's format. Appends are group-committed: everything that arrives during one
+ * write to the disk is written by the next. Listeners are notified in order, and only of durable
+ * transactions.
  *
  * After a failed write or sync, the log acknowledges nothing more and calls `onFailure` once, because a
  * second fsync may report success for pages that never reached the disk.
@@ -82,7 +83,10 @@ export class TxnLog {
     this.#onFailure = onFailure
   }
 
-  /** Appends a transaction that follows transaction `before` (0: it is the first). Notifies the listener once it is durable. */
+  /**
+   * Appends a transaction that follows transaction `before` (0: it is the first). Notifies the listener once
+   * it is durable.
+   */
   append(zxid: bigint, before: bigint, entry: Buffer, listener: LogListener | null): void {
     if (this.#hasFailed) return
     const { records, zxids, entries, listeners } = this.#pending

@@ -8,7 +8,10 @@ import type { Znode } from './znodes/znode.ts'
 import { type StoredZnode, ZnodeStore } from './znodes/znode-store.ts'
 
 export interface TreeOptions {
-  /** Whether TTL znodes are enabled (`extendedTypesEnabled`). Only then does the owner field distinguish them from ephemerals. */
+  /**
+   * Whether TTL znodes are enabled (`extendedTypesEnabled`). Only then does the owner field distinguish them
+   * from ephemerals.
+   */
   extendedTypes: ExtendedTypes
   /** Whether to compute a digest of all znodes (`digest.enabled`). */
   digests: boolean
@@ -36,8 +39,9 @@ const specialPaths = ['/zookeeper', configPath, quotaRoot] as const
 const noData = Buffer.alloc(0)
 
 /**
- * The replicated state: every znode, by full path. Only `apply` changes it, in the order of zxids, so the same transactions lead to
- * the same tree on every server. Transactions that are already in a fuzzy snapshot can be applied again.
+ * The replicated state: every znode, by full path. Only `apply` changes it, in the order of zxids, so the
+ * same transactions lead to the same tree on every server. Transactions that are already in a fuzzy snapshot
+ * can be applied again.
  */
 export class DataTree {
   readonly nodes: ZnodeStore
@@ -49,7 +53,9 @@ export class DataTree {
   lastProcessedZxid = 0n
   readonly #digest = new DigestSum()
   #dataSizeBytes = 0
-  /** While a snapshot is being written: the original ACL keys of znodes whose ACL has changed since its start. */
+  /**
+   * While a snapshot is being written: the original ACL keys of znodes whose ACL has changed since its start.
+   */
   aclsBeforeSnapshot: Map<string, number> | null = null
 
   constructor(options: TreeOptions) {
@@ -99,7 +105,10 @@ export class DataTree {
     return this.ephemerals.get(sessionId) ?? emptySet
   }
 
-  /** Returns the znode for the path in a read. The empty path is also the root, because Apache's tree has it under both paths. */
+  /**
+   * Returns the znode for the path in a read. The empty path is also the root, because Apache's tree has it
+   * under both paths.
+   */
   named(path: string): Znode | undefined {
     return this.nodes.get(path === '' ? '/' : path)
   }
@@ -233,7 +242,8 @@ export class DataTree {
       if (node === undefined) this.#digestChanged(parent)
     }
     if (node === undefined || parent === undefined) return { ...nothing, err: noNode, path }
-    // Only during a replay over a fuzzy snapshot: these children were created later, and the replay will create them again.
+    // Only during a replay over a fuzzy snapshot: these children were created later, and the replay will
+    // create them again.
     for (const below of node.childCount === 0 ? [] : [...this.nodes.subtreeOf(node)].slice(1).reverse())
       this.#remove(below.path, below)
     // Notify watchers before the removal, because the check of their permissions needs the znode's ACL.
@@ -332,7 +342,7 @@ export class DataTree {
     this.recomputeDigest()
   }
 
-  // ---- loading from a snapshot -----------------------------------------------------------------------------------------
+  // ---- loading from a snapshot ----------------------------------------------------------------------------
 
   /** Removes all znodes, including the root, before a snapshot is read. */
   clear(): void {
@@ -347,8 +357,8 @@ export class DataTree {
   }
 
   /**
-   * Adds a znode from a snapshot. Parents must come before their children. Returns false if the parent is missing or the znode
-   * exists already.
+   * Adds a znode from a snapshot. Parents must come before their children. Returns false if the parent is
+   * missing or the znode exists already.
    */
   restoreNode(stored: StoredZnode): boolean {
     const { rest, statAt } = stored

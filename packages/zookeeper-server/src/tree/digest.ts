@@ -33,7 +33,10 @@ const joinedBytes = 320
 const scratch = Buffer.allocUnsafeSlow(joinedBytes + digestedStatBytes)
 const view = new DataView(scratch.buffer)
 const words = new Int32Array(scratch.buffer)
-/** `pathCrc` of znodes that the digest leaves out. Those below /zookeeper differ between servers (usage of quotas). */
+/**
+ * `pathCrc` of znodes that the digest leaves out. Those below /zookeeper differ between servers (usage of
+ * quotas).
+ */
 export const excludedFromDigest = -1
 const systemFolder = Buffer.from('/zookeeper/')
 const firstOfSystem = systemFolder[1]
@@ -51,8 +54,8 @@ function isSystemPath(path: Buffer, length: number): boolean {
 }
 
 /**
- * Returns a znode's digest: CRC-32 over path, data and stored stat. The tree's digest is the sum of all. So servers that applied
- * the same transactions have the same digest. Source: DigestCalculator (version 2).
+ * Returns a znode's digest: CRC-32 over path, data and stored stat. The tree's digest is the sum of all. So
+ * servers that applied the same transactions have the same digest. Source: DigestCalculator (version 2).
  */
 export function nodeDigest(node: DigestedNode): number {
   const { dataLength, pathCrc } = node

@@ -14,7 +14,9 @@ export const ownerKinds = ['none', 'session', 'container', 'ttl'] as const
 /** The kinds of owners that the owner field can name. */
 export type OwnerKind = (typeof ownerKinds)[number]
 
-/** Whether there are TTL znodes. ZooKeeper 3.5.3 marked them with the sign bit alone (`emulate353TTLNodes`). */
+/**
+ * Whether there are TTL znodes. ZooKeeper 3.5.3 marked them with the sign bit alone (`emulate353TTLNodes`).
+ */
 export type ExtendedTypes = boolean | '3.5.3'
 
 export function extendedTypesOf(values: {
@@ -24,7 +26,10 @@ export function extendedTypesOf(values: {
   return values.extendedTypesEnabled && (values.emulate353TTLNodes === 'true' ? '3.5.3' : true)
 }
 
-/** Returns the kind of an owner. If extended types are disabled, everything but containers counts as a session, as in Apache. */
+/**
+ * Returns the kind of an owner. If extended types are disabled, everything but containers counts as a
+ * session, as in Apache.
+ */
 export function ownerKind(owner: bigint, extendedTypes: ExtendedTypes): OwnerKind {
   if (owner === 0n) return 'none'
   if (owner === containerOwner) return 'container'

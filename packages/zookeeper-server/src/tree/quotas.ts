@@ -5,7 +5,9 @@ export const quotaRoot = '/zookeeper/quota'
 const limitsName = '/zookeeper_limits'
 const statsName = '/zookeeper_stats'
 
-/** Limits or usage of a subtree, including its root: number of znodes, and bytes of their data. −1: no limit. */
+/**
+ * Limits or usage of a subtree, including its root: number of znodes, and bytes of their data. −1: no limit.
+ */
 export interface Quota {
   count: number
   bytes: number
@@ -50,8 +52,8 @@ export interface MeasuredQuota {
 }
 
 /**
- * Counts znodes and bytes below paths with limits. Each server counts for itself, in znodes that change without transaction,
- * version or watch.
+ * Counts znodes and bytes below paths with limits. Each server counts for itself, in znodes that change
+ * without transaction, version or watch.
  */
 export class Quotas {
   readonly #nodes: ZnodeStore

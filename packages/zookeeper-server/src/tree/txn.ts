@@ -19,7 +19,10 @@ import {
 } from '@vivarium/zookeeper-protocol'
 import type { TreeDigest } from './digest.ts'
 
-/** A change of the tree or the sessions. A failed request also becomes a transaction, with an error and its own zxid. */
+/**
+ * A change of the tree or the sessions. A failed request also becomes a transaction, with an error and its
+ * own zxid.
+ */
 export type Txn =
   | {
       type: 'create'
@@ -64,7 +67,10 @@ export interface Entry {
 /** parentCVersion in very old logs, which lack it. The parent's own counter is used instead. */
 export const unknownCVersion = -1
 
-/** Size of the memory chunks for entries, which are stored one after another, because they are created and dropped in order. */
+/**
+ * Size of the memory chunks for entries, which are stored one after another, because they are created and
+ * dropped in order.
+ */
 const pieceBytes = 64 * 1024
 let piece = new ByteWriter(pieceBytes)
 
@@ -176,8 +182,8 @@ function readBody(type: number, reader: ByteReader): Txn {
 
 /**
  * Whether a closeSession transaction lacks the list of paths, as those of servers before 3.6 or with
- * `closeSessionTxn.enabled=false`. If there are twelve bytes that begin with 2, they are the digest, because a list of two paths is
- * longer.
+ * `closeSessionTxn.enabled=false`. If there are twelve bytes that begin with 2, they are the digest, because
+ * a list of two paths is longer.
  */
 function hasNoPaths(reader: ByteReader): boolean {
   const { remaining, position, buffer } = reader

@@ -5,8 +5,9 @@ import { Summary } from '../stats.ts'
 /** A client connection that gets watch events. Compared by identity. */
 export interface Watcher {
   /**
-   * `zxid`: the transaction that triggered the watch; −1 for events that a client missed while it was disconnected. `acl`: only
-   * clients that may read the znode get the event (ZOOKEEPER-4799); null: all watchers.
+   * `zxid`: the transaction that triggered the watch; −1 for events that a client missed while it was
+   * disconnected. `acl`: only clients that may read the znode get the event (ZOOKEEPER-4799); null: all
+   * watchers.
    */
   notify(type: number, path: string, zxid: bigint, acl: readonly Acl[] | null): void
 }
@@ -21,9 +22,9 @@ export type WatchMode = 'one-shot' | 'persistent' | 'recursive'
 const bit = { 'one-shot': 1, persistent: 2, recursive: 4 } as const
 
 /**
- * A table of watches: path → watcher → modes. A server has two, one for the data and existence of znodes and one for their
- * children. Registering the same watch twice has no further effect. A one-shot watch is removed when it is triggered, the others
- * stay.
+ * A table of watches: path → watcher → modes. A server has two, one for the data and existence of znodes and
+ * one for their children. Registering the same watch twice has no further effect. A one-shot watch is removed
+ * when it is triggered, the others stay.
  */
 class WatchTable {
   readonly #byPath = new Map<string, Map<Watcher, number>>()
@@ -83,8 +84,8 @@ class WatchTable {
   }
 
   /**
-   * Notifies the watchers of `path` that are authorized to read it, except `except`. Events of the znode itself also reach
-   * recursive watchers of its ancestors.
+   * Notifies the watchers of `path` that are authorized to read it, except `except`. Events of the znode
+   * itself also reach recursive watchers of its ancestors.
    */
   fire(
     type: number,
@@ -160,7 +161,10 @@ export class Watches {
     return this.data.count + this.children.count
   }
 
-  /** Adds a persistent watch to both tables. A recursive one needs only the data table, which also reports its children. */
+  /**
+   * Adds a persistent watch to both tables. A recursive one needs only the data table, which also reports its
+   * children.
+   */
   addPersistent(path: string, watcher: Watcher, isRecursive: boolean): void {
     if (isRecursive) return this.data.add(path, watcher, 'recursive')
     this.data.add(path, watcher, 'persistent')

@@ -54,7 +54,8 @@ export class Checks {
   }
 
   /**
-   * Returns the znode at a path. Only checks the syntax of the path if there is no znode, because it was checked at the creation.
+   * Returns the znode at a path. Only checks the syntax of the path if there is no znode, because it was
+   * checked at the creation.
    */
   named(path: string): NodeView {
     const node = this.#pending.get(path)
@@ -70,7 +71,10 @@ export class Checks {
     return acl
   }
 
-  /** Rejects a write that exceeds a hard limit, and reports one that exceeds a soft limit. Includes pending writes. */
+  /**
+   * Rejects a write that exceeds a hard limit, and reports one that exceeds a soft limit. Includes pending
+   * writes.
+   */
   quota(path: string, count: number, bytes: number): void {
     const { onQuotaExceeded } = this.#options
     const limited = onQuotaExceeded === null ? null : this.#tree.quotas.covering(path)

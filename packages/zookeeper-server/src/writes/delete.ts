@@ -30,7 +30,10 @@ export function deleteOne(
   return { type: 'delete', path }
 }
 
-/** Deletes a znode and all its descendants, as a multi, which all servers can apply, including old ones and Apache's. */
+/**
+ * Deletes a znode and all its descendants, as a multi, which all servers can apply, including old ones and
+ * Apache's.
+ */
 export function deleteRecursively(
   { request, zxid }: OrderedWrite,
   path: string,

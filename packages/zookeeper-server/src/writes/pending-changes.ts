@@ -7,9 +7,10 @@ import { type NodeView, PendingZnode } from './pending-znode.ts'
 const keptNodes = 4096
 
 /**
- * The changes of all transactions that are proposed and not yet applied to the tree. A leader checks requests against the
- * tree plus these changes, so that it need not wait for one write before it checks the next. Example: `create /a` is in
- * flight, and `create /a/b` arrives: `/a` is found here, so the second request is valid.
+ * The changes of all transactions that are proposed and not yet applied to the tree. A leader checks requests
+ * against the tree plus these changes, so that it need not wait for one write before it checks the next.
+ * Example: `create /a` is in flight, and `create /a/b` arrives: `/a` is found here, so the second request is
+ * valid.
  */
 export class PendingChanges {
   readonly #tree: DataTree
@@ -109,7 +110,10 @@ export class PendingChanges {
     if (!node.isDeleted && node.hasOwner) this.#removeOwned(node.path, node.ephemeralOwner)
   }
 
-  /** The paths of a znode and all its descendants, pending ones included; null if there are more than about `max`. */
+  /**
+   * The paths of a znode and all its descendants, pending ones included; null if there are more than about
+   * `max`.
+   */
   subtreeOf(path: string, max: number): Set<string> | null {
     const paths = new Set<string>()
     const top = this.#tree.nodes.get(path)

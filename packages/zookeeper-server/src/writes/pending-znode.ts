@@ -16,8 +16,9 @@ export interface NodeView extends DigestedNode {
 const noAcl: readonly Acl[] = []
 
 /**
- * A znode as a proposed transaction will leave it. Get one from `PendingChanges.copyOf` or `newZnode`, change it, and hand it
- * to `PendingChanges.set`. After its transaction is applied the object is reused, so that a write allocates none.
+ * A znode as a proposed transaction will leave it. Get one from `PendingChanges.copyOf` or `newZnode`, change
+ * it, and hand it to `PendingChanges.set`. After its transaction is applied the object is reused, so that a
+ * write allocates none.
  */
 export class PendingZnode implements NodeView {
   path = ''

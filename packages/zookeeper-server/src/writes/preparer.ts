@@ -38,16 +38,16 @@ export interface Prepared extends Entry {
 
 interface PrepareOptions extends WriteOptions {
   /**
-   * Returns the configuration that a client requests, as text. Throws a Refusal. null: the members cannot change
-   * (`reconfigEnabled`).
+   * Returns the configuration that a client requests, as text. Throws a Refusal. null: the members cannot
+   * change (`reconfigEnabled`).
    */
   reconfigure: ((request: ReconfigRequest, zxid: bigint) => string) | null
 }
 
 /**
- * Turns requests into transactions, on the leader or a standalone server. This is the only place where writes are checked, against
- * the tree as it will be after all pending proposals. Every request gets a zxid, even a rejected one, and every server can apply
- * the resulting transaction at any later time.
+ * Turns requests into transactions, on the leader or a standalone server. This is the only place where writes
+ * are checked, against the tree as it will be after all pending proposals. Every request gets a zxid, even a
+ * rejected one, and every server can apply the resulting transaction at any later time.
  */
 export class Preparer {
   readonly #sessions: SessionTracker

@@ -10,7 +10,10 @@ export interface WriteRequest {
   /** The request record, without its header. */
   readonly body: Span
   readonly identities: readonly Id[]
-  /** The connection that sent the request, which must be the session's current one; null for requests of the server itself. */
+  /**
+   * The connection that sent the request, which must be the session's current one; null for requests of the
+   * server itself.
+   */
   readonly owner: unknown
 }
 
@@ -34,7 +37,9 @@ export interface WriteOptions {
   closeSessionLists: boolean
   /** Whether a session that is not tracked here may be a local one, of this server or another. */
   mayBeLocal: (sessionId: bigint) => boolean
-  /** Called for every write that exceeds a quota, even if it is not rejected; null: quotas are not checked. */
+  /**
+   * Called for every write that exceeds a quota, even if it is not rejected; null: quotas are not checked.
+   */
   onQuotaExceeded: ((message: string) => void) | null
   /** Size limit of a transaction that combines several operations of a client. */
   maxTxnBytes: number

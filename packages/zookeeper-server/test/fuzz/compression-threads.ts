@@ -1,7 +1,8 @@
 import type { World } from '@vivarium/simulator'
 import { packers } from '../../src/storage/snapshot-packing.ts'
 
-// Snapshots are compressed on real threads. Virtual time stops while those work, so that a seed always has the same history.
+// Snapshots are compressed on real threads. Virtual time stops while those work, so that a seed always has
+// the same history.
 
 const running = new Set<Promise<unknown>>()
 

@@ -51,8 +51,9 @@ async function diskOf(seed: number): Promise<Image> {
 }
 
 /**
- * All files from which a member starts. With any damage, it must either start with all its data, or name the file that it cannot
- * use and then stop or not vote. Only the end of the newest log may be missing, as after a power loss.
+ * All files from which a member starts. With any damage, it must either start with all its data, or name the
+ * file that it cannot use and then stop or not vote. Only the end of the newest log may be missing, as after
+ * a power loss.
  */
 export const files: TargetKind = {
   inputsPerSeed: 500,

@@ -39,8 +39,8 @@ function framedText(text: string): Buffer {
 }
 
 /**
- * The learner's side of the quorum protocol. Two simulated peers elect the third server's leader, which then sends it arbitrary
- * packets.
+ * The learner's side of the quorum protocol. Two simulated peers elect the third server's leader, which then
+ * sends it arbitrary packets.
  */
 export const follower: TargetKind = {
   inputsPerSeed: 400,

@@ -2,8 +2,8 @@ import { test } from 'node:test'
 import { fuzz } from '../../../test-support/src/fuzz/fuzz.ts'
 import { targets } from './targets.ts'
 
-// Runs a few seeds for each target; `npm run fuzz` sends more than a million inputs. Seeds that once found a bug have their own
-// titles.
+// Runs a few seeds for each target; `npm run fuzz` sends more than a million inputs. Seeds that once found a
+// bug have their own titles.
 
 const lives: readonly [target: string, seed: number, what: string][] = [
   ['client', 1, 'four-letter words, sessions and requests of every kind'],

@@ -44,7 +44,9 @@ function later(chance: Chance, epoch: bigint): Buffer {
   }
 }
 
-/** The quorum port of a leader, or a follower's port for observers, in every state of a learner's connection. */
+/**
+ * The quorum port of a leader, or a follower's port for observers, in every state of a learner's connection.
+ */
 export const leader: TargetKind = {
   inputsPerSeed: 2_000,
   share: 0.15,

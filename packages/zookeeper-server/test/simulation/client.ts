@@ -11,7 +11,10 @@ export class SimulatedClient {
   readonly operations: Operation[] = []
   /** Paths of acknowledged creates. */
   readonly created: string[] = []
-  /** Violated guarantees: a change that was read before its watch event, or a write that replaced another client's. */
+  /**
+   * Violated guarantees: a change that was read before its watch event, or a write that replaced another
+   * client's.
+   */
   readonly surprises: string[] = []
   readonly #world: World
   readonly #name: string

@@ -18,7 +18,10 @@ async function create(world: World, zookeeper: ZooKeeper, path: string, data = '
   }
 }
 
-/** Writes more transactions than a leader keeps in memory, so that it must read its log for learners that lack them. */
+/**
+ * Writes more transactions than a leader keeps in memory, so that it must read its log for learners that lack
+ * them.
+ */
 async function setMany(world: World, zookeeper: ZooKeeper, path: string): Promise<void> {
   for (let i = 0, tries = 0; i < 1_200; ) {
     try {

@@ -35,8 +35,8 @@ export async function bootAll(world: World, members: readonly Member[]): Promise
 }
 
 /**
- * Two servers with empty disks elect a leader before the only one with data returns. That one must keep its znodes, and following the
- * advice of the refusal must bring them to all three.
+ * Two servers with empty disks elect a leader before the only one with data returns. That one must keep its
+ * znodes, and following the advice of the refusal must bring them to all three.
  */
 export async function runEmptyMajority(
   seed: number,
@@ -73,7 +73,8 @@ export async function runEmptyMajority(
   survivor.boot()
   await world.pass(5_000)
 
-  // With a newer epoch, the survivor wins the next election. If the others then refuse it, it waits for them until `initLimit`.
+  // With a newer epoch, the survivor wins the next election. If the others then refuse it, it waits for them
+  // until `initLimit`.
   const haveAllData = () => members.every(member => member.isServing && hasData(member))
   const refusing = () => members.find(({ server }) => server!.view.problems().length > 0)
   await world.until('a server refuses its leader', 10_000, () => haveAllData() || refusing() !== undefined)

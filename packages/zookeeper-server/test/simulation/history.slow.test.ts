@@ -3,7 +3,8 @@ import { test } from 'node:test'
 import { checkHistory, type Operation } from './history.ts'
 import { live } from './scenario.ts'
 
-// Tests the checkers and the simulator: each history violates one guarantee, and one cluster has disks that ignore syncs.
+// Tests the checkers and the simulator: each history violates one guarantee, and one cluster has disks that
+// ignore syncs.
 
 const at = (
   calledMs: number,

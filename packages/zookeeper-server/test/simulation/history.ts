@@ -20,8 +20,8 @@ export interface Operation {
 }
 
 /**
- * Checks ZooKeeper's guarantees for a history of finished operations. Writes with an unknown result are not in it, but reads may
- * show them. Every write has a zxid, so the order is known and need not be searched for.
+ * Checks ZooKeeper's guarantees for a history of finished operations. Writes with an unknown result are not
+ * in it, but reads may show them. Every write has a zxid, so the order is known and need not be searched for.
  */
 export function checkHistory(operations: readonly Operation[]): void {
   checkVersions(operations)

@@ -27,7 +27,10 @@ function replace<T extends object, K extends keyof T>(
 
 const nothing = async () => {}
 
-/** Bugs that a coordination service must not have. Each is put into the real code, to test whether the simulation finds it. */
+/**
+ * Bugs that a coordination service must not have. Each is put into the real code, to test whether the
+ * simulation finds it.
+ */
 export const plantedBugs: Record<string, () => void> = {
   'acknowledges a transaction before it is durable': () =>
     replace(

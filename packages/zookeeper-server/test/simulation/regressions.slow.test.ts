@@ -5,8 +5,8 @@ import { errorCode, type ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-c
 import { clientOn, during } from '../../../test-support/src/simulation/during.ts'
 import { configFor, ensembleOf, hostOf, Member } from '../../../test-support/src/simulation/ensemble.ts'
 
-// Regression tests for bugs in ZooKeeper's issue tracker. If the moment of a failure matters, the same events are repeated and
-// interrupted one step later each time (STEPS=all tries all steps, otherwise sixty of them).
+// Regression tests for bugs in ZooKeeper's issue tracker. If the moment of a failure matters, the same events
+// are repeated and interrupted one step later each time (STEPS=all tries all steps, otherwise sixty of them).
 
 const maxSteps = process.env.STEPS === 'all' ? Number.POSITIVE_INFINITY : 60
 
@@ -82,7 +82,7 @@ async function expectAll(world: World, member: Member, acknowledged: readonly st
   }
 }
 
-// ---- a learner that is interrupted while it is brought up to date -------------------------------------------------------------
+// ---- a learner that is interrupted while it is brought up to date -----------------------------------------
 
 type Mode = 'DIFF' | 'TRUNC' | 'SNAP'
 
@@ -92,8 +92,9 @@ interface Joining extends Life {
 }
 
 /**
- * Starts a leader and a learner that must be synchronised before they are a quorum. The third member is down and has everything
- * that was acknowledged before. Writes begin with the learner, whose acknowledgements they need.
+ * Starts a leader and a learner that must be synchronised before they are a quorum. The third member is down
+ * and has everything that was acknowledged before. Writes begin with the learner, whose acknowledgements they
+ * need.
  */
 async function joining(mode: Mode): Promise<Joining> {
   const world = new World(61)
@@ -207,7 +208,7 @@ for (const mode of ['DIFF', 'TRUNC', 'SNAP'] as const) {
   })
 }
 
-// ---- standalone ------------------------------------------------------------------------------------------------------------
+// ---- standalone -------------------------------------------------------------------------------------------
 
 test('a server that loses power at any step of its first start, its writes and its snapshots starts again (ZOOKEEPER-2332, -3644)', async () => {
   const begin = async (): Promise<Life & { member: Member }> => {
@@ -232,7 +233,7 @@ test('a server that loses power at any step of its first start, its writes and i
   await atEveryStep(begin, life => (life as Awaited<ReturnType<typeof begin>>).member.losePower())
 })
 
-// ---- an ensemble ---------------------------------------------------------------------------------------------------------------
+// ---- an ensemble ------------------------------------------------------------------------------------------
 
 async function serving(seed: number, settings: Record<string, string> = {}) {
   const world = new World(seed)

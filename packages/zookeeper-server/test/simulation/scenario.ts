@@ -36,8 +36,8 @@ const recoveryMs = 60_000
 
 const { committed } = Requests.prototype
 /**
- * Fails if a write gets no reply. Its client would only wait until it considers its server dead, and try another one, so nothing
- * else would show the bug.
+ * Fails if a write gets no reply. Its client would only wait until it considers its server dead, and try
+ * another one, so nothing else would show the bug.
  */
 Requests.prototype.committed = function (this: Requests, xid, code, applied, zxid) {
   const isOwn = committed.call(this, xid, code, applied, zxid)
@@ -289,8 +289,8 @@ async function recover(
   const missing = () => ensemble.members.filter(member => !member.isUp && !operator.retired.has(member))
   for (const member of missing()) member.boot()
   await world.pass(500)
-  // A member that failed just before the faults ended has stopped by now. One that was removed, and added again while it was down,
-  // is missing in its own configuration file.
+  // A member that failed just before the faults ended has stopped by now. One that was removed, and added
+  // again while it was down, is missing in its own configuration file.
   for (const member of missing()) {
     if (operator.hasChanged) operator.start(member)
     else member.boot()
@@ -311,7 +311,8 @@ async function recover(
       operator.start(member)
     }
   }
-  // A server notices a failed disk only with its next write. So each may still stop once, although nothing fails now.
+  // A server notices a failed disk only with its next write. So each may still stop once, although nothing
+  // fails now.
   const late = new Set<Member>()
   await world.until('every member serves', recoveryMs, () => {
     for (const member of members) {
@@ -331,7 +332,8 @@ async function recover(
   await world.until('every session has ended and its ephemerals have gone', recoveryMs, () =>
     members.every(isAlone),
   )
-  // The last commits reach every member, and a member that had not noticed the loss of its leader looks for another.
+  // The last commits reach every member, and a member that had not noticed the loss of its leader looks for
+  // another.
   await world.pass(3_000)
   await world.until('every member serves at the end', recoveryMs, () => members.every(isWhole))
   // A session without ephemerals may have expired just now, and the commit may still be on its way.

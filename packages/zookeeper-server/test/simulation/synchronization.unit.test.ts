@@ -23,7 +23,8 @@ import { encodeEntry } from '../../src/tree/txn.ts'
 const { PROPOSAL, COMMIT, NEWLEADER, LEADERINFO, DIFF } = packetType
 
 test('a voter that joins gets pending proposals after NEWLEADER, so that no commit refers to an earlier one', async () => {
-  // Apache's learners of 3.7 and 3.8 fail at such a commit, and repeat the synchronisation endlessly (ZOOKEEPER-4394).
+  // Apache's learners of 3.7 and 3.8 fail at such a commit, and repeat the synchronisation endlessly
+  // (ZOOKEEPER-4394).
   const world = new World(7)
   world.network.faults = healthyNetwork
   const { members, connect } = ensembleOf(3, world)

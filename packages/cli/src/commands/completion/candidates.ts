@@ -72,7 +72,10 @@ function valuesOf(name: string, option: OptionSpec | undefined): Candidates {
   return { words: kind === null ? wordsIn(argument) : [], kind }
 }
 
-/** The alternatives in a usage text such as `<preferred|unclean>`. Placeholders among them, as in `<a|number>`, are rare. */
+/**
+ * The alternatives in a usage text such as `<preferred|unclean>`. Placeholders among them, as in
+ * `<a|number>`, are rare.
+ */
 function wordsIn(usage: string): string[] {
   // In a usage string such as `[list|add] [<name>]`, only the first argument provides completions.
   const alternatives = usage

@@ -8,8 +8,8 @@ import { namesOf, zkWords } from './values.ts'
 type Catalog = Pick<typeof import('../index.ts'), 'commands' | 'findCommand'>
 
 /**
- * Returns the command that prints the completions of a command line, one per line, or `:file` for names of files. The scripts of `vivarium completion`
- * call it as `complete <shell> <line>`.
+ * Returns the command that prints the completions of a command line, one per line, or `:file` for names of
+ * files. The scripts of `vivarium completion` call it as `complete <shell> <line>`.
  */
 export const complete =
   (catalog: Catalog): Command =>

@@ -20,8 +20,8 @@ interface Needs {
 }
 
 /**
- * Examines a zoo.cfg or a server.properties: the settings, the directories and ports that they name, and contradictions between
- * them.
+ * Examines a zoo.cfg or a server.properties: the settings, the directories and ports that they name, and
+ * contradictions between them.
  */
 export async function examineConfiguration(
   path: string,
@@ -150,8 +150,8 @@ async function examinePort({ host, port, key }: Needs['listens'][number]): Promi
 }
 
 /**
- * Examines the hosts of the server.N lines. `own` is the server that listens only at the address in its own line, if there is
- * one.
+ * Examines the hosts of the server.N lines. `own` is the server that listens only at the address in its own
+ * line, if there is one.
  */
 async function examineMembers(path: string, own: { sid: bigint } | null): Promise<Finding[]> {
   const hosts = new Map<string, string>()

@@ -82,8 +82,8 @@ export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
 const maxRegistrationGapMs = 5_000
 
 /**
- * Compares clocks: a broker writes its own time into its registration, and ZooKeeper records the time at which it stored that.
- * `registeredMs` and `storedMs` are these two times.
+ * Compares clocks: a broker writes its own time into its registration, and ZooKeeper records the time at
+ * which it stored that. `registeredMs` and `storedMs` are these two times.
  */
 export function examineClocks(
   brokers: readonly { id: number; registeredMs: number; storedMs: number }[],

@@ -2,7 +2,10 @@ import { Admin, type Cluster } from '@vivarium/kafka-client'
 import type { BrokerFacts } from './brokers.ts'
 import { countedWithVerb, type Finding, problem } from './finding.ts'
 
-/** Topics that brokers create for themselves, with the setting for their replication factor and the clients that need them. */
+/**
+ * Topics that brokers create for themselves, with the setting for their replication factor and the clients
+ * that need them.
+ */
 const internalTopics = [
   ['__consumer_offsets', 'offsets.topic.replication.factor', 'consumer groups wait'],
   ['__transaction_state', 'transaction.state.log.replication.factor', 'transactions wait'],
@@ -19,7 +22,10 @@ export async function askReplicationFactors(
   return new Map(configs.map(({ name, value }) => [name, Number(value)]))
 }
 
-/** Finds internal topics that cannot be created, because their replication factor exceeds the number of brokers. */
+/**
+ * Finds internal topics that cannot be created, because their replication factor exceeds the number of
+ * brokers.
+ */
 export function examineInternalTopics(
   { brokers, partitions }: Pick<BrokerFacts, 'brokers' | 'partitions'>,
   factors: ReadonlyMap<string, number>,

@@ -4,8 +4,9 @@ import { type ClientAccess, parseConnectString } from '@vivarium/zookeeper-clien
 import { type Finding, ok, problem } from './finding.ts'
 
 /**
- * Examines a server's keytab by using it to authenticate the server to itself. That needs the library, the KDC, the principal and
- * the current key version. It also reveals clock skew: the library gives the client the KDC's time, and the server this machine's.
+ * Examines a server's keytab by using it to authenticate the server to itself. That needs the library, the
+ * KDC, the principal and the current key version. It also reveals clock skew: the library gives the client
+ * the KDC's time, and the server this machine's.
  */
 export function examineKeytab(subject: string, options: KerberosOptions): Promise<Finding> {
   return examine(subject, async () => {
@@ -25,7 +26,9 @@ export function examineKeytab(subject: string, options: KerberosOptions): Promis
   })
 }
 
-/** Examines whether a client gets a ticket for each of some servers. `defaults` are those of their protocol. */
+/**
+ * Examines whether a client gets a ticket for each of some servers. `defaults` are those of their protocol.
+ */
 export async function examineTickets(
   subject: string,
   options: KerberosOptions,
@@ -46,7 +49,9 @@ export async function examineTickets(
   return [...findings.values()]
 }
 
-/** Examines whether a client gets tickets for the servers in a connect string. Finds nothing without Kerberos. */
+/**
+ * Examines whether a client gets tickets for the servers in a connect string. Finds nothing without Kerberos.
+ */
 export async function examineZooKeeperTickets(
   subject: string,
   connect: string,

@@ -5,8 +5,8 @@ import type { ClientSecurity } from '../../kafka-tools/client-security.ts'
 import { type Finding, problem, some, warning } from './finding.ts'
 
 /**
- * Maximum number of partitions to examine, and of records in each: the oldest ones, whose schemas are the most likely to be gone,
- * and the newest.
+ * Maximum number of partitions to examine, and of records in each: the oldest ones, whose schemas are the
+ * most likely to be gone, and the newest.
  */
 const maxPartitions = 1_000
 const maxRecords = 100
@@ -14,8 +14,8 @@ const timeoutMs = 5_000
 const headBytes = 5
 
 /**
- * Finds records that begin with the id of a schema that the registry no longer has. Only clusters with the topic of a registry are
- * examined.
+ * Finds records that begin with the id of a schema that the registry no longer has. Only clusters with the
+ * topic of a registry are examined.
  */
 export async function examineSchemas(bootstrapServers: string, security: ClientSecurity): Promise<Finding[]> {
   await using cluster = new Cluster({ bootstrapServers, retryForMs: timeoutMs, ...security })
@@ -89,7 +89,9 @@ async function missingIn(
   return missing
 }
 
-/** Returns the leading schema id, if it belonged to a schema that is gone. Other data rarely looks like that. */
+/**
+ * Returns the leading schema id, if it belonged to a schema that is gone. Other data rarely looks like that.
+ */
 function missingId(bytes: Buffer | null, { ids, highest }: StoredIds): number | null {
   // 8-byte numbers often start with zeros.
   if (bytes === null || bytes.length <= headBytes || bytes.length === 8 || bytes[0] !== 0) return null

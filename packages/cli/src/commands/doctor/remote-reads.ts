@@ -6,7 +6,10 @@ import type { RemotePartition } from './remote-storage.ts'
 
 const maxWaitMs = 4_000
 
-/** Makes each broker read one batch from remote storage, because a bucket that takes uploads may still refuse reads. */
+/**
+ * Makes each broker read one batch from remote storage, because a bucket that takes uploads may still refuse
+ * reads.
+ */
 export async function examineRemoteReads(
   cluster: Cluster,
   partitions: readonly RemotePartition[],

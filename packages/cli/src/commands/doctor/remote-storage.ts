@@ -48,7 +48,10 @@ const portKey = 'vivarium.http.port'
 const requestsMetric = 'vivarium_remote_storage_requests_total'
 const timeoutMs = 2_000
 
-/** Reads from the brokers' metrics how many requests they have sent to remote storage. Null if one of them cannot be read from here. */
+/**
+ * Reads from the brokers' metrics how many requests they have sent to remote storage. Null if one of them
+ * cannot be read from here.
+ */
 export async function askRemoteRequests(cluster: Cluster): Promise<number | null> {
   const { brokers } = await metadataOf(cluster, [])
   const counts = await Promise.all(

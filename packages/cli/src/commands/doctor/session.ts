@@ -6,8 +6,8 @@ const timeoutMs = 4_000
 const refusals: readonly number[] = [errorCode.AUTHFAILED, errorCode.NOAUTH]
 
 /**
- * Examines the znodes of an ensemble. If no server answers, or this client may not read the znodes, returns a finding about
- * `subject`.
+ * Examines the znodes of an ensemble. If no server answers, or this client may not read the znodes, returns a
+ * finding about `subject`.
  */
 export async function examineZnodes(
   connect: string,

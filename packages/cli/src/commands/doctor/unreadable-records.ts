@@ -26,8 +26,8 @@ interface Position extends TopicPartition {
 }
 
 /**
- * Finds groups that are stuck, because no consumer can read the next records. Current brokers reject such records, but earlier ones
- * stored them.
+ * Finds groups that are stuck, because no consumer can read the next records. Current brokers reject such
+ * records, but earlier ones stored them.
  */
 export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
   try {

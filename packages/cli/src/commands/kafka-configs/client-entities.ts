@@ -3,7 +3,10 @@ import type { ScramMechanism } from '@vivarium/kafka-protocol'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 
-/** One part of a quota entity: `user`, `client-id` or `ip`. A null name means the default entity, undefined means any. */
+/**
+ * One part of a quota entity: `user`, `client-id` or `ip`. A null name means the default entity, undefined
+ * means any.
+ */
 export interface ClientEntity {
   readonly type: 'user' | 'client-id' | 'ip'
   readonly name: string | null | undefined

@@ -83,7 +83,10 @@ const spec = {
 type Name = keyof typeof spec.options
 type Given = Options<Name | CommonOption>
 
-/** The entity to describe or alter. An empty name means the cluster-wide broker defaults; null means all entities of this type. */
+/**
+ * The entity to describe or alter. An empty name means the cluster-wide broker defaults; null means all
+ * entities of this type.
+ */
 interface Entity {
   type: keyof typeof ownerTypes
   name: string | null

@@ -29,7 +29,9 @@ const warnings = 'vivarium:kafka-client:warning'
 /** Interval at which the reader checks whether printing has ended. */
 const pollMs = 250
 
-/** Apache's kafka-console-consumer. On Ctrl-C it commits the offsets of printed records and leaves the group. */
+/**
+ * Apache's kafka-console-consumer. On Ctrl-C it commits the offsets of printed records and leaves the group.
+ */
 export const run = tool<Name>(spec, async (options, io, out) => {
   out.printsEvents = true
   const settings = await settingsOf(options, io)
@@ -47,7 +49,10 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   }
 })
 
-/** Returns the topics to read. Waits for a missing one, because a broker that is asked for it might create a misspelt topic. */
+/**
+ * Returns the topics to read. Waits for a missing one, because a broker that is asked for it might create a
+ * misspelt topic.
+ */
 async function topicsOf(
   cluster: Cluster,
   settings: Settings,
@@ -148,7 +153,9 @@ async function printLast(
   for (const record of records ?? []) await printing.print({ ...record, timestamp: timeOf(record) })
 }
 
-/** Skips records that were invalid when they were written: nobody can read them, and waiting does not help. */
+/**
+ * Skips records that were invalid when they were written: nobody can read them, and waiting does not help.
+ */
 function* soundRecords(
   { topic, partition, records }: Fetched,
   warn: (problem: string) => void,

@@ -56,8 +56,8 @@ function sized(bytes: Buffer, size: number): Buffer {
 }
 
 /**
- * Returns the deserializer for a Java class such as `org.apache.kafka.common.serialization.LongDeserializer`, or throws a
- * ToolError.
+ * Returns the deserializer for a Java class such as `org.apache.kafka.common.serialization.LongDeserializer`,
+ * or throws a ToolError.
  */
 export function deserializerNamed(className: string): Deserializer {
   const [, name] = /(?:^|\.)([A-Za-z]+)Deserializer$/.exec(className.trim()) ?? []

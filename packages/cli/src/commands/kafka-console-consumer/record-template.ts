@@ -19,7 +19,10 @@ const pieces: Readonly<Record<string, Piece>> = {
 }
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '\\': '\\' }
 
-/** Prints records as a template says, such as `%o %k: %s\n`. Throws a UsageError if the template has an unknown letter. */
+/**
+ * Prints records as a template says, such as `%o %k: %s\n`. Throws a UsageError if the template has an
+ * unknown letter.
+ */
 export class RecordTemplate {
   readonly #pieces: readonly Piece[]
 

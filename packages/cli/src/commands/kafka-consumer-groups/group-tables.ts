@@ -46,7 +46,9 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
   ])
 }
 
-/** Returns the log end offset of each partition. Those that have been deleted or have no leader are missing. */
+/**
+ * Returns the log end offset of each partition. Those that have been deleted or have no leader are missing.
+ */
 async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]): Promise<Map<string, number>> {
   const ends = new Map<string, number>()
   // Skip deleted topics: if we asked for their offsets, the client would keep retrying until they exist

@@ -21,7 +21,10 @@ export interface DumpOptions {
   decode: ((record: DecodedRecord) => RecordText) | null
 }
 
-/** Prints the batches of a log segment as Apache's kafka-dump-log does. Returns pairs of non-consecutive offsets. */
+/**
+ * Prints the batches of a log segment as Apache's kafka-dump-log does. Returns pairs of non-consecutive
+ * offsets.
+ */
 export async function dumpLog(file: string, options: DumpOptions, out: Output): Promise<[number, number][]> {
   const gaps: [number, number][] = []
   let lastOffset = -1
@@ -131,7 +134,10 @@ function printRecords(batch: BatchCursor, { skipsMetadata, decode }: DumpOptions
   }
 }
 
-/** A control record contains the outcome of a transaction. Its key holds a version and 0 for ABORT or 1 for COMMIT. */
+/**
+ * A control record contains the outcome of a transaction. Its key holds a version and 0 for ABORT or 1 for
+ * COMMIT.
+ */
 function markerIn({ key, value }: DecodedRecord): Record<string, string | number> {
   const type = key !== null && key.length >= 4 ? key.readInt16BE(2) : -1
   if (type !== 0 && type !== 1) return { controlType: type }

@@ -6,7 +6,9 @@ import type { Output } from '../../tool/output.ts'
 import { ToolError } from '../../tool/tool.ts'
 import type { DirectoryMove } from './plan.ts'
 
-/** Moves replicas to their log directories. Waits until the brokers know the replicas, at most `timeoutMs`. */
+/**
+ * Moves replicas to their log directories. Waits until the brokers know the replicas, at most `timeoutMs`.
+ */
 export async function moveDirectories(
   cluster: Cluster,
   moves: readonly DirectoryMove[],

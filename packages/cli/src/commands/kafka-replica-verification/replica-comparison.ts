@@ -14,7 +14,9 @@ export interface Difference extends TopicPartition {
   text: string
 }
 
-/** Batches that one replica has from an offset on, by their first offset, and the end of the replicated log. */
+/**
+ * Batches that one replica has from an offset on, by their first offset, and the end of the replicated log.
+ */
 interface Stored {
   broker: number
   checksums: Map<number, { crc: number; nextOffset: number }>
@@ -22,8 +24,9 @@ interface Stored {
 }
 
 /**
- * Reads the next batches from every replica, compares their checksums, and advances `partitions` past those that all replicas
- * have. Returns the differences, and the partition with the most records still to be compared.
+ * Reads the next batches from every replica, compares their checksums, and advances `partitions` past those
+ * that all replicas have. Returns the differences, and the partition with the most records still to be
+ * compared.
  */
 export async function compareReplicas(cluster: Cluster, partitions: ReplicatedPartition[], maxBytes: number) {
   const differences: Difference[] = []

@@ -99,7 +99,10 @@ type Action = 'create' | 'list' | 'describe' | 'alter' | 'delete'
 const actions = ['list', 'describe', 'create', 'alter', 'delete'] as const
 const filterOptions = partitionFilters.map(filter => `${filter}-partitions` as const)
 
-/** Apache's kafka-topics, also with the option --zookeeper that Kafka 3.0 removed. Like Apache's, it prints errors to stdout. */
+/**
+ * Apache's kafka-topics, also with the option --zookeeper that Kafka 3.0 removed. Like Apache's, it prints
+ * errors to stdout.
+ */
 export const run = tool<Name>(
   spec,
   async (given, io, out) => {
@@ -182,7 +185,9 @@ function shape(options: Given) {
   }
 }
 
-/** Throws a ToolError that suggests a similar name if no topic was found, unless `--if-exists` allows that. */
+/**
+ * Throws a ToolError that suggests a similar name if no topic was found, unless `--if-exists` allows that.
+ */
 async function checkExists(
   found: readonly unknown[],
   options: Given,

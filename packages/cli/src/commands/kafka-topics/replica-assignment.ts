@@ -3,7 +3,10 @@ import { ToolError } from '../../tool/tool.ts'
 
 const maxPartitions = 100_000
 
-/** Parses an assignment such as `1:2,2:3`: partitions separated by commas, their brokers by colons. Throws a UsageError. */
+/**
+ * Parses an assignment such as `1:2,2:3`: partitions separated by commas, their brokers by colons. Throws a
+ * UsageError.
+ */
 export function parseReplicaAssignment(text: string): number[][] {
   const partitions = text.split(',')
   if (partitions.length > maxPartitions) throw new UsageError(`more than ${maxPartitions} partitions`)

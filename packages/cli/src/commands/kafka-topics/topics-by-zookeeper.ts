@@ -27,14 +27,14 @@ const sessionTimeoutMs = 30_000
 const connectTimeoutMs = 15_000
 
 /**
- * Manages topics through ZooKeeper, as the tools before Kafka 3.0 did: it writes znodes that the controller watches. It does not
- * connect to brokers.
+ * Manages topics through ZooKeeper, as the tools before Kafka 3.0 did: it writes znodes that the controller
+ * watches. It does not connect to brokers.
  */
 export class ZooKeeperTopics {
   readonly #zk: ZooKeeper
   /**
-   * Whether new znodes get ACLs for the user, as the brokers' znodes do with zookeeper.set.acl. Apache's tools do so if they
-   * authenticate.
+   * Whether new znodes get ACLs for the user, as the brokers' znodes do with zookeeper.set.acl. Apache's
+   * tools do so if they authenticate.
    */
   readonly #isSecure: boolean
 
@@ -44,8 +44,8 @@ export class ZooKeeperTopics {
   }
 
   /**
-   * Connects to `host:port,…[/chroot]`, with the credentials and TLS settings from the environment and the properties in
-   * `configFile`. Rejects with a ToolError.
+   * Connects to `host:port,…[/chroot]`, with the credentials and TLS settings from the environment and the
+   * properties in `configFile`. Rejects with a ToolError.
    */
   static async connect(connect: string, configFile: string | null = null): Promise<ZooKeeperTopics> {
     const access = await zooKeeperAccess(configFile)
@@ -148,8 +148,8 @@ export class ZooKeeperTopics {
   }
 
   /**
-   * Chooses brokers for partitions. New partitions of a topic continue the rotation that began with the leader of its first
-   * one.
+   * Chooses brokers for partitions. New partitions of a topic continue the rotation that began with the
+   * leader of its first one.
    */
   async #assign(
     count: number,

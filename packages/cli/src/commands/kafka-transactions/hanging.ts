@@ -2,8 +2,9 @@ import { Admin, type Cluster, type ProducerInfo, type TopicPartition } from '@vi
 import { byTopicAndPartition } from '../../kafka-tools/offsets.ts'
 
 /**
- * Finds hanging transactions: those that are open in a partition although their coordinator has forgotten them (KIP-664). Such a
- * transaction never ends, so `read_committed` consumers are stuck at its first record forever.
+ * Finds hanging transactions: those that are open in a partition although their coordinator has forgotten
+ * them (KIP-664). Such a transaction never ends, so `read_committed` consumers are stuck at its first record
+ * forever.
  */
 export async function hangingTransactions(
   cluster: Cluster,

@@ -1,11 +1,13 @@
 /**
  * Combines the monitor's topics with the monitor's memory, because each alone may lack entries.
  *
- * The memory holds only the newest entries. The topics reach far back, but they stop growing while too few brokers are up for a write, which is
- * when the newest entries matter most. So both are read, and an entry that both have is shown once.
+ * The memory holds only the newest entries. The topics reach far back, but they stop growing while too few
+ * brokers are up for a write, which is when the newest entries matter most. So both are read, and an entry
+ * that both have is shown once.
  *
- * Entries have no ids, and a server may log the same message twice in a millisecond. So equal entries are counted for each source, and an entry
- * is shown as often as the source with the higher count has delivered it.
+ * Entries have no ids, and a server may log the same message twice in a millisecond. So equal entries are
+ * counted for each source, and an entry is shown as often as the source with the higher count has delivered
+ * it.
  */
 import { hash } from 'node:crypto'
 import type { LogRecord } from '@vivarium/monitor'

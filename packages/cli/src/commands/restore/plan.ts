@@ -115,7 +115,10 @@ function chooseTopicId(
   )
 }
 
-/** `live`: the lineages that the source topic still has. `end`: the log end offset of the target; null if it lacks the partition. */
+/**
+ * `live`: the lineages that the source topic still has. `end`: the log end offset of the target; null if it
+ * lacks the partition.
+ */
 function planPartition(
   { partition, lineages, unreadable }: RemoteLog,
   { target, leaderEpoch }: Wishes,
@@ -179,7 +182,10 @@ async function checkTarget(cluster: Cluster, name: string): Promise<string[]> {
     .map(key => `${name} has ${key}=${configs.get(key)}, which applies to restored records immediately.`)
 }
 
-/** Returns the offsets of consumer groups and share groups in these topics. Adds a warning for groups that cannot be read. */
+/**
+ * Returns the offsets of consumer groups and share groups in these topics. Adds a warning for groups that
+ * cannot be read.
+ */
 async function groupOffsets(
   cluster: Cluster,
   topics: readonly string[],

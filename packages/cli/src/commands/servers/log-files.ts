@@ -1,6 +1,7 @@
-// The log files of a server that a start command runs. They have the names that Apache's scripts and logging configuration give them, so
-// that log shippers and runbooks keep working after a migration. Unlike Apache's `.out` files, all of them are appended to and rotated: a
-// restart must not erase the log of the crash before it.
+// The log files of a server that a start command runs. They have the names that Apache's scripts and logging
+// configuration give them, so that log shippers and runbooks keep working after a migration. Unlike Apache's
+// `.out` files, all of them are appended to and rotated: a restart must not erase the log of the crash before
+// it.
 import { accessSync, constants, existsSync, lstatSync, mkdirSync, renameSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type Appender, appendersVariable } from '@vivarium/platform/internal'
@@ -15,7 +16,10 @@ export interface LogFiles {
   appenders: Appender[]
 }
 
-/** The files of each server, relative to LOG_DIR. Source: Kafka's kafka-run-class.sh and config/log4j.properties. */
+/**
+ * The files of each server, relative to LOG_DIR. Source: Kafka's kafka-run-class.sh and
+ * config/log4j.properties.
+ */
 const namesByServer = {
   broker: {
     console: 'kafkaServer.out',

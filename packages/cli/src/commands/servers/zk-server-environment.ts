@@ -1,5 +1,5 @@
-// Finds the files of `zkServer.sh` as ZooKeeper's zkEnv.sh does: from `--config`, from environment variables, and from the shell scripts in
-// the configuration directory that set such variables.
+// Finds the files of `zkServer.sh` as ZooKeeper's zkEnv.sh does: from `--config`, from environment variables,
+// and from the shell scripts in the configuration directory that set such variables.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { hostname, userInfo } from 'node:os'
@@ -51,7 +51,8 @@ export function zkEnvironment(directory: string | null, file: string | undefined
 function environmentAfterScripts(configDirectory: string): NodeJS.ProcessEnv {
   const paths = scripts.map(name => join(configDirectory, name)).filter(path => existsSync(path))
   if (paths.length === 0) return { ...process.env }
-  // `set -a` exports the variables that the scripts only assign. The scripts' own output must not mix with the list of variables.
+  // `set -a` exports the variables that the scripts only assign. The scripts' own output must not mix with
+  // the list of variables.
   const program = 'set -a; for script; do bash -n "$script" || exit; . "$script" >&2; done; exec env -0'
   const { stdout, stderr, status, error } = spawnSync('bash', ['-c', program, 'bash', ...paths], {
     env: { ...process.env, ZOOCFGDIR: configDirectory, ZOOKEEPER_PREFIX: zooKeeperHome },

@@ -1,5 +1,6 @@
-// ZooKeeper's zkServer.sh. Init scripts, health checks and tutorials depend on its messages and exit codes, and on its pid file. The pid
-// file is in the same place as Apache's, so this command also stops a server that Apache's script has started.
+// ZooKeeper's zkServer.sh. Init scripts, health checks and tutorials depend on its messages and exit codes,
+// and on its pid file. The pid file is in the same place as Apache's, so this command also stops a server
+// that Apache's script has started.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -75,7 +76,10 @@ export const run = tool(spec, async (options, io, out) => {
   return actions[action]!(readInstance(environment), out, io)
 })
 
-/** Reads only the settings that this command needs, so that a mistake in another setting does not prevent a stop. */
+/**
+ * Reads only the settings that this command needs, so that a mistake in another setting does not prevent a
+ * stop.
+ */
 function readInstance(environment: ZkEnvironment): Instance {
   const { configFile, configDirectory, env } = environment
   if (readIfPresent(configFile) === null) {

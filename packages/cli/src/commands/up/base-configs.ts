@@ -15,8 +15,9 @@ import type { BaseConfigs } from './plan/cluster.ts'
 const names = ['zoo.cfg', 'server.properties', 'alerts.json'] as const
 
 /**
- * Reads the user's configuration from the directory of `--config`, or from the default one. The installation supplies the files that the
- * folder lacks, with any edits that were made there. A missing directory of `--config` is created with copies of them.
+ * Reads the user's configuration from the directory of `--config`, or from the default one. The installation
+ * supplies the files that the folder lacks, with any edits that were made there. A missing directory of
+ * `--config` is created with copies of them.
  */
 export function readBaseConfigs(chosen: string | null, say: (text: string) => void): BaseConfigs {
   const directory = chosen ?? defaultConfigDirectory

@@ -11,8 +11,8 @@ import { takeRequests } from './requests.ts'
 import { dataFlag } from './running-cluster.ts'
 
 /**
- * Locks a data directory for this supervisor until its process exits. Throws a ToolError if another supervisor holds the lock, even
- * if that one is only starting, or if the directory is not writable.
+ * Locks a data directory for this supervisor until its process exits. Throws a ToolError if another
+ * supervisor holds the lock, even if that one is only starting, or if the directory is not writable.
  */
 export async function claimDirectory(dataDirectory: string): Promise<void> {
   const problem = writeProblem(dataDirectory)
@@ -32,7 +32,8 @@ export async function claimDirectory(dataDirectory: string): Promise<void> {
     const pid = error.holder === 'pid unknown' ? readClusterFile(dataDirectory)?.supervisorPid : undefined
     throw inUse(pid === undefined ? error.holder.replace('pid', 'process') : `process ${pid}`)
   }
-  // Earlier versions did not lock the directory. Only /proc tells such a supervisor from a program that has inherited its id.
+  // Earlier versions did not lock the directory. Only /proc tells such a supervisor from a program that has
+  // inherited its id.
   const running = existsSync('/proc/self') ? readClusterFile(dataDirectory) : null
   if (running !== null) throw inUse(`process ${running.supervisorPid}`)
   // Requests that an earlier supervisor has not seen are out of date.

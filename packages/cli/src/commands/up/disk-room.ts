@@ -17,8 +17,9 @@ const problems: Readonly<Record<string, readonly [problem: string, fix: string]>
 }
 
 /**
- * Returns the reason why a directory is not writable, and the fix; null if it is writable. Writes a file to find out, because the free
- * space that the system reports ignores quotas and disks that have become read-only.
+ * Returns the reason why a directory is not writable, and the fix; null if it is writable. Writes a file to
+ * find out, because the free space that the system reports ignores quotas and disks that have become
+ * read-only.
  */
 export function writeProblem(folder: string): string | null {
   const path = join(folder, '.room')

@@ -2,7 +2,10 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 
 const readBytes = 16 * 1024
 
-/** Returns the last error in a log file; null if its newest lines contain no error, or the file does not exist. */
+/**
+ * Returns the last error in a log file; null if its newest lines contain no error, or the file does not
+ * exist.
+ */
 export function lastError(logFile: string): string | null {
   const lines = endOf(logFile).trimEnd().split('\n').slice(-20)
   return lines.findLast(line => /ERROR|Error|Fix:/.test(line)) ?? null

@@ -8,7 +8,9 @@ interface Wanted extends PlannedPort {
 
 const highestPort = 65_535
 
-/** Returns the reason why the cluster cannot listen on its ports, and the options that help; null if it can. */
+/**
+ * Returns the reason why the cluster cannot listen on its ports, and the options that help; null if it can.
+ */
 export async function portProblem(
   host: string,
   processes: readonly PlannedProcess[],
@@ -43,7 +45,10 @@ export async function portProblem(
   }
 }
 
-/** The first port from `wanted` on that is free, and that none of the processes will use. For a port that no option sets. */
+/**
+ * The first port from `wanted` on that is free, and that none of the processes will use. For a port that no
+ * option sets.
+ */
 export async function sparePort(
   host: string,
   wanted: number,

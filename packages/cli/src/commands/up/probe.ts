@@ -23,8 +23,8 @@ export interface OwnAccess {
 }
 
 /**
- * Whether a process is ready: a ZooKeeper server leads or follows, a broker knows all `brokers`, the monitor's records are
- * readable through each broker, and registry and dashboard respond.
+ * Whether a process is ready: a ZooKeeper server leads or follows, a broker knows all `brokers`, the
+ * monitor's records are readable through each broker, and registry and dashboard respond.
  */
 export async function isReady(
   process: PlannedProcess,
@@ -52,7 +52,10 @@ export async function isReady(
   }
 }
 
-/** Returns `leader`, `follower`, `observer` or `standalone`; null during an election. Rejects if the server does not respond. */
+/**
+ * Returns `leader`, `follower`, `observer` or `standalone`; null during an election. Rejects if the server
+ * does not respond.
+ */
 export async function serverMode(address: Address, tls: ClientTls): Promise<string | null> {
   const text = await fourLetterWord(address, 'srvr', {
     network: nodeNetwork,

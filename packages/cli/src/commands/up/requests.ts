@@ -1,4 +1,5 @@
-// Other commands ask the supervisor with an empty file for each request, so that simultaneous requests all count.
+// Other commands ask the supervisor with an empty file for each request, so that simultaneous requests all
+// count.
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 

@@ -33,7 +33,10 @@ export function dataFlag(directory: string): string {
   return directory === defaultDataDirectory ? '' : ` --data ${quoted(directory)}`
 }
 
-/** Returns the cluster that runs on the directory of `--data`. Throws a ToolError with exit code 3 if there is none. */
+/**
+ * Returns the cluster that runs on the directory of `--data`. Throws a ToolError with exit code 3 if there is
+ * none.
+ */
 export function runningCluster(options: Options<'data'>): ClusterFile {
   const directory = dataDirectoryOf(options)
   const cluster = readClusterFile(directory)
@@ -77,7 +80,10 @@ export function resume(name: string, pid: number, io: CommandIo): void {
   signal(pid, 'SIGCONT')
 }
 
-/** Finds a process by its name or number, or the ensemble's leader by the name `leader`. Throws a ToolError if there is none. */
+/**
+ * Finds a process by its name or number, or the ensemble's leader by the name `leader`. Throws a ToolError if
+ * there is none.
+ */
 export async function processNamed(name: string, cluster: ClusterFile, tls: ClientTls): Promise<Process> {
   const { processes } = cluster
   if (name === 'leader') {

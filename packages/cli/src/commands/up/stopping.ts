@@ -6,7 +6,10 @@ import type { PlannedProcess } from './plan/planned.ts'
 export interface StopOptions {
   /** A process is killed when it has made no progress for this time. */
   timeoutMs: number
-  /** Describes the progress of a stopping process; null if it does not report any. A new text counts as progress. */
+  /**
+   * Describes the progress of a stopping process; null if it does not report any. A new text counts as
+   * progress.
+   */
   progressOf(process: PlannedProcess): Promise<string | null>
   /** Called every few seconds with the newest text of a process that is slow to stop. */
   onProgress(process: PlannedProcess, progress: string): void

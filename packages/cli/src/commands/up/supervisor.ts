@@ -16,7 +16,9 @@ export interface SupervisorEvents {
 
 export interface SupervisorOptions {
   restartDelayMs: number
-  /** Whether a crashed process may start again now. While it is false, the supervisor calls it once a second. */
+  /**
+   * Whether a crashed process may start again now. While it is false, the supervisor calls it once a second.
+   */
   mayRestart?: () => boolean
 }
 
@@ -35,8 +37,9 @@ interface Child {
 }
 
 /**
- * Starts the processes of a cluster and restarts those that crash. The backoff before a restart starts at `restartDelayMs` and
- * doubles with each crash, up to 30 s. A process that exits normally is restarted only on request.
+ * Starts the processes of a cluster and restarts those that crash. The backoff before a restart starts at
+ * `restartDelayMs` and doubles with each crash, up to 30 s. A process that exits normally is restarted only
+ * on request.
  */
 export class Supervisor {
   readonly #children: Child[]
@@ -78,7 +81,8 @@ export class Supervisor {
   }
 
   /**
-   * Stops all processes gracefully: dashboard, monitor, registry, brokers, servers. Returns those that did not exit on their own.
+   * Stops all processes gracefully: dashboard, monitor, registry, brokers, servers. Returns those that did
+   * not exit on their own.
    */
   async stopAll(options: StopOptions): Promise<Stopped[]> {
     this.#isStopping = true
@@ -105,7 +109,8 @@ export class Supervisor {
     try {
       child.handle = spawnServer(planned)
     } catch (error) {
-      // For example because the log file now belongs to another user, or the system cannot start more processes.
+      // For example because the log file now belongs to another user, or the system cannot start more
+      // processes.
       return this.#exited(child, (error as Error).message, true)
     }
     const { handle } = child
@@ -145,9 +150,9 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
     const handle = spawn(
       process.execPath,
       [...serverArguments(planned.package, true), planned.configFile],
-      // `detached` puts the process into its own group. So Ctrl-C only reaches the supervisor, which stops the others gracefully.
-      // Servers read no input. Ignoring it would need /dev/null, which the smallest systems lack.
-      // With VIVARIUM_LOG_FILE, a server writes its log there itself, and rotates it.
+      // `detached` puts the process into its own group. So Ctrl-C only reaches the supervisor, which stops
+      // the others gracefully. Servers read no input. Ignoring it would need /dev/null, which the smallest
+      // systems lack. With VIVARIUM_LOG_FILE, a server writes its log there itself, and rotates it.
       {
         stdio: [log, log, log, 'ipc'],
         detached: true,
@@ -162,7 +167,9 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
   }
 }
 
-/** Each consecutive crash doubles the backoff, up to half a minute or the initial delay, whichever is longer. */
+/**
+ * Each consecutive crash doubles the backoff, up to half a minute or the initial delay, whichever is longer.
+ */
 export function restartDelay(firstMs: number, crashesBefore: number): number {
   return backoff({ initialMs: firstMs, maxMs: Math.max(firstMs, longestDelayMs) }, crashesBefore)
 }

@@ -74,7 +74,9 @@ interface GivenUpOptions {
   configDirectory: string | null
   /** Whether to protect the cluster; null if the options do not say. */
   isSecure: boolean | null
-  /** Whether the start fails if the port of the schema registry is taken. Otherwise there is no registry then. */
+  /**
+   * Whether the start fails if the port of the schema registry is taken. Otherwise there is no registry then.
+   */
   needsRegistry: boolean
   restartDelayMs: number
   readyTimeoutMs: number

@@ -75,7 +75,8 @@ async function supervise(
   io: CommandIo,
   out: Output,
 ): Promise<number> {
-  // The cluster must keep running when its output goes to a file on a full disk, or to a program that has exited.
+  // The cluster must keep running when its output goes to a file on a full disk, or to a program that has
+  // exited.
   for (const stream of [io.stdout, io.stderr]) stream.removeAllListeners('error').on('error', () => {})
   const say = (text: string) => io.stderr.write(`${text}\n`)
   const paint = (style: 'red' | 'green' | 'yellow' | 'bold' | 'dim', text: string) =>
@@ -136,8 +137,8 @@ async function supervise(
 
   const stop = new AbortController()
   onStopSignal(signal => {
-    // Two signals mean impatience only if they come from Ctrl-C. Other signals may come from several programs at once, for
-    // example when the machine shuts down.
+    // Two signals mean impatience only if they come from Ctrl-C. Other signals may come from several programs
+    // at once, for example when the machine shuts down.
     if (stop.signal.aborted && signal === 'SIGINT') supervisor.killAll()
     stop.abort()
   })
@@ -194,7 +195,10 @@ async function supervise(
   return 0
 }
 
-/** Waits until all processes are ready, or the cluster is stopped. Returns the names of those that are not after `timeoutMs`. */
+/**
+ * Waits until all processes are ready, or the cluster is stopped. Returns the names of those that are not
+ * after `timeoutMs`.
+ */
 async function allReady(
   plan: Plan,
   access: OwnAccess,

@@ -1,9 +1,9 @@
 /**
  * Recognizes recursive deletions in a transaction log.
  *
- * ZooKeeper has no such operation. `deleteall` and its equivalents in client libraries delete the descendants in
- * several transactions, and the root last. Just before the root's deletion, most of the subtree is therefore
- * already gone, which is never the state that someone who undoes the deletion wants.
+ * ZooKeeper has no such operation. `deleteall` and its equivalents in client libraries delete the descendants
+ * in several transactions, and the root last. Just before the root's deletion, most of the subtree is
+ * therefore already gone, which is never the state that someone who undoes the deletion wants.
  *
  * A run is a sequence of deletions by one session, without another write by that session and without a long
  * pause. When a run deletes a znode, its earlier deletions below that znode count as one recursive deletion.

@@ -67,7 +67,8 @@ function contentOf({ type }: TxnHeader, body: Buffer): string {
         .txns.map(({ type: part, data }) => `${names.get(part) ?? part}:${data ?? ''}`)
         .join(';')
     case opCode.closeSession:
-      // Servers up to 3.5 wrote no paths. These bytes may be a digest instead, which begins with its version, 2.
+      // Servers up to 3.5 wrote no paths. These bytes may be a digest instead, which begins with its
+      // version, 2.
       if (body.length < 4 || (body.length === 12 && body.readInt32BE(0) === 2)) return ''
       return csv(closeSessionTxn.shape, decode(closeSessionTxn, body), true)
     default: {

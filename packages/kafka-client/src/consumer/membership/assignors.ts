@@ -9,7 +9,10 @@ export interface Candidate extends Holding {
 /** Distributes the partitions of all subscribed topics over the members of a group. */
 export interface Assignor {
   readonly name: string
-  /** Whether members keep reading their partitions while the group rebalances, and give up only those that move. */
+  /**
+   * Whether members keep reading their partitions while the group rebalances, and give up only those that
+   * move.
+   */
   readonly isCooperative: boolean
   assign(
     members: ReadonlyMap<string, Candidate>,
@@ -17,7 +20,10 @@ export interface Assignor {
   ): Map<string, TopicPartition[]>
 }
 
-/** An assignor of the program's own, for eager rebalances. `consumerProtocol` encodes and decodes its messages. */
+/**
+ * An assignor of the program's own, for eager rebalances. `consumerProtocol` encodes and decodes its
+ * messages.
+ */
 export interface CustomAssignor {
   /** The name on which the members of a group agree. */
   readonly name: string
@@ -30,8 +36,8 @@ export interface CustomAssignor {
 }
 
 /**
- * Apache's RangeAssignor: divides each topic's partitions into equal ranges. Of 5 partitions, 2 members get 0–2 and 3–4. If
- * topics have equally many partitions, those with the same number go to the same member.
+ * Apache's RangeAssignor: divides each topic's partitions into equal ranges. Of 5 partitions, 2 members get
+ * 0–2 and 3–4. If topics have equally many partitions, those with the same number go to the same member.
  */
 export const range: Assignor = {
   name: 'range',
@@ -50,7 +56,10 @@ export const range: Assignor = {
   },
 }
 
-/** Apache's RoundRobinAssignor: deals out the partitions of all topics in turn, skipping members that do not read a topic. */
+/**
+ * Apache's RoundRobinAssignor: deals out the partitions of all topics in turn, skipping members that do not
+ * read a topic.
+ */
 export const roundRobin: Assignor = {
   name: 'roundrobin',
   isCooperative: false,
@@ -70,8 +79,9 @@ export const roundRobin: Assignor = {
 }
 
 /**
- * Compatible with Apache's CooperativeStickyAssignor: members keep their partitions as long as the distribution stays even. A
- * partition that moves is first taken from its owner. Its new owner gets it in the next rebalance, which the old one triggers.
+ * Compatible with Apache's CooperativeStickyAssignor: members keep their partitions as long as the
+ * distribution stays even. A partition that moves is first taken from its owner. Its new owner gets it in the
+ * next rebalance, which the old one triggers.
  */
 export const cooperativeSticky: Assignor = {
   name: 'cooperative-sticky',
@@ -127,7 +137,8 @@ function subscribersOf(members: ReadonlyMap<string, Candidate>): Map<string, str
 }
 
 /**
- * Returns the present owner of each partition. If two members claim it, the one with the later generation owns it, or neither.
+ * Returns the present owner of each partition. If two members claim it, the one with the later generation
+ * owns it, or neither.
  */
 function ownersOf(
   members: ReadonlyMap<string, Candidate>,

@@ -13,7 +13,10 @@ import { type Assignor, assignors, type CustomAssignor } from './assignors.ts'
 import { ClassicMember } from './classic-member.ts'
 import type { Member, Rebalancer } from './rebalancer.ts'
 
-/** Every member also offers these, so that it can join other clients, and a group can change its assignor while it runs. */
+/**
+ * Every member also offers these, so that it can join other clients, and a group can change its assignor
+ * while it runs.
+ */
 const fallbacks = ['range', 'roundrobin', 'RoundRobinAssigner'] as const
 const javaAssignors: ReadonlySet<string> = new Set(['range', 'roundrobin', 'cooperative-sticky'])
 const nothingHeld = { owned: [], generationId: -1 }
@@ -100,7 +103,8 @@ export function joinClassicGroup(context: ConsumerContext, rebalancer: Rebalance
         if (!isCooperative) rebalancer.keepOnly(partitions)
         const leaving = missing(positions.owned, partitions)
         if (leaving.length > 0) await rebalancer.release(leaving)
-        // Offsets belong to the present topics, which may have been deleted and created again under the same names.
+        // Offsets belong to the present topics, which may have been deleted and created again under the same
+        // names.
         await cluster.refresh([...new Set(partitions.map(({ topic }) => topic))])
         await rebalancer.assign(partitions, javaAssignors.has(assignorName))
         return isCooperative && leaving.length > 0

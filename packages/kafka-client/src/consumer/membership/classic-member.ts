@@ -17,7 +17,10 @@ export interface GroupMemberOptions {
   /** Longest time that a rebalance waits for members. A consumer derives it from `maxPollIntervalMs`. */
   rebalanceTimeoutMs?: number
   heartbeatMs?: number
-  /** A fixed name for this member. If it restarts within the session timeout, it keeps its assignment (KIP-345). */
+  /**
+   * A fixed name for this member. If it restarts within the session timeout, it keeps its assignment
+   * (KIP-345).
+   */
   groupInstanceId?: string | null
 }
 
@@ -41,16 +44,22 @@ export interface ClassicWork {
 
 const protocolType = 'consumer'
 const retryBackoffMs = 200
-/** A rebalance may take minutes. A join is sent again after this time, in case the coordinator's machine has vanished. */
+/**
+ * A rebalance may take minutes. A join is sent again after this time, in case the coordinator's machine has
+ * vanished.
+ */
 const maxJoinWaitMs = 60_000
 
-/** Maintains the membership in a classic group: joins, sends heartbeats, and joins again for each rebalance. */
+/**
+ * Maintains the membership in a classic group: joins, sends heartbeats, and joins again for each rebalance.
+ */
 export class ClassicMember {
   readonly #cluster: Cluster
   readonly #work: ClassicWork
   readonly #options: Required<GroupMemberOptions>
   /**
-   * A separate connection, because a join request waits for all members, and other users of this `Cluster` may need to commit.
+   * A separate connection, because a join request waits for all members, and other users of this `Cluster`
+   * may need to commit.
    */
   readonly #lane: Lane
   readonly #state: ClassicMembership
@@ -248,7 +257,10 @@ export class ClassicMember {
   }
 }
 
-/** The heartbeats of one generation. They continue during a rebalance, so that members have time to finish their work. */
+/**
+ * The heartbeats of one generation. They continue during a rebalance, so that members have time to finish
+ * their work.
+ */
 class Heartbeats {
   readonly #cluster: Cluster
   readonly #state: ClassicMembership
@@ -320,8 +332,8 @@ class Heartbeats {
         this.failure = error as Error
         return this.#end()
       }
-      // The coordinator does not answer. Only it can assign the partitions to others, so this member keeps them until it is
-      // told otherwise.
+      // The coordinator does not answer. Only it can assign the partitions to others, so this member keeps
+      // them until it is told otherwise.
       logOf(this.#cluster).retrying(error as Error)
     }
     this.#beatLater()

@@ -2,8 +2,8 @@ import { errorCode, errorName } from '@vivarium/kafka-protocol'
 import { ServerError } from '../../common/errors.ts'
 
 /**
- * The next thing to do for a member of a classic group: join, get its assignment, work until the next rebalance, prepare for
- * that one, or drop partitions that may already have other owners.
+ * The next thing to do for a member of a classic group: join, get its assignment, work until the next
+ * rebalance, prepare for that one, or drop partitions that may already have other owners.
  */
 export type ClassicStep = 'join' | 'sync' | 'work' | 'rebalance' | 'lose'
 

@@ -19,8 +19,8 @@ const firstIntervalMs = 1_000
 const retryBackoffMs = 200
 
 /**
- * A member of a group with the consumer protocol (KIP-848). The coordinator assigns the partitions, and moves each one separately: another
- * member gets it only after this one has given it up.
+ * A member of a group with the consumer protocol (KIP-848). The coordinator assigns the partitions, and moves
+ * each one separately: another member gets it only after this one has given it up.
  */
 export class ConsumerMember implements Member {
   readonly #cluster: Cluster
@@ -36,7 +36,10 @@ export class ConsumerMember implements Member {
   /** Parts of the next heartbeat that the coordinator has not received yet. */
   #mustTell = { topics: true, owned: true }
   #isSuspended = false
-  /** Ends when the program has finished its work before this member leaves; null while it does not intend to leave. */
+  /**
+   * Ends when the program has finished its work before this member leaves; null while it does not intend to
+   * leave.
+   */
   #releasing: Promise<void> | null = null
   #isReleased = false
   #isClosed = false
@@ -171,7 +174,10 @@ export class ConsumerMember implements Member {
     void this.#reconcile().catch(this.#context.fail)
   }
 
-  /** Gives up and takes partitions until this member has the assigned ones. Heartbeats continue in the meantime. */
+  /**
+   * Gives up and takes partitions until this member has the assigned ones. Heartbeats continue in the
+   * meantime.
+   */
   async #reconcile(): Promise<void> {
     if (this.#isReconciling) return
     this.#isReconciling = true

@@ -24,17 +24,22 @@ export interface GroupRole {
   /** Called when a rebalance starts, as the last opportunity to commit offsets of the current assignment. */
   revoked(): void | Promise<void>
   /**
-   * Called when the member was removed from the group. It can no longer commit, and its partitions may already have other
-   * owners.
+   * Called when the member was removed from the group. It can no longer commit, and its partitions may
+   * already have other owners.
    */
   lost(): void | Promise<void>
 }
 
-/** A member of a consumer group with a custom assignor. Joins, sends heartbeats, and joins again after each rebalance. */
+/**
+ * A member of a consumer group with a custom assignor. Joins, sends heartbeats, and joins again after each
+ * rebalance.
+ */
 export class GroupMember {
   readonly #member: ClassicMember
 
-  /** With `memberId`, it first tries to join under that id, to take the place of a member that has crashed. */
+  /**
+   * With `memberId`, it first tries to join under that id, to take the place of a member that has crashed.
+   */
   constructor(cluster: Cluster, role: GroupRole, options: GroupMemberOptions & { memberId?: string }) {
     this.#member = new ClassicMember(
       cluster,
@@ -73,7 +78,10 @@ export class GroupMember {
     return this.#member.memberId
   }
 
-  /** Joins, and stays a member until `close`. Rejects if that is impossible, e.g. because the group uses another assignor. */
+  /**
+   * Joins, and stays a member until `close`. Rejects if that is impossible, e.g. because the group uses
+   * another assignor.
+   */
   run(): Promise<void> {
     return this.#member.run()
   }

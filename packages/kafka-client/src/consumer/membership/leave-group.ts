@@ -1,13 +1,16 @@
 import type { Api, Encodable, Fields, Infer } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../cluster/cluster.ts'
 
-/** Time for which a member that reaches no broker tries to commit and to leave. Containers get 30 seconds to stop. */
+/**
+ * Time for which a member that reaches no broker tries to commit and to leave. Containers get 30 seconds to
+ * stop.
+ */
 const timeoutMs = 10_000
 const recheckMs = 100
 
 /**
- * Waits until a member has left its group, however long a rebalance takes. Stops waiting if no broker can be reached, at once if the
- * member has nothing to commit. The group then removes it after the session timeout.
+ * Waits until a member has left its group, however long a rebalance takes. Stops waiting if no broker can be
+ * reached, at once if the member has nothing to commit. The group then removes it after the session timeout.
  */
 export async function untilLeft(
   cluster: Cluster,

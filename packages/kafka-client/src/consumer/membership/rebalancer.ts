@@ -35,7 +35,10 @@ export class Rebalancer {
     this.#commits = commits
   }
 
-  /** Reads exactly these partitions from now on. `commitsAll`: the group's other members may be Java's, which commit every partition. */
+  /**
+   * Reads exactly these partitions from now on. `commitsAll`: the group's other members may be Java's, which
+   * commit every partition.
+   */
   async assign(partitions: readonly TopicPartition[], commitsAll = true): Promise<void> {
     const { cluster, options, positions, events, changes } = this.#context
     this.keepOnly(partitions)
@@ -54,7 +57,8 @@ export class Rebalancer {
       if (leaving.has(position)) this.#fetcher.updatePause(position)
       else this.#fetcher.readFrom(position, position.next)
     }
-    // Without this commit, a group that starts at the end and reads no record would skip those written while it is stopped.
+    // Without this commit, a group that starts at the end and reads no record would skip those written while
+    // it is stopped.
     if (open.length > 0 && options.commits !== false) this.#commits.inBackground()
     events.rebalanced('assigned', partitions)
     let isOver = false
@@ -69,8 +73,9 @@ export class Rebalancer {
   }
 
   /**
-   * Waits until the program has finished its work on partitions, except records with which it hangs, and commits it. Without
-   * `partitions`, releases all. The group waits, but continues without this member if it takes too long.
+   * Waits until the program has finished its work on partitions, except records with which it hangs, and
+   * commits it. Without `partitions`, releases all. The group waits, but continues without this member if it
+   * takes too long.
    */
   async release(partitions?: readonly TopicPartition[]): Promise<void> {
     const { options, positions, events, changes } = this.#context

@@ -10,7 +10,9 @@ import type { TransactionalProducer } from '../../producer/transactional-produce
 /** Longer error messages are truncated. */
 const maxMessageLength = 2_000
 
-/** Writes records that a program cannot process to a dead letter queue. The headers are named as in KIP-1191. */
+/**
+ * Writes records that a program cannot process to a dead letter queue. The headers are named as in KIP-1191.
+ */
 export class DeadLetters {
   readonly #cluster: Cluster
   readonly #topic: string
@@ -42,7 +44,10 @@ export class DeadLetters {
     }
   }
 
-  /** A record that is too large for the topic even when compressed is replaced by its headers, which say where it is. */
+  /**
+   * A record that is too large for the topic even when compressed is replaced by its headers, which say where
+   * it is.
+   */
   async add(record: ReceivedRecord, error: Error, attempts: number): Promise<void> {
     const { topic, partition, offset } = record
     const name = `${topic}-${partition} at offset ${offset}`

@@ -107,8 +107,8 @@ export class ExactlyOnce {
   }
 
   /**
-   * Whether this error is the reason to abort the open transaction, and was caused by processing the records: it neither
-   * follows from another error, nor from a rebalance or a transaction that has ended.
+   * Whether this error is the reason to abort the open transaction, and was caused by processing the records:
+   * it neither follows from another error, nor from a rebalance or a transaction that has ended.
    */
   isCauseOfAbort(error: unknown): boolean {
     return this.#error === error && !isRecoverable(error)

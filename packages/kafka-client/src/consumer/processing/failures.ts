@@ -14,7 +14,10 @@ interface RetryState {
 }
 
 interface PartitionFailures {
-  /** By offset. With transactions, a record can fail while the dead letter of an earlier one is not committed yet. */
+  /**
+   * By offset. With transactions, a record can fail while the dead letter of an earlier one is not committed
+   * yet.
+   */
   readonly records: Map<number, { failures: number; error: Error }>
   /** Records before this offset are processed one by one. */
   isolatedUntil: number

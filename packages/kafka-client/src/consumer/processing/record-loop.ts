@@ -70,7 +70,9 @@ export class RecordLoop {
       })
   }
 
-  /** Resolves after `stop`. Rejects if an error ends the loop. All records processed until then are committed. */
+  /**
+   * Resolves after `stop`. Rejects if an error ends the loop. All records processed until then are committed.
+   */
   async run(): Promise<void> {
     const { options, watchdog, changes } = this.#context
     watchdog.limit(options.maxPollIntervalMs ?? defaultMaxPollIntervalMs)
@@ -99,7 +101,10 @@ export class RecordLoop {
     this.#fetcher.interrupt()
   }
 
-  /** After `stop`: aborts the signals of running handlers, and no longer waits for them. Their records do not count as processed. */
+  /**
+   * After `stop`: aborts the signals of running handlers, and no longer waits for them. Their records do not
+   * count as processed.
+   */
   abandon(): void {
     if (this.#runningTasks === 0) return
     this.#isAbandoned = true

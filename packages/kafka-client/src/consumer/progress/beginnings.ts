@@ -1,6 +1,6 @@
 /**
- * With each offset, members commit the number of partitions that the topic had when the group began to read it. This shows
- * later members which partitions have been added since.
+ * With each offset, members commit the number of partitions that the topic had when the group began to read
+ * it. This shows later members which partitions have been added since.
  */
 const text = /^began with (\d{1,9}) partitions$/
 

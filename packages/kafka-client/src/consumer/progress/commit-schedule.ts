@@ -8,8 +8,9 @@ const idleCommitBurst = 10
 const idleCommitIntervalMs = 1_000
 
 /**
- * Decides when offsets are committed automatically: at an interval, and, unless the program has chosen that interval, also when the
- * consumer becomes idle. A group that has caught up then shows no lag, and repeats no record after a crash.
+ * Decides when offsets are committed automatically: at an interval, and, unless the program has chosen that
+ * interval, also when the consumer becomes idle. A group that has caught up then shows no lag, and repeats no
+ * record after a crash.
  */
 export class CommitSchedule {
   readonly #clock: Clock

@@ -10,7 +10,10 @@ import type { ConsumerContext } from '../context.ts'
 import { CommitSchedule } from './commit-schedule.ts'
 import type { Position, Positions } from './positions.ts'
 
-/** Old brokers delete the offset of a partition without new records after some days, even if its consumer is connected. */
+/**
+ * Old brokers delete the offset of a partition without new records after some days, even if its consumer is
+ * connected.
+ */
 const repeatAllMs = 3_600_000
 /** A rebalance or `close` waits no longer than this for the last commit. */
 const lastCommitMs = 10_000
@@ -32,7 +35,10 @@ export class OffsetCommits {
   readonly #positions: Positions
   readonly #context: ConsumerContext
   readonly #schedule: CommitSchedule | null
-  /** Settles when the last commit has ended. Commits run one after another, so that a slow one never overwrites a later one. */
+  /**
+   * Settles when the last commit has ended. Commits run one after another, so that a slow one never
+   * overwrites a later one.
+   */
   #last: Promise<unknown> = Promise.resolve()
   #repeatedAllAtMs: number
   #isStopped = false
@@ -57,8 +63,9 @@ export class OffsetCommits {
   }
 
   /**
-   * Leaves the commits to transactions from now on, or no longer (null). Resolves when no other commit is under way: it could take
-   * effect after the offsets of a transaction, and the group would read records again.
+   * Leaves the commits to transactions from now on, or no longer (null). Resolves when no other commit is
+   * under way: it could take effect after the offsets of a transaction, and the group would read records
+   * again.
    */
   async leaveTo(transact: (() => Promise<void>) | null): Promise<void> {
     this.#transact = transact
@@ -82,8 +89,8 @@ export class OffsetCommits {
   }
 
   /**
-   * Commits these offsets, or those of all processed records. Waits for the end of a rebalance. Rejects if the partitions have other
-   * owners by then. Transactions commit the processed records by themselves.
+   * Commits these offsets, or those of all processed records. Waits for the end of a rebalance. Rejects if
+   * the partitions have other owners by then. Transactions commit the processed records by themselves.
    */
   async now(offsets?: readonly PartitionOffset[]): Promise<void> {
     if (this.#transact !== null && offsets === undefined) return
@@ -139,7 +146,9 @@ export class OffsetCommits {
       throw new LostError(topic, partition)
   }
 
-  /** Commits before partitions are given up. If that fails, their next owner reads again from the last commit. */
+  /**
+   * Commits before partitions are given up. If that fails, their next owner reads again from the last commit.
+   */
   async last(): Promise<void> {
     const commit = this.#cluster.retry(() => this.#once(), lastCommitMs)
     const isOver = await settlesWithin(this.#cluster.clock, commit, lastCommitMs)
@@ -160,7 +169,10 @@ export class OffsetCommits {
     this.#schedule?.stop()
   }
 
-  /** Progress to commit. Omits deleted topics, because their offsets would apply to new ones with the same names. */
+  /**
+   * Progress to commit. Omits deleted topics, because their offsets would apply to new ones with the same
+   * names.
+   */
   uncommitted(all = false): PartitionOffset[] {
     return this.#positions.uncommitted(all).filter(({ topic }) => this.#cluster.known(topic) !== undefined)
   }

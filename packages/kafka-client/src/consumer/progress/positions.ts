@@ -24,7 +24,9 @@ export interface Position extends TopicPartition {
   endOffset: number | null
   /** Metadata that is committed with each offset. */
   metadata: string
-  /** `leaving`: the program finishes its work but gets no further records. `gone`: it may have another owner. */
+  /**
+   * `leaving`: the program finishes its work but gets no further records. `gone`: it may have another owner.
+   */
   state: 'owned' | 'leaving' | 'gone'
   isPaused: boolean
   /** The position to which the program has gone from here with `seek`; null if it has not. */
@@ -34,8 +36,8 @@ export interface Position extends TopicPartition {
 }
 
 /**
- * Keeps a consumer's progress, also in partitions that it had before. If no other member has committed an offset there since,
- * the consumer continues at its own position, and repeats no record.
+ * Keeps a consumer's progress, also in partitions that it had before. If no other member has committed an
+ * offset there since, the consumer continues at its own position, and repeats no record.
  */
 export class Positions {
   readonly #positions = new Map<string, Position>()
@@ -68,8 +70,8 @@ export class Positions {
   }
 
   /**
-   * Takes partitions that the group has assigned. `committed` has their committed offsets. Returns those that still need a
-   * start offset, because neither the group nor this consumer has one.
+   * Takes partitions that the group has assigned. `committed` has their committed offsets. Returns those that
+   * still need a start offset, because neither the group nor this consumer has one.
    */
   adopt(partitions: readonly TopicPartition[], committed: readonly EpochOffset[]): TopicPartition[] {
     const offsets = byPartition(committed)
@@ -131,7 +133,10 @@ export class Positions {
     return position
   }
 
-  /** The program asks for more records, so it has processed all that it received. Returns whether that was anything. */
+  /**
+   * The program asks for more records, so it has processed all that it received. Returns whether that was
+   * anything.
+   */
   finishAll(): boolean {
     let hasProgressed = false
     for (const position of this.#positions.values()) {
@@ -147,8 +152,8 @@ export class Positions {
   }
 
   /**
-   * Forgets the work that was begun in partitions that were given up. If they return, the program gets its records again, also while
-   * it still ends that work.
+   * Forgets the work that was begun in partitions that were given up. If they return, the program gets its
+   * records again, also while it still ends that work.
    */
   forgetWork(): void {
     for (const position of this.#positions.values())
@@ -156,7 +161,10 @@ export class Positions {
         this.start({ ...position, offset: position.done }, position.committed, position.epochs).state = 'gone'
   }
 
-  /** Positions that are not committed yet. With `all`, includes the others, because old brokers delete offsets after some days. */
+  /**
+   * Positions that are not committed yet. With `all`, includes the others, because old brokers delete offsets
+   * after some days.
+   */
   uncommitted(all = false): EpochOffset[] {
     return this.held
       .filter(({ done, committed }) => all || done !== committed)

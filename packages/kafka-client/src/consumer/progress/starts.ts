@@ -43,8 +43,8 @@ async function latestStarts(
 }
 
 /**
- * Returns the number of partitions that each topic had when the group began to read it, according to the group's offsets.
- * Infinity if it is unknown.
+ * Returns the number of partitions that each topic had when the group began to read it, according to the
+ * group's offsets. Infinity if it is unknown.
  */
 async function beginnings(
   cluster: Cluster,
@@ -64,8 +64,8 @@ async function beginnings(
 function beginningOf(committed: readonly PartitionOffset[], commitsAll: boolean): number {
   const told = committed.map(({ metadata }) => decodeBeginning(metadata)).filter(count => count !== null)
   if (told.length > 0) return told.reduce((a, b) => Math.min(a, b))
-  // Java's client commits all partitions, so that one without an offset was added later. Others, such as kafkajs, leave out
-  // partitions without records, which causes gaps.
+  // Java's client commits all partitions, so that one without an offset was added later. Others, such as
+  // kafkajs, leave out partitions without records, which causes gaps.
   const count = committed.length
   const hasGaps = committed.some(({ partition }) => partition >= count)
   return !commitsAll || count === 0 || hasGaps ? Number.POSITIVE_INFINITY : count

@@ -14,8 +14,9 @@ export async function withOwnHost(principal: string): Promise<string> {
 }
 
 /**
- * Returns the principal of the server at `host`. `service` is its first component, or a principal that may contain `_HOST`. The
- * library's own rules for host names are bypassed, because the keytabs in use were made for Java's rules.
+ * Returns the principal of the server at `host`. `service` is its first component, or a principal that may
+ * contain `_HOST`. The library's own rules for host names are bypassed, because the keytabs in use were made
+ * for Java's rules.
  */
 export async function servicePrincipal(
   service: string,
@@ -32,8 +33,8 @@ export async function servicePrincipal(
 }
 
 /**
- * As in Java, the canonical name replaces an address, and a short name that it starts with. Other names are replaced only
- * if `canonicalize` is set.
+ * As in Java, the canonical name replaces an address, and a short name that it starts with. Other names are
+ * replaced only if `canonicalize` is set.
  */
 export async function kerberosHostName(host: string, canonicalize: boolean): Promise<string> {
   const name = host.toLowerCase().replace(/\.$/, '')

@@ -1,4 +1,5 @@
-// The functions of this file and of operations.ts are sent to a thread as text, so they must use nothing from outside themselves.
+// The functions of this file and of operations.ts are sent to a thread as text, so they must use nothing from
+// outside themselves.
 type Koffi = typeof import('koffi')
 
 /** A failed call. `code` is a Kerberos error code, and `major` a status of GSSAPI; either may be 0. */
@@ -13,8 +14,8 @@ export type Pointer = bigint | null
 export type Library = ReturnType<typeof bindLibrary>
 
 /**
- * Loads the first of `candidates`, each a GSSAPI library and its Kerberos library. Uses only calls that MIT and Heimdal share, and
- * none of their structures, whose layouts differ. Calls throw a Failure.
+ * Loads the first of `candidates`, each a GSSAPI library and its Kerberos library. Uses only calls that MIT
+ * and Heimdal share, and none of their structures, whose layouts differ. Calls throw a Failure.
  */
 export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi: string, krb5: string])[]) {
   const problems: string[] = []
@@ -24,7 +25,8 @@ export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi
     for (const names of candidates) {
       try {
         const libraries = names.map(name => koffi.load(name))
-        // koffi unloads them before the thread exits, and Heimdal's thread destructors would then crash the process.
+        // koffi unloads them before the thread exits, and Heimdal's thread destructors would then crash the
+        // process.
         for (const name of names) program.func('void *dlopen(str name, int flags)')(name, resolveNow)
         return libraries
       } catch (error) {
@@ -55,7 +57,9 @@ export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi
   }
   const takeText = (buffer: object) => Buffer.from(takeBytes(buffer)).toString()
 
-  /** Declares a function of GSSAPI, without its first parameter. It returns whether another token is needed. */
+  /**
+   * Declares a function of GSSAPI, without its first parameter. It returns whether another token is needed.
+   */
   const gss = (name: string, parameters: string) => {
     const call = declare(gssapi, `uint32 gss_${name}(_Out_ int32 *minor, ${parameters})`)
     return (...values: unknown[]): boolean => {

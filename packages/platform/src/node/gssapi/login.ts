@@ -48,7 +48,10 @@ export class KerberosLogin {
     return login
   }
 
-  /** Returns a valid ticket. Rereads a user's ticket cache each time, because `kinit` and `kdestroy` change it. */
+  /**
+   * Returns a valid ticket. Rereads a user's ticket cache each time, because `kinit` and `kdestroy` change
+   * it.
+   */
   async ticket(): Promise<Ticket> {
     const ticket = this.#ticket
     return ticket?.isOwn && Date.now() < ticket.expiresMs - marginMs ? ticket : this.#acquire('initiate')
@@ -59,7 +62,10 @@ export class KerberosLogin {
     if (this.#services.size < maxServices) this.#services.add(service)
   }
 
-  /** Call it when a server has refused a ticket. The server may have a new key, so the next attempt gets new tickets. */
+  /**
+   * Call it when a server has refused a ticket. The server may have a new key, so the next attempt gets new
+   * tickets.
+   */
   refused(): void {
     const ticket = this.#ticket
     const { minTimeBeforeReloginMs = defaultReloginMs } = this.#options

@@ -6,8 +6,8 @@ export type Operations = ReturnType<typeof defineOperations>
 type Store = string | null
 
 /**
- * The work of a GSSAPI thread. No pointer leaves it: ticket caches have names, and security contexts have numbers. `begin` and `end`
- * surround each operation, and `end` frees what it has allocated.
+ * The work of a GSSAPI thread. No pointer leaves it: ticket caches have names, and security contexts have
+ * numbers. `begin` and `end` surround each operation, and `end` frees what it has allocated.
  */
 export function defineOperations(library: Library) {
   /** A security context that is not finished after this time belongs to a connection that has closed. */

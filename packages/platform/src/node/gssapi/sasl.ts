@@ -1,6 +1,6 @@
 /**
- * SASL/GSSAPI (RFC 4752) without a security layer, as ZooKeeper and Kafka use it. Java's clients do not ask for the server's proof, and
- * skip the two messages in the middle.
+ * SASL/GSSAPI (RFC 4752) without a security layer, as ZooKeeper and Kafka use it. Java's clients do not ask
+ * for the server's proof, and skip the two messages in the middle.
  *
  *     client ──► service ticket and authenticator
  *     server ──► proof that it has the service's key
@@ -38,7 +38,9 @@ export class GssapiClient {
   /** The principals of both sides; empty before `start` has resolved. */
   parties: { readonly client: string; readonly service: string } = { client: '', service: '' }
 
-  /** Exchanges with the same `options` object share their tickets. `warn` is told about renewals that fail. */
+  /**
+   * Exchanges with the same `options` object share their tickets. `warn` is told about renewals that fail.
+   */
   constructor(options: KerberosOptions, target: GssapiTarget, warn: (message: string) => void) {
     this.#options = options
     this.#target = target
@@ -124,7 +126,10 @@ export class KerberosService {
     return this.#principal
   }
 
-  /** Rejects with a KerberosError unless the library loads and the keytab has the principal's key. Needs no KDC. */
+  /**
+   * Rejects with a KerberosError unless the library loads and the keytab has the principal's key. Needs no
+   * KDC.
+   */
   async check(): Promise<void> {
     await useKrb5Conf(this.#options.krb5Conf)
     const [keytab, principal] = [storeName(this.#options.keytab), await this.principal()]
@@ -133,8 +138,8 @@ export class KerberosService {
   }
 
   /**
-   * Begins an exchange. The function takes the client's tokens one at a time, and returns the reply to each, and finally the client.
-   * It rejects with a KerberosError.
+   * Begins an exchange. The function takes the client's tokens one at a time, and returns the reply to each,
+   * and finally the client. It rejects with a KerberosError.
    */
   exchange(): (token: Buffer) => Promise<Buffer | KerberosPeer> {
     const steps = this.#steps()

@@ -5,9 +5,9 @@ import { bindLibrary, type Failure } from './library.ts'
 import { defineOperations, type Operations } from './operations.ts'
 
 /**
- * The library blocks until the KDC answers, for half a minute if packets are dropped. So it runs in threads, and not in the four that
- * Node needs for files. With one thread for each purpose, such a wait delays neither clients that present a ticket, nor connections
- * for which the old ticket is still good.
+ * The library blocks until the KDC answers, for half a minute if packets are dropped. So it runs in threads,
+ * and not in the four that Node needs for files. With one thread for each purpose, such a wait delays neither
+ * clients that present a ticket, nor connections for which the old ticket is still good.
  */
 export type Purpose = 'accept' | 'initiate' | 'renew'
 
@@ -41,7 +41,9 @@ function candidates(): (readonly [string, string])[] {
   return [...pairs('libgssapi_krb5.so.2', 'libkrb5.so.3'), ...pairs('libgssapi.so.3', 'libkrb5.so.26')]
 }
 
-/** Runs one job at a time. It never ends, because unloading the library would lose the tickets in its memory. */
+/**
+ * Runs one job at a time. It never ends, because unloading the library would lose the tickets in its memory.
+ */
 class GssapiThread {
   readonly #worker: Worker
   readonly #waiting: { job: Job; sinceMs: number; settle(outcome: Outcome): void }[] = []

@@ -35,8 +35,8 @@ export function gunzipHead(compressed: Buffer): Buffer | null {
 }
 
 /**
- * Reads the content of a gzip file by position. gzip can only be read from its start, so each reader gets a cursor
- * that continues where its last read ended. A sequential reader thus decompresses the file once.
+ * Reads the content of a gzip file by position. gzip can only be read from its start, so each reader gets a
+ * cursor that continues where its last read ended. A sequential reader thus decompresses the file once.
  */
 export class GzipContent {
   /**

@@ -1,4 +1,7 @@
-/** Finds the rotated files of a log in its directory, by the names that logrotate, log4j and logback give them. */
+/**
+ * Finds the rotated files of a log in its directory, by the names that logrotate, log4j and logback give
+ * them.
+ */
 import { type BigIntStats, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join } from 'node:path'
 

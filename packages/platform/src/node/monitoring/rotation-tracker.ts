@@ -1,13 +1,13 @@
 /**
  * Keeps the files of a log readable through rotations that another program makes.
  *
- * A rotated file can get any name, move to another directory, be compressed at once, or be deleted, all before a
- * reader has reached its end. Names are therefore not enough. The tracker combines two sources:
+ * A rotated file can get any name, move to another directory, be compressed at once, or be deleted, all
+ * before a reader has reached its end. Names are therefore not enough. The tracker combines two sources:
  *
- * - It opens each file as soon as it appears under the log's name, and holds the descriptor for some minutes after
- *   the rotation. The file stays readable whatever happens to its name.
- * - It searches the directory for the files that it has missed, for example while its process was down. It reads
- *   plain and gzipped files, and recognises a compressed copy by its first bytes.
+ * - It opens each file as soon as it appears under the log's name, and holds the descriptor for some minutes
+ *   after the rotation. The file stays readable whatever happens to its name.
+ * - It searches the directory for the files that it has missed, for example while its process was down. It
+ *   reads plain and gzipped files, and recognises a compressed copy by its first bytes.
  *
  * Invariants:
  * - `rotated` lists each part of the log once, oldest first, however many copies of it exist.

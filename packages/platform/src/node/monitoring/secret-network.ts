@@ -51,7 +51,10 @@ export function readMonitorSecrets(env: NodeJS.ProcessEnv = process.env): string
   return secrets
 }
 
-/** A network whose connections are authenticated in both directions, and encrypted, by TLS with a pre-shared key. */
+/**
+ * A network whose connections are authenticated in both directions, and encrypted, by TLS with a pre-shared
+ * key.
+ */
 export function secretNetwork(
   secrets: readonly string[],
   onRefused: (host: string) => void = () => {},

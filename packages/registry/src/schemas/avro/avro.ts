@@ -5,7 +5,9 @@ import { invalidDefaults } from './defaults.ts'
 import { AvroReader, type AvroType, type NamedType } from './model.ts'
 import { avroText } from './text.ts'
 
-/** Parses an Avro schema. `references` are the texts of the schemas that it references, in dependency order. */
+/**
+ * Parses an Avro schema. `references` are the texts of the schemas that it references, in dependency order.
+ */
 export function parseAvro(text: string, references: readonly string[]): Schema {
   const reader = new AvroReader()
   for (const reference of references) reader.read(jsonOf(reference))

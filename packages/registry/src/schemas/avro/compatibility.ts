@@ -11,13 +11,18 @@ const promotions: Readonly<Record<string, readonly string[]>> = {
   string: ['bytes'],
 }
 
-/** Finds the reasons why a reader cannot read a writer's values, by the schema resolution rules of the Avro specification. */
+/**
+ * Finds the reasons why a reader cannot read a writer's values, by the schema resolution rules of the Avro
+ * specification.
+ */
 export function avroIncompatibilities(reader: AvroType, writer: AvroType): Incompatibility[] {
   return new Comparison().compare(reader, writer, '')
 }
 
 class Comparison {
-  /** Pairs of named types that are being compared, or have been. A recursive type leads back to the same pair. */
+  /**
+   * Pairs of named types that are being compared, or have been. A recursive type leads back to the same pair.
+   */
   readonly #known = new Map<NamedType, Map<NamedType, Incompatibility[]>>()
 
   readonly #branches = new Map<AvroType, ReadonlyMap<string, readonly AvroType[]>>()

@@ -2,7 +2,10 @@ import { InvalidSchemaError } from '../schema.ts'
 
 export const primitives = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
 
-/** Attributes that Avro's parser does not interpret, such as `logicalType`, in the order in which they were written. */
+/**
+ * Attributes that Avro's parser does not interpret, such as `logicalType`, in the order in which they were
+ * written.
+ */
 export type Attributes = readonly (readonly [name: string, value: unknown])[]
 
 interface Named {
@@ -43,7 +46,9 @@ export interface AvroFixed extends Named {
   readonly size: number
 }
 
-/** A type of an Avro schema. Each use of a named type refers to the same object, so schemas may be recursive. */
+/**
+ * A type of an Avro schema. Each use of a named type refers to the same object, so schemas may be recursive.
+ */
 export type AvroType =
   | { readonly kind: (typeof primitives)[number]; readonly attributes: Attributes }
   | { readonly kind: 'array' | 'map'; readonly items: AvroType; readonly attributes: Attributes }
@@ -64,7 +69,10 @@ export function fullName({ name, namespace }: Pick<Named, 'name' | 'namespace'>)
 
 /** Maximum nesting depth of types. */
 const maxDepth = 200
-/** Maximum length of a full name. Each type repeats its namespace, so without a limit memory would grow faster than the text. */
+/**
+ * Maximum length of a full name. Each type repeats its namespace, so without a limit memory would grow faster
+ * than the text.
+ */
 const maxNameLength = 2_000
 const word = /^[\p{L}_][\p{L}\p{N}_]*$/u
 

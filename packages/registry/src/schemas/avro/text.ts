@@ -16,8 +16,8 @@ interface State {
 }
 
 /**
- * Writes a schema as Java's Avro does, so that Confluent's registry recognises it. Types of `known` are only named, because other
- * subjects define them. `sorted` orders custom attributes and aliases by name.
+ * Writes a schema as Java's Avro does, so that Confluent's registry recognises it. Types of `known` are only
+ * named, because other subjects define them. `sorted` orders custom attributes and aliases by name.
  */
 export function avroText(type: AvroType, known: Iterable<NamedType> = [], { sorted = false } = {}): string {
   return JSON.stringify(written(type, '', { known: new Set(known), sorted }))

@@ -2,7 +2,9 @@ import { RE2JS } from 're2js'
 import type { Incompatibility } from '../schema.ts'
 import { anything, type Subschema } from './subschema.ts'
 
-/** The reasons why a reader's schema may reject a value that the writer's allows. Empty: it accepts them all. */
+/**
+ * The reasons why a reader's schema may reject a value that the writer's allows. Empty: it accepts them all.
+ */
 export type Reasons = readonly Incompatibility[]
 export const fine: Reasons = []
 
@@ -13,7 +15,10 @@ export function reason(type: string, path: string, problem: string): Reasons {
 /** The interface of the comparison that the rules for individual keywords use. */
 export interface Comparator {
   readonly budget: WorkBudget
-  /** Whether to assume that writers use only the properties that they declare, and that readers ignore the others. */
+  /**
+   * Whether to assume that writers use only the properties that they declare, and that readers ignore the
+   * others.
+   */
   readonly isLenient: boolean
   compare(writer: Subschema, reader: Subschema, path: string): Reasons
   isEqual(a: Subschema, b: Subschema): boolean
@@ -30,8 +35,8 @@ export class WorkBudget {
   }
 
   /**
-   * A value that satisfies several schemas satisfies the reader's if any one of them implies it. Otherwise, returns the
-   * reasons for the first.
+   * A value that satisfies several schemas satisfies the reader's if any one of them implies it. Otherwise,
+   * returns the reasons for the first.
    */
   anyOf<T>(candidates: readonly T[], check: (candidate: T) => Reasons): Reasons {
     let first: Reasons | undefined
@@ -45,8 +50,8 @@ export class WorkBudget {
   }
 
   /**
-   * Returns the schemas that apply to a property. If RE2 does not support a pattern, `bound` says which way to err: return `all`
-   * that may apply, or only those that are `certain`.
+   * Returns the schemas that apply to a property. If RE2 does not support a pattern, `bound` says which way
+   * to err: return `all` that may apply, or only those that are `certain`.
    */
   schemasFor(object: Subschema, name: string, bound: 'all' | 'certain'): Subschema[] {
     const declared = object.map('properties').get(name)

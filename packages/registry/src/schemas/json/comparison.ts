@@ -18,8 +18,9 @@ import { numberReasons, stringReasons, textReasons } from './scalar-rules.ts'
 import { anything, type Subschema } from './subschema.ts'
 
 /**
- * Finds the reasons why a reader's schema may reject values that the writer's allows. Each constraint of the reader must follow from
- * those of the writer; whatever cannot be proved is incompatible. The rules have the names that Confluent's registry gives them.
+ * Finds the reasons why a reader's schema may reject values that the writer's allows. Each constraint of the
+ * reader must follow from those of the writer; whatever cannot be proved is incompatible. The rules have the
+ * names that Confluent's registry gives them.
  */
 export function jsonIncompatibilities(reader: Subschema, writer: Subschema, isLenient: boolean): Reasons {
   try {
@@ -157,7 +158,10 @@ class Comparison implements Comparator {
     ]
   }
 
-  /** Each case of the writer needs a branch of the reader that accepts it. For `oneOf`, no other branch may do so. */
+  /**
+   * Each case of the writer needs a branch of the reader that accepts it. For `oneOf`, no other branch may do
+   * so.
+   */
   #alternatives(writer: Conjunction, reader: Alternatives, path: string): Reasons {
     const own = writer.constraints.filter(isAlternatives)
     if (own.length > 0) return this.budget.anyOf(own, split => this.#branches(writer, split, reader, path))
@@ -194,7 +198,10 @@ class Comparison implements Comparator {
     return fine
   }
 
-  /** For each old branch, the index of an equal new one. Branches mostly keep their order, so each search begins after the last match. */
+  /**
+   * For each old branch, the index of an equal new one. Branches mostly keep their order, so each search
+   * begins after the last match.
+   */
   #equalBranches(before: readonly Subschema[], after: readonly Subschema[]): (number | undefined)[] {
     const taken = new Set<number>()
     let next = 0
@@ -289,7 +296,10 @@ function enumReasons(
   )
 }
 
-/** An unknown keyword may have widened the writer's schema, as OpenAPI's `nullable` does, so its removal counts as well. */
+/**
+ * An unknown keyword may have widened the writer's schema, as OpenAPI's `nullable` does, so its removal
+ * counts as well.
+ */
 function removedKeywords(writer: Conjunction, reader: readonly Constraint[], path: string): Reasons {
   if (reader.length === 0 || reader.some(isAlternatives)) return fine
   const keywordsOf = (list: readonly Constraint[]) =>

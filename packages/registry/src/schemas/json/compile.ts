@@ -116,7 +116,10 @@ class Compiler {
     }
   }
 
-  /** Rejects references that lead back to themselves without describing anything. A validator would loop forever. */
+  /**
+   * Rejects references that lead back to themselves without describing anything. A validator would loop
+   * forever.
+   */
   #checkCycles(): void {
     const reachedFrom = new Map<Subschema, Subschema>()
     for (const [node, start] of this.#schemas) {

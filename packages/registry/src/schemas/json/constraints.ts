@@ -119,7 +119,10 @@ function typeOf(value: unknown): ValueType {
   return value === null ? 'null' : Array.isArray(value) ? 'array' : (typeof value as ValueType)
 }
 
-/** Restates `unevaluated…` as a rule for the additional properties or items, if the evaluated ones are the same for all values. */
+/**
+ * Restates `unevaluated…` as a rule for the additional properties or items, if the evaluated ones are the
+ * same for all values.
+ */
 function unevaluated(schema: Subschema, keyword: string): Constraint[] {
   const [rest, named] =
     keyword === 'unevaluatedItems'

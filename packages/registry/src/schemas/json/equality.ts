@@ -9,7 +9,10 @@ interface Pair {
   readonly parents: Pair[]
 }
 
-/** Decides whether two schemas have the same keywords at every depth. Each pair is visited once, and cycles need no recursion. */
+/**
+ * Decides whether two schemas have the same keywords at every depth. Each pair is visited once, and cycles
+ * need no recursion.
+ */
 export class Equality {
   readonly #pairs = new Map<Subschema, Map<Subschema, Pair>>()
   readonly #signatures = new Map<Subschema, string>()

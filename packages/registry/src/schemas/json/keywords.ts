@@ -102,7 +102,10 @@ const annotations: ReadonlySet<string> = new Set([
   ...['markdownDescription', 'javaType'],
 ])
 
-/** Whether a keyword is known not to restrict values. Kafka Connect and Confluent's tags have their own prefixes. */
+/**
+ * Whether a keyword is known not to restrict values. Kafka Connect and Confluent's tags have their own
+ * prefixes.
+ */
 export function isAnnotation(name: string): boolean {
   return annotations.has(name) || name.startsWith('connect.') || name.startsWith('confluent:')
 }

@@ -1,6 +1,6 @@
 /**
- * A schema without its annotations, with references resolved, and in the terms of draft 2020-12 whichever draft it was written in.
- * Schemas can refer to themselves, so subschemas form a graph.
+ * A schema without its annotations, with references resolved, and in the terms of draft 2020-12 whichever
+ * draft it was written in. Schemas can refer to themselves, so subschemas form a graph.
  */
 export class Subschema {
   /** The keywords whose values are not schemas. */
@@ -18,8 +18,8 @@ export class Subschema {
   }
 
   /**
-   * The schema that this one stands for, if it has nothing but a `$ref`. Many references share a target, which is then
-   * compared only once.
+   * The schema that this one stands for, if it has nothing but a `$ref`. Many references share a target,
+   * which is then compared only once.
    */
   get target(): Subschema {
     let at: Subschema = this

@@ -22,7 +22,10 @@ const sameEncoding = [
   [Type.FIXED64, Type.SFIXED64],
 ]
 
-/** Finds the reasons why a reader cannot read the writer's data, by the rules that Confluent documents for Protocol Buffers. */
+/**
+ * Finds the reasons why a reader cannot read the writer's data, by the rules that Confluent documents for
+ * Protocol Buffers.
+ */
 export function protoIncompatibilities(reader: Linked, writer: Linked): Incompatibility[] {
   return new Comparison(new Side(writer), new Side(reader)).run()
 }
@@ -72,7 +75,10 @@ class Comparison {
   readonly #writer: Side
   readonly #reader: Side
   readonly #found: Incompatibility[] = []
-  /** Full names of messages to compare. The map grows while it is read, so that chains of messages need no recursion. */
+  /**
+   * Full names of messages to compare. The map grows while it is read, so that chains of messages need no
+   * recursion.
+   */
   readonly #pairs = new Map<string, readonly [writer: string, reader: string]>()
 
   constructor(writer: Side, reader: Side) {
@@ -162,7 +168,10 @@ class Comparison {
       this.#pairs.set(`${writer} ${reader}`, [writer, reader])
   }
 
-  /** Finds oneofs that join fields that could be set together before, and oneofs that lose some of their fields. */
+  /**
+   * Finds oneofs that join fields that could be set together before, and oneofs that lose some of their
+   * fields.
+   */
   #oneofs(writer: Indexed, reader: Indexed, path: string): void {
     const [before, after] = [oneofsOf(writer.message), oneofsOf(reader.message)]
     for (const [name, members] of after) {

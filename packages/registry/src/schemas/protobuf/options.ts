@@ -34,8 +34,8 @@ const optionSchemas: ReadonlyMap<string, DescMessage> = new Map(
 )
 
 /**
- * Converts options between text and descriptor. An option whose definition is not imported, which Confluent's registry accepts, is
- * kept as an `uninterpreted_option`.
+ * Converts options between text and descriptor. An option whose definition is not imported, which Confluent's
+ * registry accepts, is kept as an `uninterpreted_option`.
  */
 export class Options {
   readonly #symbols: Symbols
@@ -65,7 +65,10 @@ export class Options {
     owner.options = Object.assign(options, { uninterpretedOption: unknown.map(uninterpreted) })
   }
 
-  /** Returns each option as `name = value`, in a fixed order. Throws an UnknownOptionError if one has only a number. */
+  /**
+   * Returns each option as `name = value`, in a fixed order. Throws an UnknownOptionError if one has only a
+   * number.
+   */
   texts({ $typeName, options }: OptionOwner, scope: string): string[] {
     if (options === undefined) return []
     const schema = optionSchemas.get($typeName)!

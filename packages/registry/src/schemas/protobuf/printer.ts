@@ -25,15 +25,18 @@ export const keptEntryComment = '// Declared, so that the messages after it keep
 
 export interface PrintStyle {
   /**
-   * `oneofs last` is the order in which Confluent's registry stores fields; `sorted` orders them by number, and imports by name.
-   * Messages always keep their order, because records refer to them by index.
+   * `oneofs last` is the order in which Confluent's registry stores fields; `sorted` orders them by number,
+   * and imports by name. Messages always keep their order, because records refer to them by index.
    */
   readonly order?: 'oneofs last' | 'sorted'
   /** Writes every map as `map<…>`, even if that shifts the indexes of the messages after its entry type. */
   readonly foldsMaps?: boolean
 }
 
-/** Writes a file as text that parses to the same descriptor. Returns null for the rare descriptor that no text can express. */
+/**
+ * Writes a file as text that parses to the same descriptor. Returns null for the rare descriptor that no text
+ * can express.
+ */
 export function printFile(linked: Linked, style: PrintStyle = {}): string | null {
   try {
     return new Printer(linked, style).print()
@@ -46,7 +49,10 @@ export function printFile(linked: Linked, style: PrintStyle = {}): string | null
 /** A declared message follows the message of a group, so text would shift its index. */
 class MisplacedGroupError extends Error {}
 
-/** The scope in which fields are written: its full name, and the messages that are written as part of their field. */
+/**
+ * The scope in which fields are written: its full name, and the messages that are written as part of their
+ * field.
+ */
 interface Scope {
   readonly name: string
   readonly inlined: ReadonlyMap<string, Message>
@@ -96,7 +102,10 @@ class Printer {
     this.#each(optionDependency, name => this.#line(`import option ${quoted(name)};`))
   }
 
-  /** The parser puts implied messages last, so only those at the end can be left to their fields without shifting an index. */
+  /**
+   * The parser puts implied messages last, so only those at the end can be left to their fields without
+   * shifting an index.
+   */
   #scope(name: string, messages: readonly Message[], fields: readonly Field[]): Scope {
     const users = Map.groupBy(fields, ({ typeName }) => typeName)
     const inlined = new Map<string, Message>()

@@ -49,8 +49,8 @@ export class ProtobufSchema implements Schema {
   }
 
   /**
-   * With `normalize.schemas`, Java's serializer sends text that declares the entry types of maps, but does not count them in the
-   * message indexes of its records. Other clients send descriptors, and count them.
+   * With `normalize.schemas`, Java's serializer sends text that declares the entry types of maps, but does
+   * not count them in the message indexes of its records. Other clients send descriptors, and count them.
    */
   get normalizedForClient(): string {
     if (this.text.includes(keptEntryComment)) return this.meaning
@@ -86,7 +86,10 @@ function named(file: File, name: string): File {
   return Object.assign(create(FileDescriptorProtoSchema), file, { name })
 }
 
-/** A descriptor can hold what the language forbids, such as a name with a space. Such text must never be stored. */
+/**
+ * A descriptor can hold what the language forbids, such as a name with a space. Such text must never be
+ * stored.
+ */
 function checked(text: string): string {
   try {
     if (!isDescriptor(text)) parseFile(text)

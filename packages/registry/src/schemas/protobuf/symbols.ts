@@ -1,7 +1,10 @@
 import { InvalidSchemaError } from '../schema.ts'
 import { type Enum, eachMessage, type Field, type File, type Message, scopeOf } from './descriptors.ts'
 
-/** Maximum length of a full name. Each name repeats its scope, so without a limit memory would grow faster than the text. */
+/**
+ * Maximum length of a full name. Each name repeats its scope, so without a limit memory would grow faster
+ * than the text.
+ */
 const maxNameLength = 2_000
 
 export interface Extension {
@@ -39,7 +42,10 @@ export class Symbols {
     }
   }
 
-  /** Returns the full name of a message or enum. As in protoc, the innermost scope that has the first part of the name decides. */
+  /**
+   * Returns the full name of a message or enum. As in protoc, the innermost scope that has the first part of
+   * the name decides.
+   */
   resolveType(name: string, scope: string): string | undefined {
     const isType = (fullName: string) => this.messages.has(fullName) || this.enums.has(fullName)
     if (name.startsWith('.')) return isType(name) ? name : undefined

@@ -8,7 +8,10 @@ import {
   scopeOf,
 } from './descriptors.ts'
 
-/** Finds what would make the data of a file ambiguous: names and numbers that are out of range, reserved or used twice. */
+/**
+ * Finds what would make the data of a file ambiguous: names and numbers that are out of range, reserved or
+ * used twice.
+ */
 export function defectsOf(file: File): string[] {
   const defects = [
     ...duplicateNames(

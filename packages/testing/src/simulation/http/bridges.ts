@@ -1,4 +1,5 @@
-// Converts between node:http, which reads and writes sockets, and the Request and Response objects of `fetch`.
+// Converts between node:http, which reads and writes sockets, and the Request and Response objects of
+// `fetch`.
 import http, { type IncomingMessage } from 'node:http'
 import type { Server } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -19,7 +20,9 @@ const decompressors = new Map<string | null, (body: ArrayBuffer) => Buffer<Array
   ['zstd', zstdDecompressSync],
 ])
 
-/** Decompresses the body of a response, as `fetch` does. Clients of node:http decompress bodies themselves. */
+/**
+ * Decompresses the body of a response, as `fetch` does. Clients of node:http decompress bodies themselves.
+ */
 export async function decompressed(response: Response): Promise<Response> {
   const decompress = decompressors.get(response.headers.get('content-encoding'))
   if (decompress === undefined || response.body === null) return response
@@ -28,8 +31,8 @@ export async function decompressed(response: Response): Promise<Response> {
 }
 
 /**
- * Returns a socket for an HTTP client. `send` gets each request that the client writes to the socket, except for a
- * request to change the protocol, which goes to `upgrade` together with the other end of the socket.
+ * Returns a socket for an HTTP client. `send` gets each request that the client writes to the socket, except
+ * for a request to change the protocol, which goes to `upgrade` together with the other end of the socket.
  */
 export function socketTo(
   origin: string,

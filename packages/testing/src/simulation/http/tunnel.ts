@@ -11,7 +11,10 @@ interface End {
 
 const latencyMs = 1
 
-/** Forwards a request for a protocol upgrade, such as a WebSocket handshake, and then all bytes in both directions. */
+/**
+ * Forwards a request for a protocol upgrade, such as a WebSocket handshake, and then all bytes in both
+ * directions.
+ */
 export function openTunnel(client: End, request: IncomingMessage, { actor, server }: Listener): void {
   const [socket, serverSide] = MemorySocket.pair()
   deliver(actor, () => {
@@ -23,7 +26,9 @@ export function openTunnel(client: End, request: IncomingMessage, { actor, serve
   forward({ actor, socket }, client)
 }
 
-/** Copies bytes in one direction. The receiver sees the end of the stream when the sender closes it or exits. */
+/**
+ * Copies bytes in one direction. The receiver sees the end of the stream when the sender closes it or exits.
+ */
 function forward(sender: End, receiver: End): void {
   const close = () => {
     sender.actor.handles.delete(handle)

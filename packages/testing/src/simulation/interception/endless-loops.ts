@@ -1,10 +1,10 @@
 /**
  * Ends a loop that awaits only settled promises, such as `for (;;) await fake.write()` without `sim.wrap`.
  *
- * Such a loop never leaves the microtask queue, so no timer can fire: neither a timer of the simulation, nor the
- * timeout of the test runner. A promise hook counts the microtasks since the last event of a simulation. An
- * exception from a hook does not reach the loop, so the hook asks V8 to terminate the running JavaScript, which
- * empties the microtask queue and returns to the event loop.
+ * Such a loop never leaves the microtask queue, so no timer can fire: neither a timer of the simulation, nor
+ * the timeout of the test runner. A promise hook counts the microtasks since the last event of a simulation.
+ * An exception from a hook does not reach the loop, so the hook asks V8 to terminate the running JavaScript,
+ * which empties the microtask queue and returns to the event loop.
  */
 import v8 from 'node:v8'
 import { type Actor, context, currentActor } from '../actor.ts'

@@ -9,7 +9,10 @@ import { refuse, useFake } from './real-io.ts'
 type Access = 'read' | 'write' | 'delete'
 type Call = (...args: unknown[]) => unknown
 
-/** The functions of node:fs, without the suffix `Sync`, and what each does to the paths in its first arguments. */
+/**
+ * The functions of node:fs, without the suffix `Sync`, and what each does to the paths in its first
+ * arguments.
+ */
 const accesses: readonly (readonly [RegExp, readonly Access[]])[] = [
   [/^(access|exists|l?stat|statfs|readFile|readdir|opendir|readlink|realpath|open)$/, ['read']],
   [/^(writeFile|appendFile|truncate|mkdir|mkdtemp|chmod|chown|utimes)$/, ['write']],

@@ -1,7 +1,10 @@
 import { type Actor, currentActor } from '../actor.ts'
 import type { Patches } from './patches.ts'
 
-/** The active patches, and the names of the globals that some process has assigned; null before the first simulation. */
+/**
+ * The active patches, and the names of the globals that some process has assigned; null before the first
+ * simulation.
+ */
 let assigned: { patches: Patches; names: Set<string> } | null = null
 
 export function interceptGlobals(patches: Patches): void {
@@ -9,8 +12,9 @@ export function interceptGlobals(patches: Patches): void {
 }
 
 /**
- * Returns the `globalThis` of a process that was loaded from a module. Assignments such as `globalThis.pool ??= …`
- * belong to that process, and end with it. All other properties come from the real global object.
+ * Returns the `globalThis` of a process that was loaded from a module. Assignments such as
+ * `globalThis.pool ??= …` belong to that process, and end with it. All other properties come from the real
+ * global object.
  */
 export function globalObjectOf(actor: Actor): object {
   // Hide the global symbols under which Node's `fetch` keeps its connection pool. Otherwise, a process that

@@ -1,13 +1,14 @@
 /**
  * Makes unchanged programs follow a simulation, inside the process of the test runner.
  *
- * A seed can replay a run only if the simulator decides everything that a program observes: time, random numbers, and
- * the order in which I/O completes (Zhou et al., "FoundationDB", SIGMOD 2021, section 4). Vivarium's servers take
- * these as arguments. Users' programs and their libraries call Node directly, so Node's functions are intercepted.
+ * A seed can replay a run only if the simulator decides everything that a program observes: time, random
+ * numbers, and the order in which I/O completes (Zhou et al., "FoundationDB", SIGMOD 2021, section 4).
+ * Vivarium's servers take these as arguments. Users' programs and their libraries call Node directly, so
+ * Node's functions are intercepted.
  *
- * Each simulated process, and the test's function, is an `Actor`. An AsyncLocalStorage says which actor owns the
- * running code. Two mechanisms use that knowledge. `Patches` replaces functions with proxies that ask for the current
- * actor. An async hook adopts Node's timers and thread pool jobs as Node creates them.
+ * Each simulated process, and the test's function, is an `Actor`. An AsyncLocalStorage says which actor owns
+ * the running code. Two mechanisms use that knowledge. `Patches` replaces functions with proxies that ask for
+ * the current actor. An async hook adopts Node's timers and thread pool jobs as Node creates them.
  *
  *     treatment    applies to                                      files
  *     simulated    timers, clocks, random numbers                  timers.ts, clocks.ts
@@ -21,15 +22,19 @@
  *                  loops that never let time pass                  endless-loops.ts
  *
  * Invariants:
- * - Code without an actor gets Node's own behaviour, so the test runner and concurrent tests are not affected.
- * - Simulated time does not advance while real work is pending, and the result of that work reaches a program in an
- *   event of the simulator. A real callback that entered a program directly would depend on the machine's speed.
+ * - Code without an actor gets Node's own behaviour, so the test runner and concurrent tests are not
+ *   affected.
+ * - Simulated time does not advance while real work is pending, and the result of that work reaches a program
+ *   in an event of the simulator. A real callback that entered a program directly would depend on the
+ *   machine's speed.
  * - A process that has exited gets no further events, and a paused process gets its events when it resumes.
- * - A refusal ends the run even if the program catches the error. Otherwise, a retry loop would hide the refusal.
+ * - A refusal ends the run even if the program catches the error. Otherwise, a retry loop would hide the
+ *   refusal.
  * - All patches are undone when the last simulation ends, except for the random functions of node:crypto.
  *
- * A module that was loaded before the simulation may already hold a reference to one of Node's functions. The async
- * hook works however a function is reached, but a patch cannot change a variable that holds the original function:
+ * A module that was loaded before the simulation may already hold a reference to one of Node's functions. The
+ * async hook works however a function is reached, but a patch cannot change a variable that holds the
+ * original function:
  *
  *     reference taken before the simulation        simulated?
  *     const wait = setTimeout                      yes: the hook sees each new timer
@@ -40,10 +45,11 @@
  *     const { now } = Date                         no: it returns the real time
  *     const { readFileSync } = require('fs')       no: it reads the real disk
  *
- * A module whose URL is passed to `sim.process` is loaded inside the simulation, so all these forms work there.
+ * A module whose URL is passed to `sim.process` is loaded inside the simulation, so all these forms work
+ * there.
  *
- * Native addons bypass both mechanisms. An addon or a saved original function can make a run unrepeatable, so a failed
- * run is repeated, and its report says if the two runs differ.
+ * Native addons bypass both mechanisms. An addon or a saved original function can make a run unrepeatable, so
+ * a failed run is repeated, and its report says if the two runs differ.
  */
 import assert from 'node:assert/strict'
 import { createHook } from 'node:async_hooks'

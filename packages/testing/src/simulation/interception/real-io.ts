@@ -7,7 +7,9 @@ export const useFake =
 const networkFix = `${useFake}. To reach the cluster, create one of Vivarium's clients inside the process, without TLS or a socket factory`
 const programFix = `${useFake}. Another program can run in its own sim.process`
 
-/** Callers whose use of files is no part of the program: module loaders, and code that formats stack traces. */
+/**
+ * Callers whose use of files is no part of the program: module loaders, and code that formats stack traces.
+ */
 const tools =
   /node:internal\/(modules|assert|util|errors|source_map)|jest-(runtime|resolve)|@jest.transform|module-runner|vite-node/
 const fileChange = /\b(writeFile|appendFile|mkdir|rm|rmdir|unlink|rename|copyFile|truncate)\b.*\(node:/
@@ -73,7 +75,10 @@ export function interceptIo(patches: Patches): void {
   })
 }
 
-/** Finds the I/O that bypasses the replaced functions, by the type of the asynchronous resource that Node creates. */
+/**
+ * Finds the I/O that bypasses the replaced functions, by the type of the asynchronous resource that Node
+ * creates.
+ */
 export function guardResource(type: string, resource: object, { run, actor }: Context): void {
   if (/^(FSREQ|FILEHANDLE)/.test(type)) {
     // Stop simulated time until this file operation ends. It may come from Node itself: before Node 25,

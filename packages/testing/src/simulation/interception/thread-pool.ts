@@ -26,7 +26,10 @@ export function adoptZlib(handle: ZlibHandle): void {
   }
 }
 
-/** Takes over the callback of a job of node:crypto, such as `scrypt`. Node sets `ondone` only on asynchronous jobs. */
+/**
+ * Takes over the callback of a job of node:crypto, such as `scrypt`. Node sets `ondone` only on asynchronous
+ * jobs.
+ */
 export function adoptCryptoJob(actor: Actor, job: object): void {
   Object.defineProperty(job, 'ondone', {
     configurable: true,

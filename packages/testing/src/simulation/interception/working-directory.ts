@@ -8,8 +8,9 @@ type DirectoryFunctions = Pick<NodeJS.Process, 'cwd' | 'chdir'>
 const functionsByActor = new WeakMap<Actor, DirectoryFunctions>()
 
 /**
- * Gives a process that was loaded from a module its own working directory. Each process also has its own copies of
- * the functions `cwd` and `chdir`, because graceful-fs replaces them with functions that cache the directory.
+ * Gives a process that was loaded from a module its own working directory. Each process also has its own
+ * copies of the functions `cwd` and `chdir`, because graceful-fs replaces them with functions that cache the
+ * directory.
  */
 export function interceptWorkingDirectory(patches: Patches): void {
   for (const target of processes) {

@@ -1,15 +1,16 @@
 import type { Node, Plugin } from './babel.ts'
 
 /**
- * A Babel plugin that initializes the fields of a class after its parameter properties, as TypeScript does for the
- * targets before ES2022. Services with dependency injection rely on that order:
+ * A Babel plugin that initializes the fields of a class after its parameter properties, as TypeScript does
+ * for the targets before ES2022. Services with dependency injection rely on that order:
  *
  *     class Billing {
  *       private readonly producer = this.kafka.producer()
  *       constructor(private readonly kafka: Kafka) {}
  *     }
  *
- * The plugin moves the initializers into the constructor. Babel later assigns the parameter properties before them.
+ * The plugin moves the initializers into the constructor. Babel later assigns the parameter properties before
+ * them.
  */
 export const fieldsAfterParameters: Plugin = ({ template }) => {
   const assign = template.statement('this.KEY = VALUE')
@@ -36,9 +37,10 @@ export const fieldsAfterParameters: Plugin = ({ template }) => {
 }
 
 /**
- * Removes the fields that only declare a type. Such a field would hide an accessor that a decorator has defined, or
- * erase a value that the base class has assigned. With `assignsFields`, that applies to every field without an
- * initializer, and the other fields are assigned instead of defined, so that they call setters.
+ * Removes the fields that only declare a type. Such a field would hide an accessor that a decorator has
+ * defined, or erase a value that the base class has assigned. With `assignsFields`, that applies to every
+ * field without an initializer, and the other fields are assigned instead of defined, so that they call
+ * setters.
  */
 export function classFields(assignsFields: boolean): Plugin {
   return ({ template }) => {
@@ -52,7 +54,8 @@ export function classFields(assignsFields: boolean): Plugin {
         node.definite = false
       }
     }
-    // `name = value` becomes `#_field0 = this.name = value`, which keeps the order and the lines of the initializers.
+    // `name = value` becomes `#_field0 = this.name = value`, which keeps the order and the lines of the
+    // initializers.
     const toAssignment = (member: Node, index: number): Node => {
       const { type, key, value, computed } = member
       if (type !== 'ClassProperty' || member.static || computed || key!.type !== 'Identifier' || !value)

@@ -11,7 +11,10 @@ import { pluginsFor, settingsOf } from './typescript.ts'
 /** The way in which a module is asked for. Packages may export different files for the two. */
 export type LoadKind = 'import' | 'require'
 
-/** The variables that the code of a module gets from its loader. The last three replace the syntax of ES modules. */
+/**
+ * The variables that the code of a module gets from its loader. The last three replace the syntax of ES
+ * modules.
+ */
 const scopeNames = [
   'exports',
   'require',
@@ -42,7 +45,9 @@ export class CompileError extends SyntaxError {}
 /** Jest replaces node:module with an imitation. */
 const { createRequire } = realGlobal.process.getBuiltinModule('node:module')
 
-/** The place from which this package finds its own dependencies. A CommonJS bundle has no `import.meta.url`. */
+/**
+ * The place from which this package finds its own dependencies. A CommonJS bundle has no `import.meta.url`.
+ */
 export const ownLocation = import.meta.url ?? __filename
 
 /** A call of `import()` in CommonJS, as opposed to a method with that name. */
@@ -52,14 +57,17 @@ const compiledModules = new Map<string, CompiledModule>()
 const compilers = new Map<string, Compiler>()
 
 /**
- * Finds the files of one program, and compiles each file to a function, once for all runs. jiti removes TypeScript's
- * syntax and rewrites imports as calls, and keeps each statement on its line, so that stack traces stay correct.
+ * Finds the files of one program, and compiles each file to a function, once for all runs. jiti removes
+ * TypeScript's syntax and rewrites imports as calls, and keeps each statement on its line, so that stack
+ * traces stay correct.
  */
 export class Compiler {
   readonly #jiti: Jiti
   readonly #resolved = new Map<string, string>()
 
-  /** Each entry point has its own compiler, because the `paths` of its tsconfig.json change the resolution. */
+  /**
+   * Each entry point has its own compiler, because the `paths` of its tsconfig.json change the resolution.
+   */
   static of(entry: string): Compiler {
     return cached(compilers, entry, () => new Compiler(entry))
   }
@@ -155,7 +163,10 @@ function cached<T>(cache: Map<string, T>, key: string, compute: () => T): T {
   return getOrInsert(cache, key, () => context.run(undefined, compute))
 }
 
-/** Compiled files are kept for the next test run, in the nearest node_modules. A project without packages has little to compile. */
+/**
+ * Compiled files are kept for the next test run, in the nearest node_modules. A project without packages has
+ * little to compile.
+ */
 function cacheDirectoryOf(directory: string): string | false {
   const packages = join(directory, 'node_modules')
   if (existsSync(packages)) return join(packages, '.cache', 'vivarium-simulation-2')

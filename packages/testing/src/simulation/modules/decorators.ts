@@ -1,9 +1,10 @@
 import type { Plugin } from './babel.ts'
 
 /**
- * Code to append to a compiled module. The first two functions replace helpers of Babel, so that decorators behave as
- * with TypeScript's `experimentalDecorators`. Babel's own helpers pass a descriptor to the decorator of a field, which
- * NestJS takes for the index of a parameter, and throw when that field is initialized.
+ * Code to append to a compiled module. The first two functions replace helpers of Babel, so that decorators
+ * behave as with TypeScript's `experimentalDecorators`. Babel's own helpers pass a descriptor to the
+ * decorator of a field, which NestJS takes for the index of a parameter, and throw when that field is
+ * initialized.
  */
 export const decoratorHelpers = `
 function _applyDecoratedDescriptor(target, key, decorators, descriptor) {
@@ -24,9 +25,10 @@ function _designType(type) {
 }`
 
 /**
- * Corrects the decorators with which jiti records types, whose form is `Reflect.metadata?.(key, type) || (t => t)`.
- * The type of an enum becomes String or Number, as ORMs and validators expect. The fallback for programs without
- * reflect-metadata must return nothing, because its result would replace the descriptor of the decorated member.
+ * Corrects the decorators with which jiti records types, whose form is
+ * `Reflect.metadata?.(key, type) || (t => t)`. The type of an enum becomes String or Number, as ORMs and
+ * validators expect. The fallback for programs without reflect-metadata must return nothing, because its
+ * result would replace the descriptor of the decorated member.
  */
 export const typeMetadata: Plugin = ({ template }) => ({
   post({ path }) {

@@ -17,8 +17,8 @@ function referencesTo({ specifiers = [] }: Node, program: Path): Path[] {
 }
 
 /**
- * Marks the imports whose names are used only as types. Babel keeps such an import if the metadata of a decorator
- * mentions the type, because Babel cannot tell an interface from a class.
+ * Marks the imports whose names are used only as types. Babel keeps such an import if the metadata of a
+ * decorator mentions the type, because Babel cannot tell an interface from a class.
  */
 export const markTypeImports: Plugin = () => ({
   pre({ ast, path }) {
@@ -33,7 +33,8 @@ export const markTypeImports: Plugin = () => ({
 })
 
 /**
- * Moves the imports that Babel has hoisted back to their places. Services rely on that order for their configuration:
+ * Moves the imports that Babel has hoisted back to their places. Services rely on that order for their
+ * configuration:
  *
  *     dotenv.config()
  *     import { pool } from './database'

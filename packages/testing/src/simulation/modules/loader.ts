@@ -1,10 +1,10 @@
 /**
  * Loads a program and its dependencies afresh for one simulated process.
  *
- * A real process starts with empty caches, pools and counters, and many bugs appear only because of that. Node can
- * evaluate an ES module again under another URL, but never frees the earlier copies, and a simulation starts
- * thousands of processes. So `Compiler` turns each file into a function once, and each process has a loader that
- * calls those functions with its own module registry.
+ * A real process starts with empty caches, pools and counters, and many bugs appear only because of that.
+ * Node can evaluate an ES module again under another URL, but never frees the earlier copies, and a
+ * simulation starts thousands of processes. So `Compiler` turns each file into a function once, and each
+ * process has a loader that calls those functions with its own module registry.
  *
  * Invariants:
  * - Only the process refers to its modules, so they are garbage after the run.
@@ -214,7 +214,10 @@ export class Loader {
   }
 }
 
-/** Returns the namespace with which an ES module imports a CommonJS module: its properties, and itself as `default`. */
+/**
+ * Returns the namespace with which an ES module imports a CommonJS module: its properties, and itself as
+ * `default`.
+ */
 function withDefault(exports: unknown): unknown {
   const target = Object(exports)
   // A proxy cannot return a different value for a frozen `default` property, so copy the exports instead.

@@ -9,13 +9,19 @@ import { ownLocation } from './compiler.ts'
  * Sharing them is safe because their state is in client objects, not in module variables.
  */
 const ownLibraries = /^(@?vivarium\/|kafkajs$)/
-/** These packages extend objects of the runtime. Each further copy would wrap the previous copy, and never be freed. */
+/**
+ * These packages extend objects of the runtime. Each further copy would wrap the previous copy, and never be
+ * freed.
+ */
 const polyfills = /^(reflect-metadata|source-map-support|core-js)(\/|$)/
 
 /** The names of the kafkajs adapter in the package `vivarium`, and as a package of its own. */
 const adapterNames = ['vivarium/kafkajs', '@vivarium/kafkajs']
 
-/** Clients that open their sockets in native code, and so would reach a real cluster, each with its alternatives. */
+/**
+ * Clients that open their sockets in native code, and so would reach a real cluster, each with its
+ * alternatives.
+ */
 export const nativeClients: ReadonlyMap<string, string> = new Map([
   ['zookeeper', 'vivarium/zookeeper or node-zookeeper-client'],
   ['node-rdkafka', 'vivarium/kafka or kafkajs'],
@@ -49,7 +55,9 @@ function isInstalled(name: string): boolean {
   }
 }
 
-/** Replaces the worker thread in which pino runs a transport, such as pino-pretty, with the standard output. */
+/**
+ * Replaces the worker thread in which pino runs a transport, such as pino-pretty, with the standard output.
+ */
 class OutputTransport extends EventEmitter {
   write(line: string): boolean {
     return process.stdout.write(line)
@@ -73,8 +81,8 @@ class OutputTransport extends EventEmitter {
 export const substitutes: ReadonlyMap<string, unknown> = new Map([['thread-stream', OutputTransport]])
 
 /**
- * Notes the functions of Node that packages commonly wrap while they load, and returns a function that restores them.
- * Without that, each run would add a wrapper that keeps the modules of the run in memory.
+ * Notes the functions of Node that packages commonly wrap while they load, and returns a function that
+ * restores them. Without that, each run would add a wrapper that keeps the modules of the run in memory.
  */
 export function noteSharedFunctions(): () => void {
   const targets = [process, console, ...['fs', 'http', 'https'].map(name => process.getBuiltinModule(name)!)]

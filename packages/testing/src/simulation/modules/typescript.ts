@@ -1,9 +1,9 @@
 /**
  * Makes a TypeScript file behave as it does after `tsc` has compiled it.
  *
- * jiti compiles with Babel, which follows the JavaScript standard and ignores tsconfig.json. TypeScript departs from
- * the standard under common settings, and services rely on the differences. Without these plugins, a correct service
- * would fail only in the simulation.
+ * jiti compiles with Babel, which follows the JavaScript standard and ignores tsconfig.json. TypeScript
+ * departs from the standard under common settings, and services rely on the differences. Without these
+ * plugins, a correct service would fail only in the simulation.
  *
  *     setting                           behaviour of tsc                                   file
  *     CommonJS output                   an import runs after the statements before it      imports.ts

@@ -2,8 +2,8 @@ import { Fifo } from '@vivarium/platform'
 import type { Actor } from '../actor.ts'
 
 /**
- * `work`: an operation of a program. `life`: a process starts, resumes or exits. `notice`: a consequence of a fault
- * that a program may not have noticed, such as an expired session.
+ * `work`: an operation of a program. `life`: a process starts, resumes or exits. `notice`: a consequence of a
+ * fault that a program may not have noticed, such as an expired session.
  */
 type Kind = 'work' | 'life' | 'notice' | 'fault'
 
@@ -15,7 +15,10 @@ export interface TimelineEvent {
   readonly line: string
 }
 
-/** The text of an event is computed only for a failure, when its outcome is known. An empty text drops the event. */
+/**
+ * The text of an event is computed only for a failure, when its outcome is known. An empty text drops the
+ * event.
+ */
 type Entry = Omit<TimelineEvent, 'line'> & { readonly text: () => string }
 
 const maxEntries = 200_000

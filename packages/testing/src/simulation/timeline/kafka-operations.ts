@@ -159,7 +159,10 @@ export class KafkaOperations {
   }
 }
 
-/** Returns an empty text, which drops the event, unless the error of a heartbeat means that the session has expired. */
+/**
+ * Returns an empty text, which drops the event, unless the error of a heartbeat means that the session has
+ * expired.
+ */
 function describeExpiry({ name }: Actor, code: number): string {
   return code === errorCode.UNKNOWN_MEMBER_ID
     ? `${name} learned that its group session had expired, and that it had lost its partitions`

@@ -44,8 +44,8 @@ export class Losses {
   }
 
   /**
-   * Notes the acknowledged batches that only a crashed broker has. Returns a function to call after the failover,
-   * which reports each such batch if another broker has become the leader of its partition.
+   * Notes the acknowledged batches that only a crashed broker has. Returns a function to call after the
+   * failover, which reports each such batch if another broker has become the leader of its partition.
    */
   brokerCrashed(host: string, servers: Servers): () => void {
     const endangered = this.#unreplicated.filter(

@@ -153,7 +153,10 @@ function wordsOf(text: string): string[] {
   )
 }
 
-/** Returns the words that occur more often in one side of a failed comparison, or else the words of the message. */
+/**
+ * Returns the words that occur more often in one side of a failed comparison, or else the words of the
+ * message.
+ */
 function suspectWords(error: unknown): string[] {
   const { actual, expected } = Object(error).matcherResult ?? Object(error)
   if (typeof actual === 'number') return []

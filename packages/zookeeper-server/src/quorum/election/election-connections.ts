@@ -32,11 +32,13 @@ import { misleadingName } from './own-name.ts'
 
 const maxMessageBytes = 512 * 1024
 /**
- * Minimum interval between reconnections to a server, because two servers that close each other's connections would otherwise do so
- * in a loop.
+ * Minimum interval between reconnections to a server, because two servers that close each other's connections
+ * would otherwise do so in a loop.
  */
 const minReconnectIntervalMs = 1_000
-/** A server with this many unread bytes gets no more messages. When it has read them, it gets the newest one. */
+/**
+ * A server with this many unread bytes gets no more messages. When it has read them, it gets the newest one.
+ */
 const maxPendingBytes = 64 * 1024
 /** Maximum number of connections from servers outside the configuration. */
 const maxNonMemberConnections = 100
@@ -64,8 +66,8 @@ export interface Dialled {
 }
 
 /**
- * One connection between each pair of servers, on the election ports. The server with the larger id opens it; the other
- * connects only to ask for that. If several messages wait for a server, only the newest is sent.
+ * One connection between each pair of servers, on the election ports. The server with the larger id opens it;
+ * the other connects only to ask for that. If several messages wait for a server, only the newest is sent.
  *
  * Source: QuorumCnxManager.
  */
@@ -77,7 +79,9 @@ export class ElectionConnections {
   readonly #myId: Sid
   #own: readonly Address[]
   #addresses: ReadonlyMap<Sid, readonly Address[]>
-  /** Addresses that servers outside the configuration have sent; null: this server connects only to members. */
+  /**
+   * Addresses that servers outside the configuration have sent; null: this server connects only to members.
+   */
   readonly #joiners: Map<Sid, readonly Address[]> | null
   readonly #onAllInterfaces: boolean
   readonly #maxBindAttempts: number
@@ -166,7 +170,10 @@ export class ElectionConnections {
       this.#log.info(`Received connection request will be served on election port ${formatAddress(address)}`)
   }
 
-  /** Changes the members or their addresses. Rejects with CannotListen if this server's new ports are not available. */
+  /**
+   * Changes the members or their addresses. Rejects with CannotListen if this server's new ports are not
+   * available.
+   */
   async reconfigure(own: readonly Address[], addresses: ReadonlyMap<Sid, readonly Address[]>): Promise<void> {
     const isMoved = own.map(formatAddress).join() !== this.#own.map(formatAddress).join()
     this.#own = own
@@ -276,7 +283,9 @@ export class ElectionConnections {
     else this.#register(to, connection, rest ?? Buffer.alloc(0))
   }
 
-  /** Reconnects to a server after its connection was lost. If that fails, elections do not wait for its vote. */
+  /**
+   * Reconnects to a server after its connection was lost. If that fails, elections do not wait for its vote.
+   */
   #reconnect(sid: Sid): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - (this.#reconnectedMs.get(sid) ?? Number.NEGATIVE_INFINITY) < minReconnectIntervalMs) return

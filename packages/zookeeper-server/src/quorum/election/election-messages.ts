@@ -23,8 +23,8 @@ export function initialMessage(sid: Sid, addresses: readonly Address[]): Buffer 
 }
 
 /**
- * Reads the initial message at the start of `bytes`: the sender's id, its addresses that others can reach, and the end of the
- * message. Returns null while it is incomplete.
+ * Reads the initial message at the start of `bytes`: the sender's id, its addresses that others can reach,
+ * and the end of the message. Returns null while it is incomplete.
  */
 export function readInitialMessage(bytes: Buffer): { sid: Sid; addresses: Address[]; end: number } | null {
   if (bytes.length < 8) return null
@@ -87,7 +87,9 @@ export function hasFailoverMark(frame: Buffer): boolean {
   return start >= 44 && frame.subarray(start, start + failoverMark.length).equals(failoverMark)
 }
 
-/** Returns the members as the sender knows them; null for servers before 3.5. Throws a MalformedBytesError. */
+/**
+ * Returns the members as the sender knows them; null for servers before 3.5. Throws a MalformedBytesError.
+ */
 export function configTextIn(frame: Buffer): string | null {
   if (frame.length < 44 || frame.readInt32BE(36) < 2) return null
   const length = frame.readInt32BE(40)

@@ -134,7 +134,10 @@ export class Elections {
     await this.#connections.stop()
   }
 
-  /** Changes the voters or their addresses. Rejects with CannotListen if this server's new ports are not available. */
+  /**
+   * Changes the voters or their addresses. Rejects with CannotListen if this server's new ports are not
+   * available.
+   */
   reconfigure(electorate: Electorate, addresses: ElectionAddresses): Promise<void> {
     this.changeElectorate(electorate)
     const moved = this.#connections.reconfigure(addresses.own, addresses.all)

@@ -134,7 +134,9 @@ export class FastFailover implements Greeter {
 
   // ---- members --------------------------------------------------------------------------------------------
 
-  /** Call for each vote. `takesPart` says whether the vote announces that its sender supports fast failover. */
+  /**
+   * Call for each vote. `takesPart` says whether the vote announces that its sender supports fast failover.
+   */
   voted(sid: Sid, takesPart: boolean): void {
     if (this.#isStopped) return
     const isMember = this.#member.elections.isMember(sid)

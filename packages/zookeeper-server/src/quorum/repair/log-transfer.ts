@@ -4,8 +4,9 @@ import type { Sid } from '@vivarium/zab'
 import { connectToAny } from '../addresses.ts'
 import type { MemberLogins } from '../member-logins.ts'
 
-// Lets a member with a corrupt log request the lost records from the others. They answer on their election ports, even without a
-// leader or with corruption elsewhere in their own logs. Apache's servers do not know this request and close the connection.
+// Lets a member with a corrupt log request the lost records from the others. They answer on their election
+// ports, even without a leader or with corruption elsewhere in their own logs. Apache's servers do not know
+// this request and close the connection.
 
 const logRequestProtocol = -66000n
 export const logRequestBytes = 28
@@ -32,7 +33,9 @@ export function encodeLogRequest({ sid, before, maxBytes }: LogRequest): Buffer 
   return writer.written()
 }
 
-/** Reads the request at the start of `bytes`; null while it is incomplete, undefined if it is something else. */
+/**
+ * Reads the request at the start of `bytes`; null while it is incomplete, undefined if it is something else.
+ */
 export function readLogRequest(bytes: Buffer): LogRequest | null | undefined {
   if (bytes.length < 8) return null
   if (bytes.readBigInt64BE(0) !== logRequestProtocol) return undefined

@@ -9,8 +9,8 @@ export interface HashedPath {
 const prime = 0x0100_0193
 
 /**
- * Computes hashes of paths (FNV-1a). The secret seed prevents clients from choosing paths with equal hashes, and a final mixing
- * step makes the low bits depend on every byte.
+ * Computes hashes of paths (FNV-1a). The secret seed prevents clients from choosing paths with equal hashes,
+ * and a final mixing step makes the low bits depend on every byte.
  */
 export class PathHasher {
   readonly #seed: number

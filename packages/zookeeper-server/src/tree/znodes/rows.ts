@@ -44,7 +44,10 @@ const rowUnits = rowBytes / unitBytes
 /** Shorter content is stored in the same block, directly after the row. */
 const maxBesideBytes = 384
 
-/** Rows of equal size, each with its content, either after the row or in a separate block. A row is identified by its address. */
+/**
+ * Rows of equal size, each with its content, either after the row or in a separate block. A row is identified
+ * by its address.
+ */
 export class Rows {
   readonly #memory: Arena
 
@@ -65,7 +68,10 @@ export class Rows {
     this.#memory.free(row)
   }
 
-  /** Returns the address for a row's content of this length: the current one if it fits, or else that of a new block. */
+  /**
+   * Returns the address for a row's content of this length: the current one if it fits, or else that of a new
+   * block.
+   */
   placeFor(row: number, contentBytes: number): number {
     const now = this.get(row, field.content)
     const beside = row + rowUnits

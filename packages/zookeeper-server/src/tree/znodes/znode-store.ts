@@ -42,8 +42,9 @@ interface Cursor {
 }
 
 /**
- * All znodes by path, and the tree that they form. They are stored outside the JavaScript heap, so that millions of them cost the
- * garbage collector nothing. Rows are linked into a tree and found by a hash of the path.
+ * All znodes by path, and the tree that they form. They are stored outside the JavaScript heap, so that
+ * millions of them cost the garbage collector nothing. Rows are linked into a tree and found by a hash of the
+ * path.
  */
 export class ZnodeStore implements Iterable<Znode> {
   readonly acls: AclTable = new AclTable()
@@ -137,12 +138,12 @@ export class ZnodeStore implements Iterable<Znode> {
     this.#size = 0
   }
 
-  // ---- walks -------------------------------------------------------------------------------------------------------------
+  // ---- walks ----------------------------------------------------------------------------------------------
 
   /**
-   * Returns every znode, parents before their children. The tree may change in the meantime: a znode that exists all the time is returned
-   * once, and one that is created in the meantime may be returned. Throws if all znodes are replaced, because a snapshot would then be
-   * incomplete.
+   * Returns every znode, parents before their children. The tree may change in the meantime: a znode that
+   * exists all the time is returned once, and one that is created in the meantime may be returned. Throws if
+   * all znodes are replaced, because a snapshot would then be incomplete.
    */
   *[Symbol.iterator](): Generator<Znode> {
     const cursor: Cursor = { next: this.#root, isCut: false }
@@ -168,7 +169,10 @@ export class ZnodeStore implements Iterable<Znode> {
     for (; row !== 0; row = this.#rows.get(row, field.nextSibling)) yield new Znode(this.#memory, row)
   }
 
-  /** Returns a znode and all its descendants, parents before their children. They must not change in the meantime. */
+  /**
+   * Returns a znode and all its descendants, parents before their children. They must not change in the
+   * meantime.
+   */
   *subtreeOf(znode: Znode): Generator<Znode> {
     for (let { row } = znode; row !== 0; row = this.#after(row, znode.row)) yield new Znode(this.#memory, row)
   }
@@ -194,7 +198,7 @@ export class ZnodeStore implements Iterable<Znode> {
     return 0
   }
 
-  // ---- rows --------------------------------------------------------------------------------------------------------------
+  // ---- rows -----------------------------------------------------------------------------------------------
 
   #viewOf(row: number): Znode | undefined {
     return row === 0 ? undefined : new Znode(this.#memory, row)

@@ -19,8 +19,8 @@ const noData = Buffer.alloc(0)
 const shortBytes = 128
 
 /**
- * One znode: a view of its row that is cheap to create. Valid until the znode is removed. Returned buffers share its memory, so use
- * or copy them before the next change.
+ * One znode: a view of its row that is cheap to create. Valid until the znode is removed. Returned buffers
+ * share its memory, so use or copy them before the next change.
  */
 export class Znode {
   readonly row: number
@@ -44,7 +44,7 @@ export class Znode {
     this.#view.setUint32(this.#start + at, value, true)
   }
 
-  // ---- path and data ---------------------------------------------------------------------------------------------------
+  // ---- path and data --------------------------------------------------------------------------------------
 
   get path(): string {
     return this.#text(0)
@@ -103,8 +103,8 @@ export class Znode {
   }
 
   /**
-   * Copies data and stat from a snapshot. `from` begins with the data, whose length is already set, and has StatPersisted at
-   * `statAt`.
+   * Copies data and stat from a snapshot. `from` begins with the data, whose length is already set, and has
+   * StatPersisted at `statAt`.
    */
   fill(from: Buffer, statAt: number): void {
     const { arena } = this.#memory
@@ -135,7 +135,7 @@ export class Znode {
     copyBytes(view, start + field.ctimeMs, into, at + 24, 36)
   }
 
-  // ---- stat --------------------------------------------------------------------------------------------------------------
+  // ---- stat -----------------------------------------------------------------------------------------------
 
   get czxid(): bigint {
     return this.#view.getBigInt64(this.#start + field.czxid)
@@ -266,7 +266,7 @@ export class Znode {
     return this.#get(field.isExcludedFromDigest) === 1 ? excludedFromDigest : this.#get(field.pathCrc)
   }
 
-  // ---- serialisation without intermediate objects ---------------- ------------------------------------------------------------
+  // ---- serialisation without intermediate objects ---------------- ----------------------------------------
 
   /** The 68 bytes of `stat`. */
   writeStat(out: ByteWriter): void {

@@ -57,7 +57,8 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
 }
 
 /**
- * Settings with which a broker requires authentication, secures its HTTP endpoints, and connects to ZooKeeper with its certificate.
+ * Settings with which a broker requires authentication, secures its HTTP endpoints, and connects to ZooKeeper
+ * with its certificate.
  */
 export function protectedSettings(
   { protection, files }: Omit<StoredProtection, 'clientFiles'>,

@@ -65,8 +65,8 @@ export function planServers(options: UpOptions, base: string, at: PathBelow): Pl
 }
 
 /**
- * Settings with which a server requires a certificate of the cluster from everybody: clients, members, and users of its HTTP
- * endpoints.
+ * Settings with which a server requires a certificate of the cluster from everybody: clients, members, and
+ * users of its HTTP endpoints.
  */
 export function protectedSettings(
   { files }: Pick<StoredProtection, 'files'>,

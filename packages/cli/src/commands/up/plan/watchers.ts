@@ -84,7 +84,10 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
   return planSingle('dashboard', { host, port }, { file: 'dashboard.json', text: json(settings) }, at)
 }
 
-/** Whether the dashboard requires its token: in a secure cluster, and if other machines can reach it, unless users log in. */
+/**
+ * Whether the dashboard requires its token: in a secure cluster, and if other machines can reach it, unless
+ * users log in.
+ */
 export function asksForToken({ protection, host, asksForNames }: UpOptions): boolean {
   if (asksForNames) return false
   return protection !== null || !/^(localhost|127(\.\d+){3}|::1)$/.test(host)
