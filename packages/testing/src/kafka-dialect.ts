@@ -57,7 +57,7 @@ function refuseStruct(fields: Fields, asked: Struct, code: number): Struct {
       const value = asked[name] ?? asked[otherNames[name] ?? '']
       if (value !== undefined && typeof value !== 'object') response[name] = value
     } else if ('errorCode' in parts || Object.values(parts).some(hasErrorCodes)) {
-      response[name] = listFor(parts, asked).map(one => refuseStruct(parts, one, code))
+      response[name] = listFor(parts, asked).map(element => refuseStruct(parts, element, code))
       if ((response[name] as unknown[]).length > 0) isRefusedInParts = true
     }
   }

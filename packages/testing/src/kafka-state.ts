@@ -177,7 +177,7 @@ export class KafkaState {
       return new Map(progress.map(topicPartition => [partitionName(topicPartition), topicPartition.lag ?? 0]))
     }
     const offsets = await this.#admin.listConsumerGroupOffsets(group, null, { requireStable: true })
-    const committed = new Map(offsets.map(one => [partitionName(one), one]))
+    const committed = new Map(offsets.map(entry => [partitionName(entry), entry]))
     const subscribed = members.flatMap(({ metadata }) =>
       metadata.length === 0 ? [] : decodeStored(consumerProtocolSubscription, metadata).value.topics,
     )
@@ -209,7 +209,9 @@ export class KafkaState {
   async #boundsOf(topics: readonly TopicInfo[]) {
     const partitions = partitionsOf(topics)
     const offsets = async (at: 'earliest' | 'written') =>
-      new Map((await offsetsOf(this.cluster, partitions, at)).map(one => [partitionName(one), one.offset]))
+      new Map(
+        (await offsetsOf(this.cluster, partitions, at)).map(entry => [partitionName(entry), entry.offset]),
+      )
     const [first, next] = await Promise.all([offsets('earliest'), offsets('written')])
     return { partitions, first, next }
   }

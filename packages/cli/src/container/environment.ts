@@ -92,11 +92,11 @@ export function mountedConfig(
   paths: readonly string[],
   notes: string[],
 ): Map<string, Property> {
-  const [path, ...others] = paths.filter(one => container.exists(one))
+  const [path, ...others] = paths.filter(candidate => container.exists(candidate))
   if (path === undefined) return new Map()
   notes.push(
     `Reading ${path}; variables override its settings`,
-    ...others.map(one => `${one} has no effect beside it`),
+    ...others.map(other => `${other} has no effect beside it`),
   )
   return parseProperties(container.read(path)!.replace(/^\uFEFF/, ''), path)
 }

@@ -28,9 +28,11 @@ export type Role = keyof typeof roles
 /** The role that the container's command names or, without a command, that its variables imply. */
 export function roleOf(command: string | undefined, container: Container): Role {
   const all = Object.keys(roles) as Role[]
-  const role = all.find(one => {
-    const { sign } = roles[one]
-    return command === undefined ? sign !== null && variablesIn(container, sign).length > 0 : one === command
+  const role = all.find(candidate => {
+    const { sign } = roles[candidate]
+    return command === undefined
+      ? sign !== null && variablesIn(container, sign).length > 0
+      : candidate === command
   })
   if (role !== undefined) return role
   const problem =

@@ -177,7 +177,7 @@ export class Faults {
 
   #faultsAt(step: Step): FaultName[] {
     return this.#run.options.faults.filter(
-      name => !callFaults.some(one => one === name) || step.faults.some(one => one === name),
+      name => !callFaults.some(fault => fault === name) || step.faults.some(fault => fault === name),
     )
   }
 
@@ -214,9 +214,9 @@ export class Faults {
   async isolate(host: string, ms: number): Promise<void> {
     const { world, servers } = this.#run
     const hosts = servers.all.map(({ machine }) => machine.host)
-    const block = (one: string) =>
+    const block = (endpoint: string) =>
       world.partition(
-        [one],
+        [endpoint],
         hosts.filter(other => other !== one),
         false,
       )

@@ -109,7 +109,7 @@ export class Planner {
     // often come close together, so that one interrupts the recovery from another.
     const shared = chance.below(1_000)
     const faults = Array.from({ length: chance.pick(faultCounts) }, () => {
-      const name = weighted(chance, possible, one => weights[one])
+      const name = weighted(chance, possible, fault => weights[fault])
       const fitting = sites.filter(([, { faults }]) => faults.includes(name))
       const [site, { count }] = weighted(chance, fitting, ([, { isWork }]) => (isWork ? workWeight : 1))
       const permille = chance.happens(0.5) ? shared : chance.below(1_000)

@@ -159,7 +159,7 @@ export function simulationOf(test: Actor): Simulation {
     const written = await offsetsOf(cluster, partitions, 'written')
     const isStable = async () =>
       (await new Admin(cluster).listOffsets(partitions, 'latest', { isReadCommitted: true })).every(
-        ({ partition, offset }) => offset >= written.find(one => one.partition === partition)!.offset,
+        ({ partition, offset }) => offset >= written.find(end => end.partition === partition)!.offset,
       )
     await waits.poll(isStable, () => `the open transactions in topic ${topic} have ended`)
     return consume(cluster, source, { raw })
