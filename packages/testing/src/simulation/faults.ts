@@ -217,7 +217,7 @@ export class Faults {
     const block = (endpoint: string) =>
       world.partition(
         [endpoint],
-        hosts.filter(other => other !== one),
+        hosts.filter(other => other !== endpoint),
         false,
       )
     this.#isolated.push(host)
