@@ -120,6 +120,8 @@ export interface BrokerStatus {
    * session expires.
    */
   hasLeft?: true
+  /** Set if the broker does not respond to the monitor, but the other brokers list it as registered. */
+  isRegistered?: true
   /**
    * Whether the broker is the controller. With KRaft, this means that the same node leads the controller
    * quorum.

@@ -13,6 +13,8 @@
  * - A logged shutdown excuses a single downtime. It is forgotten when the process is back, so that a later
  *   crash is not mistaken for another restart.
  * - The full grace period applies only while no other process of the same kind is down.
+ * - A restarted broker that is registered again keeps the full grace period, even if the monitor cannot reach
+ *   it yet. A pod comes back with a new IP address, and DNS may still return the old address.
  */
 import type { BrokerStatus, LogRecord, MetricsRecord } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
@@ -29,6 +31,8 @@ interface Absence {
    * log that could show a start.
    */
   isStarting?: boolean
+  /** Whether the other brokers listed this broker as registered in the latest sample. */
+  isRegistered?: boolean
 }
 
 /** Which servers and brokers are down, and whether that may be a planned restart. By name. */
@@ -149,6 +153,7 @@ export function followBroker(
   const isStarting = isFirst || (isOnly && !(name in presence.logged))
   presence.away[name] ??= { sinceMs: ts, isRestart, isStarting }
   const absence = presence.away[name]
+  absence.isRegistered = broker.isRegistered === true
   // If a broker leads no partitions, the only sign of its graceful shutdown is that it deregisters
   // immediately.
   const hasLeft = broker.hasLeft && broker.leads === 0 && ts - absence.sinceMs < deregistrationMs
@@ -170,6 +175,11 @@ function isPlanned({ isRestart, isStarting }: Absence): boolean {
   return isRestart || isStarting === true
 }
 
+/** Whether a broker that starts or restarts is a member of the cluster, and only the monitor cannot reach it. */
+function isOnlyUnreachable(absence: Absence): boolean {
+  return isPlanned(absence) && absence.isRegistered === true
+}
+
 function isStopping({ stops }: Presence, name: string, ts: number): boolean {
   return name in stops && ts - stops[name]! < stoppingMs
 }
@@ -189,8 +199,11 @@ interface Present {
 export function isRestarting({ presence, nowMs, expected }: Present, name: string, seconds: number): boolean {
   const absence = presence.away[name]
   if (absence === undefined || !isPlanned(absence)) return false
+  if (isOnlyUnreachable(absence)) return nowMs - absence.sinceMs < seconds * 1000
   const isPeer = (other: string) => other !== name && expected.includes(other) === expected.includes(name)
-  const isAlone = !Object.keys(presence.away).some(isPeer)
+  const isAlone = !Object.entries(presence.away).some(
+    ([other, away]) => isPeer(other) && !isOnlyUnreachable(away),
+  )
   const restartMs = absence.isRestart ? (isAlone ? seconds * 1000 : concurrentDownGraceMs) : 0
   const graceMs = Math.min(seconds * 1000, Math.max(restartMs, absence.isStarting ? startingMs : 0))
   return nowMs - absence.sinceMs < graceMs

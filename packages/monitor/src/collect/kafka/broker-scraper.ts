@@ -198,6 +198,7 @@ export class BrokerScraper implements AsyncDisposable {
           isUp,
           ...(!isUp && { error: down.get(id) ?? absence }),
           ...(error === null && silent.has(id) && !listed.has(id) && { hasLeft: true as const }),
+          ...(error === null && silent.has(id) && listed.has(id) && { isRegistered: true as const }),
           written: this.#written.ledBy(id),
           isController: isUp && id === controllerId,
           leads: partitions.filter(({ leader }) => leader === id).length,
