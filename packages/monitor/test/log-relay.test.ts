@@ -68,7 +68,7 @@ test('each log line is parsed and published once, whether the alert rules or the
     relay: new LogRelay(),
   }
   const connection = new Connection({ bootstrapServers: servers.bootstrapServers }, { clock, log: silentLog })
-  const shipper = new LogShipper(source, connection, clock, loss => assert.fail(loss))
+  const shipper = new LogShipper(source, connection, { clock, log: silentLog }, loss => assert.fail(loss))
   const watcher = new LogWatcher(source, { files: nodeLogFiles, clock, log: silentLog }, null)
   const written: string[] = []
   const write = (count: number) => {
@@ -119,4 +119,24 @@ test('each log line is parsed and published once, whether the alert rules or the
   } finally {
     await Promise.all([connection.close(), watcher.close(), running])
   }
+})
+
+test('the publisher warns of duplicates if a log’s last published entry may be too far back to find', async () => {
+  const warningsWith = async (topicLength: number) => {
+    const batch = Array(1_000).fill({ key: null })
+    // The connection is already closed, so the shipper stops as soon as it has searched the topics.
+    const connection = {
+      signal: AbortSignal.abort(),
+      retry: (_what: string, task: () => Promise<void>) => task(),
+      untilReplicated: async () => {},
+      tail: (_topic: string, last: number) => Array(Math.min(last, topicLength) / batch.length).fill(batch),
+    }
+    const warnings: string[] = []
+    const log = { ...silentLog, warn: (text: string) => void warnings.push(text) }
+    const source = { cluster: 'c', name: 'quiet', path: 'quiet.log', topic: topics.logs, files: nodeLogFiles }
+    await new LogShipper(source, connection as never, { clock, log }, loss => assert.fail(loss)).run()
+    return warnings
+  }
+  assert.deepEqual(await warningsWith(999_000), [])
+  assert.match((await warningsWith(2_000_000)).join(), /no entry of quiet.*may be published twice/)
 })

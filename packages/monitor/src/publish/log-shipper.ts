@@ -13,9 +13,9 @@
  *
  * Delivery is at least once. An entry is duplicated if a crashed monitor's request reaches the broker after
  * the next monitor has read the topic, or if the log's newest record is not among the last `deepestTail`
- * records.
+ * records. The shipper logs a warning in the second case.
  */
-import { type Clock, sleep } from '@vivarium/platform'
+import { type Clock, type Log, sleep } from '@vivarium/platform'
 import type { Position } from '../collect/log-files/log-follower.ts'
 import { isParsed, LogReader, type PublishedLog, positionOf } from '../collect/log-files/log-reader.ts'
 import { LogRelay, type Run } from '../collect/log-files/log-relay.ts'
@@ -48,14 +48,21 @@ export class LogShipper {
   readonly #source: FollowedLog
   readonly #connection: Connection
   readonly #clock: Clock
+  readonly #log: Log
   readonly #onLoss: (problem: string) => void
   #wakeUp = new AbortController()
 
-  constructor(source: FollowedLog, connection: Connection, clock: Clock, onLoss: (problem: string) => void) {
+  constructor(
+    source: FollowedLog,
+    connection: Connection,
+    { clock, log }: { clock: Clock; log: Log },
+    onLoss: (problem: string) => void,
+  ) {
     this.#onLoss = onLoss
     this.#source = source
     this.#connection = connection
     this.#clock = clock
+    this.#log = log
     connection.signal.addEventListener('abort', () => this.wake())
   }
 
@@ -166,6 +173,12 @@ export class LogShipper {
       }
       if (newest !== null || count < last) return newest
     }
+    // Most logs have no dead letters, so only an unsuccessful search of the log's own topic is reported.
+    if (topic === this.#source.topic)
+      this.#log.warn(
+        `The last ${deepest} records of ${topic} contain no entry of ${this.#source.name}, so the monitor cannot tell ` +
+          'how much of that log it has published. Entries may be published twice; duplicates have the same `source` field',
+      )
     return null
   }
 }

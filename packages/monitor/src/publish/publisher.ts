@@ -118,7 +118,7 @@ export class Publisher {
   /** Publishes a log until the log is removed. A standby publishes nothing. */
   addLog(source: FollowedLog): void {
     const onLoss = (loss: string) => this.#noteLoss(source.name, loss)
-    const shipper = new LogShipper(source, this.#connection, this.#world.clock, onLoss)
+    const shipper = new LogShipper(source, this.#connection, this.#world, onLoss)
     this.#shippers.set(source.name, shipper)
     if (this.#isPublishing) background(shipper.run(), this.#events.fail)
   }
