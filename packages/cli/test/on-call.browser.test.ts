@@ -25,6 +25,8 @@ let receiver: Awaited<ReturnType<typeof webhookReceiver>>
 let kafka: Cluster
 let page: Page
 let origin: string
+/** The URL of an incident that is over. */
+let pastIncident: string
 const errors: string[] = []
 
 before(async () => {
@@ -152,6 +154,24 @@ test('the dashboard marks a topic to which a group no longer subscribes, and can
   await consuming
 })
 
+test('the page of a past incident reports a repeated failure', { skip }, async () => {
+  cluster.kill('server-3')
+  await page.goto(origin)
+  await page.getByRole('link', { name: /server-3 does not answer/ }).click()
+  await heading(/^ZooKeeper still serves/)
+  await cluster.restart('server-3')
+  await heading('This incident is over')
+  pastIncident = page.url()
+
+  cluster.kill('server-3')
+  await shows(page, 'The problem returned at')
+  await heading(/^ZooKeeper still serves/)
+  await page.getByRole('link', { name: 'Open the current incident' }).click()
+  await shows(page.getByRole('region', { name: 'What to do' }), 'vivarium restart server-3')
+  await cluster.restart('server-3')
+  await heading('This incident is over')
+})
+
 test('the link in a notification leads to the alert’s impact, cause and log, even while Kafka is down', {
   skip,
 }, async () => {
@@ -161,7 +181,7 @@ test('the link in a notification leads to the alert’s impact, cause and log, e
   const notified = () =>
     receiver.notifications
       .flatMap(({ alerts }) => alerts)
-      .find(one => /fail/.test(one.annotations.impact ?? ''))
+      .find(one => /fail on/.test(one.annotations.impact ?? ''))
   await cluster.until('the notification has arrived', () => notified() !== undefined)
   const { annotations, generatorURL } = notified()!
   assert.match(annotations.cause!, /^broker-\d is down/)
@@ -180,7 +200,9 @@ test('the link in a notification leads to the alert’s impact, cause and log, e
   await page.locator('.legend .marks.alert').first().waitFor()
   await assertUsable('incident')
 
-  await page.getByRole('link', { name: 'Overview' }).click()
+  await page.goto(pastIncident)
+  await shows(page, 'The cluster has an outage now')
+  await page.getByRole('link', { name: 'Open the overview' }).click()
   await heading(/fail on (all \d+|\d+ of \d+) partitions/)
   await shows(page, /^Cause: broker-\d is down/)
   await shows(page, 'The lag of consumer groups is not known')

@@ -51,6 +51,7 @@ function pageOf(
     logged = [] as number[],
     sample = {},
     servers = 3,
+    recentBrokers = [] as object[],
     events = [] as { ts: number }[],
     id = `${records[0]?.rule}-${ms(0)}`,
   } = {},
@@ -72,6 +73,7 @@ function pageOf(
     transitions: within(records),
     events: within([...events, ...changes.map(at => ({ ts: ms(at), kind: 'restart' }))]),
     notableLogs: within(entries),
+    recentBrokers,
   }
   const live = {
     snapshot: () => ({
@@ -292,4 +294,68 @@ test('a broker is not reported as killed if its log was already unreadable', asy
     (await pageOf(t, [...down, ...others], { isOpen: true, logged: [-170] })).failures[0]?.kind
   assert.equal(await kindWith([]), 'killed')
   assert.equal(await kindWith(episode('LogUnreadable', -160, -100, null, { labels: { log: 's' } })), 'exited')
+})
+
+const otherBrokerDown = (start: number, end: number | null) =>
+  episode('BrokerDown', start, start + 5, end, { fingerprint: 'other', labels: { broker: 'broker-2' } })
+
+test('the page of a resolved alert reports that the same failure is happening again', async t => {
+  const recurrenceWith = async (later: AlertRecord[]) =>
+    (
+      await pageOf(t, [...brokerDown(20), ...later], {
+        now: 60,
+        isOpen: true,
+        sample: { offline: { count: 2 } },
+      })
+    ).recurrence
+  assert.deepEqual(await recurrenceWith(episode('BrokerDown', 58, null, null)), {
+    id: `BrokerDown-${ms(58)}`,
+    startsAt: ms(58),
+    present: { text: 'Reads and writes fail on 2 of 40 partitions', isOutage: true },
+  })
+  assert.equal(await recurrenceWith(episode('BrokerDown', 30, 35, 50)), undefined)
+  assert.equal(await recurrenceWith(otherBrokerDown(30, null)), undefined)
+})
+
+test('a broker that has failed twice during an incident is diagnosed by its ongoing failure', async t => {
+  const records = [...brokerDown(null), ...otherBrokerDown(10, 30), ...otherBrokerDown(200, null)]
+  const { causes } = await pageOf(t, records, { now: 300, isOpen: true })
+  assert.deepEqual(
+    causes.map(({ startsAt }) => seconds(startsAt)),
+    [0, 200],
+  )
+})
+
+test('separate outages within an incident are not presented as a single period', async t => {
+  const outages = [0, 600].flatMap(start => episode('OfflinePartitions', start, null, start + 12))
+  const { worst } = await pageOf(t, [...brokerDown(900), ...outages])
+  assert.deepEqual([worst?.durationMs, worst?.periods], [24_000, 2])
+})
+
+test('a failure is not the cause of a warning that fired minutes before the failure', async t => {
+  const causeWith = async (start: number) =>
+    (await pageOf(t, [...episode('ErrorBurst', 0, 1, 900), ...otherBrokerDown(start, 800)])).causes[0]!.rule
+  assert.deepEqual([await causeWith(3), await causeWith(300)], ['BrokerDown', 'ErrorBurst'])
+})
+
+test('a failed ZooKeeper server is blamed for stalled Kafka writes only if the ensemble has lost its quorum', async t => {
+  const serverDown = [...episode('ServerDown', 0, 3, 90), ...episode('QuorumAtRisk', 0, 3, 90)]
+  const stalled = [...episode('WritesStalled', 0, 5, 30), ...brokerDown(90)]
+  const noLeader = episode('NoLeader', 0, 3, 90)
+  const causesOf = async (records: AlertRecord[]) => (await pageOf(t, records)).causes.map(({ rule }) => rule)
+  assert.deepEqual(await causesOf([...stalled, ...serverDown]), ['BrokerDown'])
+  assert.deepEqual(await causesOf([...stalled, ...serverDown, ...noLeader]), ['ServerDown', 'BrokerDown'])
+  assert.match((await pageOf(t, [...serverDown, ...stalled])).worst!.text, /^ZooKeeper still served/)
+})
+
+test('a past outage is compared with the number of partitions that the cluster had at that time', async t => {
+  const records = episode('OfflinePartitions', 0, 5, 30, { value: 40 })
+  const worstWith = async (recentBrokers: object[]) =>
+    (await pageOf(t, records, { isOpen: true, recentBrokers })).worst?.text
+  const today = { ts: ms(9_000), partitions: 40 }
+  assert.equal(
+    await worstWith([{ ts: ms(1), partitions: 900 }, today]),
+    'Reads and writes failed on 40 of 900 partitions',
+  )
+  assert.equal(await worstWith([today]), 'Reads and writes failed on 40 partitions')
 })

@@ -15,3 +15,4 @@ export {
 export type { JournalPage } from './journal.ts'
 export { shutdownMessage, startMessage } from './rules/lifecycle-messages.ts'
 export { logPatterns } from './rules/log-patterns.ts'
+export { quotedError } from './rules/new-errors.ts'

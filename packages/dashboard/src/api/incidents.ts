@@ -49,7 +49,19 @@ export interface IncidentStatus {
    * Describes the worst impact on clients in the past tense, with its duration. null if no impact is known,
    * or if the present impact is the worst so far.
    */
-  worst: { text: string; isOutage: boolean; startsAt: number; durationMs: number | null } | null
+  worst: {
+    text: string
+    isOutage: boolean
+    startsAt: number
+    durationMs: number | null
+    /** The number of separate periods that add up to `durationMs`. Omitted if there was only one period. */
+    periods?: number | undefined
+  } | null
+  /**
+   * The incident that is open now, if the alert or one of its causes has ended and then begun again. A crash loop
+   * is notified only once, so the link in its notification leads to the first crash.
+   */
+  recurrence?: { id: string; startsAt: number; present: IncidentStatus['present'] } | undefined
 }
 
 /**

@@ -32,7 +32,11 @@ export function noteError(errors: ErrorKinds, record: LogRecord): boolean {
   const all = Object.entries(errors.kinds)
   if (all.length >= maxKinds)
     delete errors.kinds[all.reduce((a, b) => (a[1].lastMs <= b[1].lastMs ? a : b))[0]]
-  const message = statementsOf(record).join(': ').slice(0, 300)
-  errors.kinds[template] = { firstMs: ts, lastMs: ts, server, message }
+  errors.kinds[template] = { firstMs: ts, lastMs: ts, server, message: quotedError(record) }
   return true
+}
+
+/** Returns the text with which a NewError alert quotes a log entry. The dashboard finds the entry by this text. */
+export function quotedError(record: LogRecord): string {
+  return statementsOf(record).join(': ').slice(0, 300)
 }

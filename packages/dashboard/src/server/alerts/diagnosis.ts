@@ -12,18 +12,24 @@ import {
   episodeOf,
   explains,
   impactOf,
+  isLasting,
   isOutage,
   plainSummary,
 } from '@vivarium/monitor/internal'
 import { type Condition, partitionCounts, presentConditions } from '../../api/conditions.ts'
 import type { IncidentStatus } from '../../api/incidents.ts'
-import { durationOf, type Episode } from './episodes.ts'
+import { durationOf, type Episode, scrapeMs } from './episodes.ts'
 
 /**
  * An alert that was pending for less than this and never fired, as during a quick election, is not listed as
  * a cause of an incident.
  */
 const blipMs = 5_000
+/**
+ * The alert about a cause can begin this much later than its consequences, because the monitor first waits for a
+ * planned restart to finish.
+ */
+const lateCauseMs = 90_000
 /** The assumed duration of an alert episode whose end was not recorded. */
 export const assumedMs: number = 3_600_000
 
@@ -32,6 +38,8 @@ interface Present {
   /** The pending and firing alerts. */
   alerts: readonly AlertRecord[]
   brokers: BrokersRecord | null
+  /** The earlier samples of the brokers that are still in memory, oldest first. */
+  samples: readonly BrokersRecord[]
   /**
    * Whether ZooKeeper runs as a standalone server. A standalone server has no leader, so NoLeader does not
    * report its outage.
@@ -43,10 +51,11 @@ export interface Diagnosis {
   status: IncidentStatus
   /** The episodes of the alert, of its causes and of their consequences. */
   involved: Episode[]
+  /** The number of partitions that the cluster had during the incident; 0 if the number is not known. */
+  partitions: number
 }
 
 export function diagnoseEpisode(own: Episode, all: readonly Episode[], now: Present): Diagnosis {
-  const partitions = now.brokers?.partitions ?? 0
   const endOf = ({ alert, isOpen, endsAt }: Episode) =>
     endsAt ?? (isOpen ? Number.POSITIVE_INFINITY : alert.startsAt + assumedMs)
   const overlapping = all.filter(
@@ -57,15 +66,29 @@ export function diagnoseEpisode(own: Episode, all: readonly Episode[], now: Pres
   const mayBeCause = (other: Episode) => {
     const { firedAt, startsAt, rule } = other.alert
     if (endOf(other) < firedMs) return false
+    // A later failure can prolong a state such as under-replication, but cannot explain earlier events.
+    if (!isLasting(own.alert) && startsAt > firedMs + lateCauseMs) return false
     if (firedAt !== null || other.isOpen) return true
     // If the quorum found a leader before the alert fired, this was a normal election and is not a cause.
     if (rule === 'ControllerQuorumLost' || rule === 'NoLeader') return false
     return startsAt <= firedMs || endOf(other) - startsAt >= blipMs
   }
-  const candidates = overlapping.filter(mayBeCause).map(({ alert }) => alert)
-  const causes = causesOf(own.alert, candidates, now.brokers)
+  // If a process has failed several times, its ongoing failure comes first, because the advice depends on it.
+  const candidates = overlapping
+    .filter(mayBeCause)
+    .sort((a, b) => Number(b.isOpen) - Number(a.isOpen))
+    .map(({ alert }) => alert)
+  const hasZooKeeperFailed = now.isStandalone || candidates.some(({ rule }) => rule === 'NoLeader')
+  const isPlausible = (cause: Condition, effect: Condition) =>
+    hasZooKeeperFailed || !needsZooKeeperOutage(cause, effect)
+  const causes = causesOf(
+    own.alert,
+    candidates.filter(cause => isPlausible(cause, own.alert)),
+    now.brokers,
+  )
   const isCause = ({ alert }: Episode) => causes.some(cause => cause.fingerprint === alert.fingerprint)
-  const isEffect = (condition: Condition) => causes.some(cause => explains(cause, condition))
+  const isEffect = (condition: Condition) =>
+    causes.some(cause => explains(cause, condition) && isPlausible(cause, condition))
   const involved = [
     own,
     ...overlapping.filter(other => other !== own && (isCause(other) || isEffect(other.alert))),
@@ -75,6 +98,7 @@ export function diagnoseEpisode(own: Episode, all: readonly Episode[], now: Pres
     episode => episode.isOpen && (episode === own || isCause(episode) || isOutage(episode.alert)),
   )
   const present = isOngoing ? presentOf(involved, isEffect, now) : null
+  const partitions = partitionsDuring(involved, now)
   const impact =
     impactOf(
       involved.map(({ alert }) => alert),
@@ -88,9 +112,47 @@ export function diagnoseEpisode(own: Episode, all: readonly Episode[], now: Pres
       .filter(episode => episode.isOpen && isCause(episode))
       .map(({ alert }) => alert.fingerprint),
     present,
-    worst: impact === present?.text ? null : worstOf(involved, present, now),
+    worst: impact === present?.text ? null : worstOf(involved, present, partitions, now.nowMs),
   }
-  return { status, involved }
+  return { status, involved, partitions }
+}
+
+/** Finds the open episode that repeats a resolved alert or one of the causes of that alert. */
+export function recurrenceOf(
+  { status, involved }: Diagnosis,
+  all: readonly Episode[],
+  now: Present,
+): IncidentStatus['recurrence'] {
+  if (status.isOpen) return undefined
+  const fingerprints = new Set([status.alert, ...status.causes].map(({ fingerprint }) => fingerprint))
+  const repeated = all
+    .filter(
+      episode => episode.isOpen && fingerprints.has(episode.alert.fingerprint) && !involved.includes(episode),
+    )
+    // A failed process matters at once. Other pending alerts, such as a latency peak, usually never fire.
+    .find(({ alert }) => alert.firedAt !== null || isLasting(alert))
+  if (repeated === undefined) return undefined
+  const { present } = diagnoseEpisode(repeated, all, now).status
+  return { id: episodeOf(repeated.alert), startsAt: repeated.alert.startsAt, present }
+}
+
+/** A failed ZooKeeper server does not interrupt Kafka as long as the ensemble keeps its quorum. */
+function needsZooKeeperOutage(cause: Condition, effect: Condition): boolean {
+  return /^(ServerDown|QuorumAtRisk)$/.test(cause.rule) && /^(WritesStalled|NoController)$/.test(effect.rule)
+}
+
+/** Returns the highest partition count while partitions were affected. Topics may have been created or deleted since. */
+function partitionsDuring(involved: readonly Episode[], { brokers, samples }: Present): number {
+  const affected = involved.filter(({ alert }) => partitionCounts.has(alert.rule))
+  const outages = affected.filter(({ alert }) => isOutage(alert))
+  const episodes = outages.length > 0 ? outages : affected
+  const counts = episodes.flatMap(({ alert, isOpen, endsAt }) => {
+    if (isOpen) return brokers?.partitions ?? []
+    const fromMs = alert.startsAt - scrapeMs
+    return samples.findLast(({ ts }) => ts >= fromMs && ts <= (endsAt ?? alert.startsAt))?.partitions ?? []
+  })
+  if (counts.length > 0) return Math.max(...counts)
+  return involved.some(({ isOpen }) => isOpen) ? (brokers?.partitions ?? 0) : 0
 }
 
 function causesOf(
@@ -136,20 +198,24 @@ function presentOf(
 function worstOf(
   involved: readonly Episode[],
   present: IncidentStatus['present'],
-  { nowMs, brokers }: Present,
+  partitions: number,
+  nowMs: number,
 ): IncidentStatus['worst'] {
   const impact = impactOf(
     involved.map(({ alert }) => alert),
-    brokers?.partitions ?? 0,
+    partitions,
     'past',
   )
   // While the incident is ongoing, report the worst past impact only if that impact was an outage.
   if (impact === null || (present !== null && !impact.isOutage)) return null
   const episodes = involved.filter(({ alert }) => alert.rule === impact.rule)
+  // Alerts about different servers can overlap in time, but the episodes of a single alert cannot.
+  const periods = episodes.filter(({ alert }) => alert.fingerprint === episodes[0]!.alert.fingerprint).length
   return {
     text: impact.text,
     isOutage: impact.isOutage,
     startsAt: Math.min(...episodes.map(({ alert }) => alert.startsAt)),
     durationMs: durationOf(episodes, nowMs),
+    ...(periods > 1 && { periods }),
   }
 }

@@ -2,6 +2,13 @@ import type { AlertRecord, BrokersRecord } from '@vivarium/monitor'
 import { episodeOf } from '@vivarium/monitor/internal'
 import { partitionCounts } from '../../api/conditions.ts'
 
+/**
+ * Events up to this long before the start of an incident still belong to the incident. A sample is
+ * timestamped when its scrape begins, so an event in the sample can predate the alert that the same sample
+ * raises.
+ */
+export const scrapeMs = 4_000
+
 /** An alert from the moment at which its condition became true until its end. */
 export interface Episode {
   /** The alert record with the highest value while the alert was firing. */

@@ -3,7 +3,7 @@ import type { Incident, IncidentStatus, TimelineEvent } from '../../api/incident
 import type { History } from '../history/history.ts'
 import { RequestError } from '../http.ts'
 import type { LiveState } from '../live/live-state.ts'
-import { assumedMs, type Diagnosis, diagnoseEpisode } from './diagnosis.ts'
+import { assumedMs, type Diagnosis, diagnoseEpisode, recurrenceOf } from './diagnosis.ts'
 import { episodesOf } from './episodes.ts'
 import { failureOf } from './failures.ts'
 import { keyEventsOf } from './key-events.ts'
@@ -50,15 +50,15 @@ export class Incidents {
     const later =
       hasEnded || range.to >= nowMs ? [] : await this.#history.transitions({ from: range.to, to: nowMs })
     const { alerts, history: latest, brokers, servers } = this.#live.snapshot(nowMs)
-    const episodes = episodesOf([...transitions, ...later, ...latest], alerts, this.#history.recentBrokers)
+    const samples = this.#history.recentBrokers
+    const episodes = episodesOf([...transitions, ...later, ...latest], alerts, samples)
     const own = episodes.get(id)
     if (own === undefined) throw missing
-    return diagnoseEpisode(own, [...episodes.values()], {
-      nowMs,
-      alerts,
-      brokers,
-      isStandalone: servers.length === 1,
-    })
+    const all = [...episodes.values()]
+    const now = { nowMs, alerts, brokers, samples, isStandalone: servers.length === 1 }
+    const diagnosis = diagnoseEpisode(own, all, now)
+    diagnosis.status.recurrence = recurrenceOf(diagnosis, all, now)
+    return diagnosis
   }
 
   async describe(id: string): Promise<Incident> {
@@ -75,7 +75,7 @@ export class Incidents {
       this.#history.notableLogs(range, startsAt),
     ])
 
-    const { alerts, brokers } = this.#live.snapshot(nowMs)
+    const { alerts } = this.#live.snapshot(nowMs)
     const { vivariumServers } = this.#live
     const unread = unreadLogs(alerts, startsAt)
     const trusted = entries.filter(({ server }) => !unread.has(server))
@@ -89,7 +89,7 @@ export class Incidents {
 
     const nearby = entries.filter(({ ts }) => ts >= from && ts <= startsAt + loggedMs)
     const events = [...changes, ...configEvents(nearby)]
-    const keyEvents = keyEventsOf(diagnosis, events, evidence, brokers?.partitions ?? 0)
+    const keyEvents = keyEventsOf(diagnosis, events, evidence)
     const distance = ({ ts }: { ts: number }) =>
       Math.min(Math.abs(ts - startsAt), Math.abs(ts - (endsAt ?? 0)))
     const otherEvents = events

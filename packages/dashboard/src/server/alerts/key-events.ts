@@ -4,15 +4,9 @@ import { failedIn } from '@vivarium/monitor/silencing'
 import type { ClusterEvent } from '../../api/history.ts'
 import type { LogEvent, TimelineEvent } from '../../api/incidents.ts'
 import type { Diagnosis } from './diagnosis.ts'
-import type { Episode } from './episodes.ts'
+import { type Episode, scrapeMs } from './episodes.ts'
 
 const maxKeyEvents = 8
-/**
- * Events up to this long before the start of an incident still belong to the incident. A sample is
- * timestamped when its scrape begins, so an event in the sample can predate the alert that the same sample
- * raises.
- */
-const scrapeMs = 4_000
 /**
  * An election is attributed to a failure if the election follows within this time, or if it ends the outage.
  */
@@ -20,10 +14,9 @@ const failoverMs = 30_000
 
 /** `events` are ordered by time. Returns the key events, the most important first. */
 export function keyEventsOf(
-  { status, involved }: Diagnosis,
+  { status, involved, partitions }: Diagnosis,
   events: readonly ClusterEvent[],
   evidence: LogEvent | null,
-  partitions: number,
 ): TimelineEvent[] {
   const { alert, causes } = status
   const ofCauses = involved.filter(episode =>
@@ -44,10 +37,10 @@ export function keyEventsOf(
       : /^(ServerDown|NoLeader|LeaderChanged|Quorum|Election)/
     return causes.some(({ rule }) => rules.test(rule))
   }
-  // A change of a topic's configuration is related if a cause names a partition of that topic.
+  // A change of a topic's configuration is related if a cause names that topic or one of its partitions.
   const isRelatedChange = ({ kind, text }: ClusterEvent) => {
     const topic = kind === 'config' ? / topics\/(\S+)/.exec(text)?.[1] : undefined
-    return topic !== undefined && causes.some(({ annotations }) => annotations.summary.includes(` ${topic}-`))
+    return topic !== undefined && causes.some(cause => topicsOf(cause).includes(topic))
   }
   const { group } = alert.labels
   const byImportance = [
@@ -64,6 +57,12 @@ export function keyEventsOf(
     ...events.filter(({ subject }) => group !== undefined && subject === group),
   ]
   return [...new Set(byImportance)].slice(0, maxKeyEvents)
+}
+
+/** Returns the topic that an alert is about, or else the topics of the partitions in its summary. */
+function topicsOf({ labels, annotations }: Episode['alert']): string[] {
+  if (labels.topic !== undefined) return [labels.topic]
+  return Array.from(annotations.summary.matchAll(/ ([\w.-]+)-\d+(?![\w.-])/g), ([, topic]) => topic!)
 }
 
 /** Returns the moments at which a failed process went down and came back, without its earlier and later restarts. */

@@ -1,5 +1,5 @@
 import type { AlertRecord, LogRecord } from '@vivarium/monitor'
-import { logPatterns } from '@vivarium/monitor/internal'
+import { logPatterns, quotedError } from '@vivarium/monitor/internal'
 import type { ClusterEvent } from '../../api/history.ts'
 import type { LogEvent } from '../../api/incidents.ts'
 import { subjectOf } from '../history/events.ts'
@@ -69,9 +69,10 @@ export function eventOf(
 /** Whether this log entry is among the entries that triggered the alert. */
 function hasRaised({ rule, labels, annotations }: AlertRecord, entry: Remembered): boolean {
   if (labels.server !== entry.server) return false
+  const record = entry as LogRecord & Remembered
   if (rule === 'NewError')
-    return isWarningOrWorse(entry) && annotations.summary.includes(entry.message.slice(0, 60))
-  return Object.hasOwn(logPatterns, rule) && logPatterns[rule]!.matches(entry as LogRecord & Remembered)
+    return isWarningOrWorse(entry) && annotations.summary.includes(`: ${quotedError(record)}`)
+  return Object.hasOwn(logPatterns, rule) && logPatterns[rule]!.matches(record)
 }
 
 /**

@@ -9,8 +9,9 @@ import { PageHead, Problem } from '../components/page.tsx'
 import { LogLine, Timeline } from '../components/timeline.tsx'
 import { dateTime, span } from '../format.ts'
 import { stalledPartitions } from '../group-reasons.ts'
+import { outageIn } from '../health.ts'
 import { failureInWords, stepsFor } from '../incident-advice.ts'
-import { freshness, lacks, may, nowMs, restartCommand } from '../live.ts'
+import { freshness, lacks, live, may, nowMs, restartCommand } from '../live.ts'
 import { href } from '../location.ts'
 import { pageRange, range } from '../range.ts'
 import { AlertActions, handlingOf, stateOf, withCommands } from './alerts.tsx'
@@ -36,10 +37,11 @@ export function Incident({ id }: { id: string }) {
   )
   latest.current = incident
   // The status comes from the server's memory, so the headline never waits for logs or for Kafka.
+  // Polling continues after the incident, because the same failure may happen again.
   const { value: status, error: statusError } = useAnswer(
     id,
     () => ask(api.incidents[':id'].status.$get({ param: { id } })),
-    isSettled ? 0 : statusEveryMs,
+    statusEveryMs,
   )
   useEffect(() => {
     if (incident === null) return
@@ -62,6 +64,7 @@ export function Incident({ id }: { id: string }) {
   return (
     <>
       <Headline {...status} />
+      <OtherOutage {...status} />
       <Problem text={statusError ?? error} />
       <div class="incident">
         <div>
@@ -83,37 +86,74 @@ export function Incident({ id }: { id: string }) {
 
 /** The incident's headline: the current impact, followed by the worst impact so far. */
 function Headline(status: IncidentStatus) {
-  const { alert, impact, isOpen, endsAt, worst } = status
+  const { alert, impact, isOpen, endsAt, worst, recurrence } = status
   const { title, tone } = presentOf(status)
   const since = dateTime(alert.startsAt, nowMs.value)
-  const lasted = endsAt === null ? '' : ` after ${span(endsAt - alert.startsAt)}`
+  const ending =
+    endsAt === null ? 'No resolution is recorded' : `Resolved after ${span(endsAt - alert.startsAt)}`
+  const endState = endsAt === null ? 'unknown' : 'good'
   const about = (
     <>
-      {worst === null ? null : (
+      {recurrence === undefined ? null : (
         <span class="worst">
-          {worst.durationMs === null ? 'From ' : `For ${span(worst.durationMs)} from `}
-          {dateTime(worst.startsAt, nowMs.value)}, at its worst: <b>{worst.text}</b>.
+          <b>The problem returned at {dateTime(recurrence.startsAt, nowMs.value)}.</b> The rest of this page
+          describes the earlier occurrence.
         </span>
       )}
-      <Badge state={isOpen ? stateOf(alert) : 'good'}>{alert.rule}</Badge>{' '}
+      {worst === null ? null : (
+        <span class="worst">
+          {periodOf(worst)}, at its worst: <b>{worst.text}</b>.
+        </span>
+      )}
+      <Badge state={isOpen ? stateOf(alert) : endState}>{alert.rule}</Badge>{' '}
       {isOpen
-        ? `Firing for ${span(nowMs.value - alert.startsAt)}, since ${since}${handlingOf(alert)}`
-        : `Resolved${lasted}; it began at ${since}`}
+        ? `${alert.firedAt === null ? 'Pending' : 'Firing'} for ${span(nowMs.value - alert.startsAt)}, since ${since}${handlingOf(alert)}`
+        : `${ending}; it began at ${since}`}
       {impact === null && tone !== 'outage' ? '. No impact on clients is known' : ''}
     </>
+  )
+  const linkToRecurrence = recurrence && (
+    <a class="button" href={href(['incidents', recurrence.id])}>
+      Open the current incident
+    </a>
   )
   return (
     <div class={`headline ${tone}`}>
       <PageHead title={title} crumbs={crumbs} about={about}>
-        {isOpen ? <AlertActions alert={alert} isCause={impact !== null} isMany={false} /> : undefined}
+        {isOpen ? <AlertActions alert={alert} isCause={impact !== null} isMany={false} /> : linkToRecurrence}
       </PageHead>
     </div>
   )
 }
 
-function presentOf({ present, alert }: IncidentStatus): { title: string; tone: string } {
-  if (present === null) return { title: 'This incident is over', tone: 'over' }
-  if (freshness.value.kind === 'old') return { title: 'The present state is not known', tone: '' }
+function periodOf({ startsAt, durationMs, periods }: NonNullable<IncidentStatus['worst']>): string {
+  const start = dateTime(startsAt, nowMs.value)
+  if (durationMs === null) return `From ${start}`
+  if (periods === undefined) return `For ${span(durationMs)} from ${start}`
+  return `For a total of ${span(durationMs)}, in ${periods} periods since ${start}`
+}
+
+/** Warns of an outage that the headline does not state, so that a calm headline is not taken for a healthy cluster. */
+function OtherOutage({ present, recurrence }: IncidentStatus) {
+  if (live.value === null || freshness.value.kind !== 'live') return null
+  const outage = outageIn(live.value)
+  if (outage === null || (recurrence?.present ?? present)?.isOutage) return null
+  return (
+    <p class="banner bad" role="status">
+      <span>The cluster has an outage now. {outage}.</span>
+      <a href="/">Open the overview</a>
+    </p>
+  )
+}
+
+function presentOf(status: IncidentStatus): { title: string; tone: string } {
+  const { alert, endsAt, recurrence } = status
+  const present = recurrence?.present ?? status.present
+  // Without a recorded resolution, only current data can show that the alert is no longer open.
+  if (present === null && (endsAt !== null || freshness.value.kind === 'live'))
+    return { title: 'This incident is over', tone: 'over' }
+  if (present === null || freshness.value.kind === 'old')
+    return { title: 'The present state is not known', tone: '' }
   if (present.isOutage) return { title: present.text, tone: 'outage' }
   return { title: present.text, tone: alert.severity === 'info' ? '' : 'degraded' }
 }
