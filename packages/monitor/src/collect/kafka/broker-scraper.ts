@@ -1,6 +1,6 @@
-import { Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
+import { Admin, Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 import { describeLogDirs, errorCode, listOffsets, metadata } from '@vivarium/kafka-protocol'
-import { byTopic } from '@vivarium/kafka-protocol/internal'
+import { byTopic, partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Clock } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { BrokerStatus, BrokersRecord } from '../../records.ts'
@@ -72,6 +72,8 @@ export class BrokerScraper implements AsyncDisposable {
   #lastProbe = ''
   #optional: Promise<void> | null = null
   #silent: readonly string[] = []
+  /** The number of replicas that reassignments are adding, by the name of the partition. */
+  #addingReplicas: ReadonlyMap<string, number> = new Map()
 
   constructor(options: BrokerScraperOptions) {
     const { client, known = null } = options
@@ -124,7 +126,7 @@ export class BrokerScraper implements AsyncDisposable {
       topics: topicNames.size,
       systemTopics: [...topicNames].filter(isSystemTopic).length,
       partitions: partitions.length,
-      ...healthOf(partitions, brokers, topic => this.#minIsr.of(topic) ?? 1),
+      ...healthOf(partitions, brokers, topic => this.#minIsr.of(topic) ?? 1, this.#addingReplicas),
       stalled: this.#stalled.at(nowMs),
       silentTopics: trouble(this.#silent.map(name => ({ name }))),
     }
@@ -298,6 +300,9 @@ export class BrokerScraper implements AsyncDisposable {
     for (const id of down) this.#cluster.suspect(id)
     const read = async () => {
       const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length)
+      // While a broker is down, the controller may not respond, and replicas are missing in any case.
+      const mayBeReassigning = lagging.length > 0 && down.length === 0
+      this.#addingReplicas = mayBeReassigning ? await this.#readAddingReplicas() : new Map()
       const topicsOf = (list: readonly Partition[]) => new Set(list.map(({ topic }) => topic))
       await this.#minIsr
         .refresh([...topicsOf(partitions)], topicsOf(lagging), this.#clock.monotonicMs())
@@ -309,6 +314,12 @@ export class BrokerScraper implements AsyncDisposable {
       this.#optional = null
     })
     await within(this.#clock, this.#last === null ? 10 * optionalMs : optionalMs, this.#optional)
+  }
+
+  /** If the reassignments cannot be listed, every replica outside the ISR counts as missing. */
+  async #readAddingReplicas(): Promise<Map<string, number>> {
+    const ongoing = await new Admin(this.#cluster).listPartitionReassignments().catch(nullIfUnavailable)
+    return new Map(ongoing?.map(reassignment => [partitionName(reassignment), reassignment.adding.length]))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,4 +1,5 @@
 import type { BrokersRecord, Trouble } from '../../records.ts'
+import { isSystemTopic } from '../../system-topics.ts'
 
 export interface Partition {
   topic: string
@@ -29,23 +30,27 @@ type Health = Pick<
 
 /**
  * Evaluates the health of partitions by their metadata and by the brokers that are really up. `brokers` includes those that
- * are down.
+ * are down. `addingReplicas` has the number of replicas that a reassignment is adding, by the name of the partition. As
+ * in Apache Kafka (KIP-352), a partition is not under-replicated merely because these replicas are still copying.
  */
 export function healthOf(
   partitions: readonly Partition[],
   brokers: readonly { id: number; isUp: boolean }[],
   minIsrOf: (topic: string) => number,
+  addingReplicas: ReadonlyMap<string, number> = new Map(),
 ): Health {
   const up = new Set(brokers.filter(({ isUp }) => isUp).map(({ id }) => id))
   const inSync = ({ isr }: Partition) => isr.filter(id => up.has(id)).length
   const led = partitions.filter(({ leader }) => up.has(leader))
   const spreadable = brokers.length >= enoughForReplicas ? partitions : []
   const lagging = partitions.filter(partition => inSync(partition) < partition.replicas.length)
+  const isUnderReplicated = (partition: Partition) =>
+    inSync(partition) < partition.replicas.length - (addingReplicas.get(partition.name) ?? 0)
   const awaitingIsrShrink = led.filter(partition => inSync(partition) < partition.isr.length).length
   return {
     ...(awaitingIsrShrink > 0 && { awaitingIsrShrink }),
     offline: trouble(partitions.filter(({ leader }) => !up.has(leader))),
-    underReplicated: trouble(lagging),
+    underReplicated: trouble(lagging.filter(isUnderReplicated)),
     underMinIsr: trouble(lagging.filter(partition => inSync(partition) < minIsrOf(partition.topic))),
     notPreferred: led.filter(({ leader, replicas }) => leader !== replicas[0] && up.has(replicas[0]!)).length,
     singleCopy: trouble(spreadable.filter(({ replicas }) => replicas.length === 1)),
@@ -55,8 +60,12 @@ export function healthOf(
   }
 }
 
+/** Counts the affected partitions, and names some of them. The users' topics come first, because they show who is affected. */
 export function trouble(partitions: readonly { name: string }[]): Trouble {
-  return { count: partitions.length, names: partitions.slice(0, maxNamed).map(({ name }) => name) }
+  const { user = [], system = [] } = Object.groupBy(partitions, ({ name }) =>
+    isSystemTopic(name.replace(/-\d+$/, '')) ? 'system' : 'user',
+  )
+  return { count: partitions.length, names: [...user, ...system].slice(0, maxNamed).map(({ name }) => name) }
 }
 
 /** Finds partitions whose leader has records that it cannot acknowledge, while their metadata still looks healthy. */
