@@ -41,6 +41,18 @@ export interface MoveProgress {
   totalBytes: number | null
 }
 
+/** The state of the controller's rebalancer, which `vivarium rebalance` and `vivarium drain` start. */
+export interface RebalanceStatus {
+  isRunning: boolean
+  /** The brokers that get no new replicas. They stay drained after the rebalance has ended. */
+  drained: number[]
+  /** The work that is left, including the reassignments that have not started yet. */
+  partitionsLeft: number
+  bytesLeft: number
+  /** The reason why the rebalance is waiting; null if it makes progress. */
+  problem: string | null
+}
+
 export interface RunningMoves {
   moves: MoveProgress[]
   /** Replication throttle, in bytes/s; null if there is none. */

@@ -223,7 +223,7 @@ export class Dashboard {
       flow: new Flow(this.#cluster, { topics, offsets, live: this.#state }),
       usage: new TopicUsage(this.#cluster, topics, offsets),
       access: new Access(this.#cluster, superUsers),
-      moves: new Moves(this.#cluster, clock),
+      moves: new Moves(this.#cluster, clock, { isReadOnly: this.#config.readOnly }),
       audit,
     }
     this.#services.push(services.records, services.silences, services.znodes, services.moves)

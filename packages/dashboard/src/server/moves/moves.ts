@@ -6,14 +6,14 @@ import {
   type TopicPartition,
 } from '@vivarium/kafka-client'
 import { offsetsOf, partitionsOf, ReplicationThrottles } from '@vivarium/kafka-client/internal'
-import { rebalance } from '@vivarium/kafka-protocol/internal'
 import { background, type Clock, sleep } from '@vivarium/platform'
-import type { MovePlan, NewMoves, PlanQuery, RunningMoves } from '../../api/moves.ts'
+import type { MovePlan, NewMoves, PlanQuery, RebalanceStatus, RunningMoves } from '../../api/moves.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import { RequestError } from '../http.ts'
 import { manyTopics } from '../topics/topics.ts'
 import { disksOf } from './disks.ts'
 import { type PartitionLoad, planBalance, planEmptying, planReplication, type Target } from './plan.ts'
+import { cancelRebalance, rebalanceStatus } from './rebalancer.ts'
 
 /** Traffic is the mean of this time. */
 const trafficMs = 3_600_000
@@ -26,15 +26,18 @@ export class Moves {
   readonly #throttles: ReplicationThrottles
   readonly #clock: Clock
   readonly #manyTopics: number
+  /** A read-only dashboard shows reassignments, but never removes their throttle. */
+  readonly #isReadOnly: boolean
   #isWatching = false
   #isClosed = false
 
-  constructor(cluster: Cluster, clock: Clock, options: { manyTopics?: number } = {}) {
+  constructor(cluster: Cluster, clock: Clock, options: { manyTopics?: number; isReadOnly?: boolean } = {}) {
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
     this.#throttles = new ReplicationThrottles(this.#admin)
     this.#clock = clock
     this.#manyTopics = options.manyTopics ?? manyTopics
+    this.#isReadOnly = options.isReadOnly ?? false
   }
 
   async plan({ goal, broker, topic, replicas }: PlanQuery): Promise<MovePlan> {
@@ -108,12 +111,19 @@ export class Moves {
         const copied = adding.reduce((sum, id) => sum + (sizeOn(id) ?? 0), 0)
         const total = full === null ? null : full * adding.length
         return {
-          ...{ topic, partition, adding, removing },
+          topic,
+          partition,
+          adding,
+          removing,
           copiedBytes: total === null ? null : Math.min(copied, total),
           totalBytes: total,
         }
       }),
     }
+  }
+
+  rebalance(): Promise<RebalanceStatus | null> {
+    return rebalanceStatus(this.#cluster)
   }
 
   /** Changes the throttle of the reassignments in progress; null removes it. */
@@ -129,10 +139,14 @@ export class Moves {
 
   /** The partitions stay where they were. */
   async cancel(): Promise<void> {
-    const moves = await this.#admin.listPartitionReassignments()
-    await this.#admin.alterPartitionReassignments(
-      moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
-    )
+    // The controller would start the reassignments of a running rebalance again, so the rebalance itself must end.
+    if ((await rebalanceStatus(this.#cluster))?.isRunning) await cancelRebalance(this.#cluster)
+    else {
+      const moves = await this.#admin.listPartitionReassignments()
+      await this.#admin.alterPartitionReassignments(
+        moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
+      )
+    }
     await this.#clearThrottle()
   }
 
@@ -143,7 +157,7 @@ export class Moves {
 
   /** Removes the throttle once all reassignments have ended: it would also slow down replicas that catch up after a restart. */
   #watch(): void {
-    if (this.#isWatching || this.#isClosed) return
+    if (this.#isReadOnly || this.#isWatching || this.#isClosed) return
     this.#isWatching = true
     const watch = async () => {
       try {
@@ -163,9 +177,7 @@ export class Moves {
    */
   async #targets(): Promise<Target[]> {
     const cluster = this.#cluster
-    const { controllerId } = cluster
-    const canDrain = (await cluster.connection(controllerId)).versions.has(rebalance.key)
-    const drained = canDrain ? (await cluster.broker(controllerId, rebalance, {})).drained : []
+    const drained = (await rebalanceStatus(cluster))?.drained ?? []
     // If a broker has no rack, use its host as the rack, so that replicas are placed on different machines.
     const all = [...cluster.brokers].map(([id, { rack, host }]) => ({ id, rack: rack ?? host }))
     const targets = all.filter(({ id }) => !drained.includes(id))

@@ -2,7 +2,7 @@ import { Hono } from 'hono'
 import { moveLimit, newMoves, planQuery } from '../../api/moves.ts'
 import { body, query, RequestError } from '../http.ts'
 import type { Moves } from '../moves/moves.ts'
-import { isOpenTo, may } from '../users/permissions.ts'
+import { isOpenTo, may, visitOf } from '../users/permissions.ts'
 import { requireAllTopics } from './whole-cluster.ts'
 
 const done = { done: true } as const
@@ -13,6 +13,13 @@ export function moveRoutes(moves: Moves) {
       const isOpen = isOpenTo(c, 'topic')
       const running = await moves.progress()
       return c.json({ ...running, moves: running.moves.filter(({ topic }) => isOpen(topic)) })
+    })
+    .get('/rebalance', may('read', 'see reassignments'), async c => {
+      const status = await moves.rebalance()
+      // The reason why a rebalance is waiting may name any topic.
+      if (status?.problem && visitOf(c).user.topics !== undefined)
+        status.problem = 'Only users with access to all topics can see the reason.'
+      return c.json(status)
     })
     .get('/plan', may('read', 'plan reassignments {topic:topic}'), query(planQuery), async c => {
       const plan = c.req.valid('query')

@@ -1,4 +1,5 @@
 import type { BrokerView } from '../../api/live.ts'
+import type { RebalanceStatus } from '../../api/moves.ts'
 import { DialogButton } from '../components/dialog.tsx'
 import { Badge } from '../components/mark.tsx'
 import { Empty, PageHead, Tabs } from '../components/page.tsx'
@@ -7,7 +8,7 @@ import { bytes, count, counted, ms } from '../format.ts'
 import { answerOf, topicCount } from '../health.ts'
 import { live } from '../live.ts'
 import { ElectPreferred } from './election-dialogs.tsx'
-import { Moves } from './moves.tsx'
+import { Moves, RebalanceNotice, useRebalance } from './moves.tsx'
 import { Quorum } from './quorum.tsx'
 
 /** The brokers, or the reassignment of partitions between them. */
@@ -49,24 +50,42 @@ function NotPreferred({ partitions }: { partitions: number }) {
 }
 
 function BrokerTable() {
+  // The table must work without a controller, so only the other tab reports an error of this request.
+  const rebalance = useRebalance().value
   const record = live.value?.brokers
   if (record == null) return <Empty text="The monitor has not sampled the brokers yet." />
   return (
-    <Table
-      label="Brokers"
-      rows={record.brokers}
-      keyOf={row => row.id}
-      columns={[
-        ['Broker', ({ id }) => <RowLink to={['brokers', `broker-${id}`]}>broker-{id}</RowLink>],
-        ['State', row => <Badge state={answerOf(row).state}>{answerOf(row).text}</Badge>],
-        ['Address', row => row.address ?? 'unknown', 'mono wide'],
-        ['Leaders', row => count(row.leads), 'number'],
-        ['Replicas', row => count(row.holds), 'number wide'],
-        ['Produce p99', row => ms(row.produceMs), 'number wide'],
-        ['Size', row => bytes(row.sizeBytes), 'number wide'],
-        ['Disk free', freeSpaceOf, 'number'],
-      ]}
-    />
+    <>
+      {rebalance && <RebalanceNotice {...rebalance} />}
+      <Table
+        label="Brokers"
+        rows={record.brokers}
+        keyOf={row => row.id}
+        columns={[
+          ['Broker', ({ id }) => <RowLink to={['brokers', `broker-${id}`]}>broker-{id}</RowLink>],
+          ['State', row => <BrokerState broker={row} rebalance={rebalance} />],
+          ['Address', row => row.address ?? 'unknown', 'mono wide'],
+          ['Leaders', row => count(row.leads), 'number'],
+          ['Replicas', row => count(row.holds), 'number wide'],
+          ['Produce p99', row => ms(row.produceMs), 'number wide'],
+          ['Size', row => bytes(row.sizeBytes), 'number wide'],
+          ['Disk free', freeSpaceOf, 'number'],
+        ]}
+      />
+    </>
+  )
+}
+
+function BrokerState({ broker, rebalance }: { broker: BrokerView; rebalance: RebalanceStatus | null }) {
+  const { state, text } = answerOf(broker)
+  const unfinished = rebalance?.isRunning ? 'draining' : 'gets no new replicas'
+  return (
+    <>
+      <Badge state={state}>{text}</Badge>{' '}
+      {rebalance?.drained.includes(broker.id) ? (
+        <Badge state="unknown">{broker.holds === 0 ? 'drained' : unfinished}</Badge>
+      ) : null}
+    </>
   )
 }
 

@@ -1,5 +1,12 @@
 import { useState } from 'preact/hooks'
-import type { BrokerLoad, MovePlan, MoveProgress, PlannedMove, RunningMoves } from '../../api/moves.ts'
+import type {
+  BrokerLoad,
+  MovePlan,
+  MoveProgress,
+  PlannedMove,
+  RebalanceStatus,
+  RunningMoves,
+} from '../../api/moves.ts'
 import { type Asked, api, ask, useAnswer } from '../client.ts'
 import { Dialog, DialogButton } from '../components/dialog.tsx'
 import { InputField, ParamSelect } from '../components/inputs.tsx'
@@ -12,16 +19,40 @@ import { param } from '../location.ts'
 const shownMoves = 200
 const planEveryMs = 10_000
 
+export function useRebalance(): Asked<RebalanceStatus | null> {
+  return useAnswer('rebalance', () => ask(api.moves.rebalance.$get()), 5_000)
+}
+
+/** A banner with the progress of the controller's rebalance or drain, or with the reason why it is waiting. */
+export function RebalanceNotice({ isRunning, drained, partitionsLeft, bytesLeft, problem }: RebalanceStatus) {
+  if (!isRunning) return null
+  const goal =
+    drained.length === 0
+      ? 'rebalancing the cluster'
+      : `draining ${drained.map(id => `broker-${id}`).join(', ')}`
+  const progress = `${counted(partitionsLeft, 'partition')} with ${bytes(bytesLeft)} left to reassign.`
+  return (
+    <p class={problem === null ? 'banner' : 'banner bad'}>
+      The controller is {goal}
+      {problem === null ? `: ${progress}` : `, but cannot continue. ${problem}`}
+    </p>
+  )
+}
+
 /** Reassignments in progress, or a plan for new ones. */
 export function Moves() {
   const { value: running, error } = useAnswer('moves', () => ask(api.moves.$get()), 2_000)
+  const { value: rebalance, error: rebalanceError } = useRebalance()
+  const isRebalancing = rebalance?.isRunning === true
+  const isMoving = isRebalancing || (running?.moves.length ?? 0) > 0
   // Requested before it is known to be needed, because planning takes long in a large cluster.
-  const plan = usePlan((running?.moves.length ?? 0) > 0)
+  const plan = usePlan(isMoving)
   return (
     <>
-      <Problem text={error} />
-      {running === null ? null : running.moves.length > 0 ? (
-        <Progress running={running} />
+      <Problem text={error ?? rebalanceError} />
+      {rebalance && <RebalanceNotice {...rebalance} />}
+      {running === null ? null : isMoving ? (
+        <Progress running={running} isRebalancing={isRebalancing} />
       ) : (
         <>
           {running.limit === null ? null : <LeftLimit limit={running.limit} />}
@@ -32,19 +63,28 @@ export function Moves() {
   )
 }
 
-function Progress({ running: { moves, limit } }: { running: RunningMoves }) {
+function Progress({
+  running: { moves, limit },
+  isRebalancing,
+}: {
+  running: RunningMoves
+  isRebalancing: boolean
+}) {
   const left = moves.reduce((sum, move) => sum + (move.totalBytes ?? 0) - (move.copiedBytes ?? 0), 0)
   const time = limit === null ? '' : `, at least ${span((left / limit) * 1000)}`
+  const throttle =
+    limit === null ? 'Replication is not throttled.' : `Replication is throttled to ${byteRate(limit)}.`
   return (
     <>
       <h2>Reassigning {counted(moves.length, 'partition')}</h2>
       <p class="soft">
-        {bytes(left)} left to copy{time}.{' '}
-        {limit === null ? 'Replication is not throttled.' : `Replication is throttled to ${byteRate(limit)}.`}
+        {bytes(left)} left to copy{time}. {isRebalancing ? 'The rebalance has its own throttle.' : throttle}
       </p>
       {!may('administer') ? null : (
         <div class="below">
-          <DialogButton text="Change throttle …" dialog={<ChangeLimit limit={limit} />} />
+          {isRebalancing ? null : (
+            <DialogButton text="Change throttle …" dialog={<ChangeLimit limit={limit} />} />
+          )}
           <DialogButton text="Cancel …" class="danger" dialog={<CancelMoves />} />
         </div>
       )}
@@ -271,7 +311,10 @@ function CancelMoves() {
         return 'The partitions stay where they were'
       }}
     >
-      <p>The partitions stay on their old brokers. What was copied so far is deleted.</p>
+      <p>
+        The partitions stay on their old brokers. What was copied so far is deleted. A running rebalance or
+        drain ends too.
+      </p>
     </Dialog>
   )
 }

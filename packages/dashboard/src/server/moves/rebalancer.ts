@@ -1,0 +1,34 @@
+// Requests to the rebalancer of a Vivarium controller. Apache Kafka's controllers have no rebalancer.
+import { type Cluster, ServerError } from '@vivarium/kafka-client'
+import { errorCode } from '@vivarium/kafka-protocol'
+import { rebalance } from '@vivarium/kafka-protocol/internal'
+import type { RebalanceStatus } from '../../api/moves.ts'
+import { RequestError } from '../http.ts'
+
+/** Returns null if the controller has no rebalancer, or if the dashboard lacks the ACL Alter on the cluster. */
+export async function rebalanceStatus(cluster: Cluster): Promise<RebalanceStatus | null> {
+  await cluster.refresh([])
+  const { controllerId } = cluster
+  if (!(await cluster.connection(controllerId)).versions.has(rebalance.key)) return null
+  const response = await cluster.broker(controllerId, rebalance, {})
+  if (response.errorCode === errorCode.CLUSTER_AUTHORIZATION_FAILED) return null
+  if (response.errorCode !== errorCode.NONE)
+    throw new ServerError(response.errorCode, 'the state of the rebalance')
+  const { state, drained, partitionsLeft, bytesLeft, problem } = response
+  return {
+    isRunning: state === 'running',
+    drained: [...drained],
+    partitionsLeft,
+    bytesLeft,
+    problem: problem || null,
+  }
+}
+
+/** Ends the rebalance, and reverts its reassignments. Rejects if some of the reassignments have to continue. */
+export async function cancelRebalance(cluster: Cluster): Promise<void> {
+  const { errorCode: code, problem } = await cluster.broker(cluster.controllerId, rebalance, {
+    action: 'cancel',
+  })
+  if (code !== errorCode.NONE) throw new ServerError(code, problem || 'the cancellation of the rebalance')
+  if (problem !== '') throw new RequestError(409, `The rebalance is cancelled, but ${problem}`)
+}
