@@ -81,3 +81,10 @@ test('a job that was given back waits for its next attempt, and one that nobody 
 test('a partition that no member reads is named', () => {
   assert.equal(reasonsOf(group(['a', 0], [null, 4]), nowMs)[0], 'No member is assigned orders-1.')
 })
+
+test('a committed offset beyond the end of the log is reported instead of being shown as no lag', () => {
+  assert.match(
+    reasonsOf(group(['a', 0], ['a', -5]), nowMs).join(),
+    /^The committed offset is beyond the end of orders-1,/,
+  )
+})

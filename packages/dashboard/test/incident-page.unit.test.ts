@@ -51,6 +51,7 @@ function pageOf(
     logged = [] as number[],
     sample = {},
     servers = 3,
+    isKafkaDown = false,
     recentBrokers = [] as object[],
     events = [] as { ts: number }[],
     id = `${records[0]?.rule}-${ms(0)}`,
@@ -70,7 +71,8 @@ function pageOf(
     template: `${at}`,
   }))
   const history = {
-    transitions: within(records),
+    transitions: isKafkaDown ? () => new Promise(() => {}) : within(records),
+    recentTransitions: [],
     events: within([...events, ...changes.map(at => ({ ts: ms(at), kind: 'restart' }))]),
     notableLogs: within(entries),
     recentBrokers,
@@ -358,4 +360,14 @@ test('a past outage is compared with the number of partitions that the cluster h
     'Reads and writes failed on 40 of 900 partitions',
   )
   assert.equal(await worstWith([today]), 'Reads and writes failed on 40 partitions')
+})
+
+test('an open incident has its headline and its alert even if the stored alerts cannot be read', async t => {
+  const options = { isOpen: true, isKafkaDown: true, sample: { offline: { count: 40 } } }
+  const { present, timeline } = await pageOf(t, brokerDown(null), options)
+  assert.match(present!.text, /^Kafka is down/)
+  assert.deepEqual(
+    timeline.map(({ kind, isKey }) => [kind, isKey]),
+    [['alert', true]],
+  )
 })

@@ -181,3 +181,10 @@ test('records count after the clock of the monitor was set back', () => {
   s.addMetrics(metrics(1_000, {}, 'down'))
   assert.equal(s.snapshot(0).servers[0]!.metrics!.role, 'down')
 })
+
+test('the time of the last backup stays known while all brokers are down', () => {
+  const live = state()
+  live.setBrokers({ ts: 1, brokers: [{ id: 0, isUp: true, lastBackupMs: 500 }] } as BrokersRecord)
+  live.setBrokers({ ts: 2, brokers: [{ id: 0, isUp: false }] } as BrokersRecord)
+  assert.equal(live.snapshot(3).brokers?.lastBackupMs, 500)
+})

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { Brief } from '../src/api/live.ts'
 import { summarize } from '../src/server/live/summarize.ts'
 import { hexDump, prettyJson, settingInWords } from '../src/web/format.ts'
-import { healthOf } from '../src/web/health.ts'
+import { causeOfOutage, healthOf } from '../src/web/health.ts'
 import { seriesOf } from '../src/web/series.ts'
 
 const server = (name: string, role: string) => ({ name, address: '', metrics: { role, values: {} } })
@@ -123,4 +123,20 @@ test('the health summary ignores informational alerts, and omits the leader’s 
   const notice = { state: 'firing', rule: 'LogsNotCollected', severity: 'info', annotations: { summary: '' } }
   assert.deepEqual(texts(cluster({ alerts: [notice] })), texts(cluster()))
   assert.equal(healthOf(cluster(), 0)[0]!.detail, 'server-1 leads')
+})
+
+test('the overview names only the failures that explain the outage', () => {
+  const causeWith = (...rules: string[]) => {
+    const alerts = rules.map(rule => ({
+      rule,
+      state: 'firing',
+      labels: {},
+      value: 0.9,
+      annotations: { summary: rule },
+    }))
+    return causeOfOutage(cluster({ alerts, brokers: { stalled: { count: 2, names: [] } } }))
+  }
+  assert.equal(causeWith('BrokerDown', 'ServerDown', 'BrokerDiskFull'), 'Cause: BrokerDown')
+  assert.equal(causeWith('BrokerDown', 'ServerDown', 'NoLeader'), 'Cause: BrokerDown, ServerDown')
+  assert.equal(causeWith('BrokerDown', 'ControllerQuorumLost'), 'Cause: BrokerDown, ControllerQuorumLost')
 })

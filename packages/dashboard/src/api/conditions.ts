@@ -29,3 +29,8 @@ export function presentConditions(alerts: readonly Condition[], sample: BrokersR
     ...sampled.filter(({ value }) => value > 0),
   ]
 }
+
+/** A failed ZooKeeper server does not interrupt Kafka as long as the ensemble keeps its quorum. */
+export function needsZooKeeperOutage(cause: Condition, effect: Condition): boolean {
+  return /^(ServerDown|QuorumAtRisk)$/.test(cause.rule) && /^(WritesStalled|NoController)$/.test(effect.rule)
+}

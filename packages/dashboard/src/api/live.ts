@@ -43,6 +43,8 @@ export interface SilenceView extends Silence {
 
 export interface BrokersView extends BrokersRecord {
   brokers: BrokerView[]
+  /** The time of the last backup, as last reported by a broker. It stays known while the brokers are down. */
+  lastBackupMs?: number | undefined
 }
 
 export interface BrokerView extends BrokerStatus {

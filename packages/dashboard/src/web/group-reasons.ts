@@ -12,10 +12,19 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
   const partitions = subscribedOf(group)
   const waiting = partitions.filter(partition => (lagOf(partition) ?? 0) > 0)
   const lag = sumOf(waiting)
+  const reasons: string[] = []
+  // The log end offsets are read after the committed offsets, so a fast consumer cannot appear to be ahead.
+  const ahead = partitions.filter(
+    ({ committed, end }) => committed !== null && end !== null && committed > end,
+  )
+  if (ahead.length > 0)
+    reasons.push(
+      `The committed offset is beyond the end of ${named(ahead)}, so the group may skip records that its lag does not count. ` +
+        'Reset its offsets if the topic was recreated or truncated.',
+    )
   // `lag` is current, but the page displays `look.lag`, which the monitor sampled a few seconds ago. Say "no
   // lag" only if the displayed number agrees.
-  if (lag === 0) return look?.lag ? [] : ['The group has no lag.']
-  const reasons: string[] = []
+  if (lag === 0) return look?.lag || reasons.length > 0 ? reasons : ['The group has no lag.']
   const orphans = waiting.filter(({ reader }) => reader === null)
   if (members.length === 0) reasons.push('The group has no members.')
   else if (orphans.length > 0) reasons.push(`No member is assigned ${named(orphans)}.`)

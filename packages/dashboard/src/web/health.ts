@@ -1,5 +1,5 @@
-import { episodeOf, outageOf, plainSummary } from '@vivarium/monitor/internal'
-import { presentConditions } from '../api/conditions.ts'
+import { episodeOf, explains, isOutage, outageOf, plainSummary } from '@vivarium/monitor/internal'
+import { needsZooKeeperOutage, presentConditions } from '../api/conditions.ts'
 import type { Brief, BrokerView } from '../api/live.ts'
 import type { Part } from '../api/parts.ts'
 import { entriesOf } from './alert-entries.ts'
@@ -69,6 +69,21 @@ export function outageIn({ alerts, brokers: record }: Brief): string | null {
   return outageOf(presentConditions(alerts, record), record?.partitions ?? 0)
 }
 
+/** Names the failures that explain the current outage, and leaves out failures that merely coincide with it. */
+export function causeOfOutage({ alerts, brokers: record, servers }: Brief): string {
+  const outages = presentConditions(alerts, record).filter(isOutage)
+  const hasZooKeeperFailed = servers.length === 1 || outages.some(({ rule }) => rule === 'NoLeader')
+  const causes = alerts
+    .filter(({ rule }) => /(Down|DiskFull|ControllerQuorumLost)$/.test(rule))
+    .filter(alert =>
+      outages.some(
+        outage => explains(alert, outage) && (hasZooKeeperFailed || !needsZooKeeperOutage(alert, outage)),
+      ),
+    )
+  const named = causes.map(alert => plainSummary(alert).split('; ')[0])
+  return named.length === 0 ? 'The cause is not known yet' : `Cause: ${named.join(', ')}`
+}
+
 export function alertStatements({ alerts: all, unlisted }: Brief, nowMs: number): Statement[] {
   const needAttention = all.filter(({ state, severity }) => state === 'firing' && severity !== 'info')
   return entriesOf(needAttention).map(({ alert, follows, alike }) => {
@@ -78,7 +93,7 @@ export function alertStatements({ alerts: all, unlisted }: Brief, nowMs: number)
       text: plainSummary(alert),
       detail: [
         `${alert.rule}, for ${span(nowMs - alert.startsAt)}`,
-        ...(follows.length === 0 ? [] : [`${follows.length} more from it`]),
+        ...(follows.length === 0 ? [] : [counted(follows.length, 'related alert')]),
         ...(others === 0 ? [] : [`${count(others)} more like it`]),
       ].join('; '),
       href: `/incidents/${episodeOf(alert)}`,

@@ -16,7 +16,12 @@ import {
   isOutage,
   plainSummary,
 } from '@vivarium/monitor/internal'
-import { type Condition, partitionCounts, presentConditions } from '../../api/conditions.ts'
+import {
+  type Condition,
+  needsZooKeeperOutage,
+  partitionCounts,
+  presentConditions,
+} from '../../api/conditions.ts'
 import type { IncidentStatus } from '../../api/incidents.ts'
 import { durationOf, type Episode, scrapeMs } from './episodes.ts'
 
@@ -134,11 +139,6 @@ export function recurrenceOf(
   if (repeated === undefined) return undefined
   const { present } = diagnoseEpisode(repeated, all, now).status
   return { id: episodeOf(repeated.alert), startsAt: repeated.alert.startsAt, present }
-}
-
-/** A failed ZooKeeper server does not interrupt Kafka as long as the ensemble keeps its quorum. */
-function needsZooKeeperOutage(cause: Condition, effect: Condition): boolean {
-  return /^(ServerDown|QuorumAtRisk)$/.test(cause.rule) && /^(WritesStalled|NoController)$/.test(effect.rule)
 }
 
 /** Returns the highest partition count while partitions were affected. Topics may have been created or deleted since. */

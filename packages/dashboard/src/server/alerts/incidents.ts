@@ -1,5 +1,8 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { AlertRecord } from '@vivarium/monitor'
+import { episodeOf } from '@vivarium/monitor/internal'
 import type { Incident, IncidentStatus, TimelineEvent } from '../../api/incidents.ts'
+import { alertEvents } from '../history/events.ts'
 import type { History } from '../history/history.ts'
 import { RequestError } from '../http.ts'
 import type { LiveState } from '../live/live-state.ts'
@@ -17,6 +20,8 @@ const searchedMs = 60 * minuteMs
 const maxRangeMs = 30 * 24 * 60 * minuteMs
 /** How long after the start of an alert log entries are still included in its incident. */
 const loggedMs = 10 * minuteMs
+/** The headline of an open incident waits at most this long for the alerts that are only stored in Kafka. */
+const storedAlertsTimeoutMs = 300
 const maxEvents = 60
 const maxLogKinds = 25
 
@@ -42,16 +47,15 @@ export class Incidents {
     const startsAt = Number(/-(\d{1,15})$/.exec(id)?.[1])
     const missing = new RequestError(404, `There is no incident ${id}. Alerts are kept for 30 days`)
     if (Number.isNaN(startsAt)) throw missing
-    const range = { from: Math.max(0, startsAt - searchedMs), to: startsAt + searchedMs }
-    // Transitions before this alert's start are not needed: any older alert that overlaps it is either still
-    // open or has a later transition.
-    const transitions = await this.#history.transitions(range, startsAt)
-    const hasEnded = episodesOf(transitions, []).get(id)?.endsAt != null
-    const later =
-      hasEnded || range.to >= nowMs ? [] : await this.#history.transitions({ from: range.to, to: nowMs })
+    const reading = this.#transitionsAround(id, startsAt, nowMs)
+    // After a restart of the dashboard, the earlier alerts may be in a cluster that is down. The present of an open
+    // incident does not depend on them, and a later request gets them from the cache of this read.
+    const isOpen = this.#live.snapshot(nowMs).alerts.some(alert => episodeOf(alert) === id)
+    const stored = await (isOpen ? Promise.race([reading, delay(storedAlertsTimeoutMs, null)]) : reading)
+    const transitions = stored ?? this.#history.recentTransitions
     const { alerts, history: latest, brokers, servers } = this.#live.snapshot(nowMs)
     const samples = this.#history.recentBrokers
-    const episodes = episodesOf([...transitions, ...later, ...latest], alerts, samples)
+    const episodes = episodesOf([...transitions, ...latest], alerts, samples)
     const own = episodes.get(id)
     if (own === undefined) throw missing
     const all = [...episodes.values()]
@@ -59,6 +63,17 @@ export class Incidents {
     const diagnosis = diagnoseEpisode(own, all, now)
     diagnosis.status.recurrence = recurrenceOf(diagnosis, all, now)
     return diagnosis
+  }
+
+  /** Returns the transitions of an incident's alert, and of all alerts that may be its causes or effects. */
+  async #transitionsAround(id: string, startsAt: number, nowMs: number): Promise<AlertRecord[]> {
+    const range = { from: Math.max(0, startsAt - searchedMs), to: startsAt + searchedMs }
+    // Transitions before this alert's start are not needed: any older alert that overlaps it is either still
+    // open or has a later transition.
+    const transitions = await this.#history.transitions(range, startsAt)
+    const hasEnded = episodesOf(transitions, []).get(id)?.endsAt != null
+    if (hasEnded || range.to >= nowMs) return transitions
+    return [...transitions, ...(await this.#history.transitions({ from: range.to, to: nowMs }))]
   }
 
   async describe(id: string): Promise<Incident> {
@@ -88,7 +103,10 @@ export class Incidents {
       ) ?? null
 
     const nearby = entries.filter(({ ts }) => ts >= from && ts <= startsAt + loggedMs)
-    const events = [...changes, ...configEvents(nearby)]
+    // The alert itself belongs in the timeline, even if its transition cannot be read.
+    const hasOwnAlert = changes.some(({ kind, incident }) => kind === 'alert' && incident === id)
+    const ownAlert = hasOwnAlert || !diagnosis.status.isOpen ? [] : alertEvents([alert])
+    const events = [...ownAlert, ...changes, ...configEvents(nearby)]
     const keyEvents = keyEventsOf(diagnosis, events, evidence)
     const distance = ({ ts }: { ts: number }) =>
       Math.min(Math.abs(ts - startsAt), Math.abs(ts - (endsAt ?? 0)))

@@ -114,6 +114,11 @@ export class History {
     return distinct([...(stored ?? []), ...transitions], range)
   }
 
+  /** The alert transitions held in memory, oldest first. */
+  get recentTransitions(): readonly AlertRecord[] {
+    return this.#recent.transitions
+  }
+
   /** The broker samples held in memory, oldest first. */
   get recentBrokers(): readonly BrokersRecord[] {
     return this.#recent.brokers

@@ -54,6 +54,7 @@ export class LiveState {
   #history: AlertRecord[] = []
   #samples: Sample[] = []
   #throughput: ThroughputSample[] = []
+  #lastBackupMs: number | undefined
   #lastDataMs: number | null = null
   /** The monitor's last answer, until the topics have something newer. */
   #status: (MonitorStatus & { alerts: AlertRecord[] }) | null = null
@@ -130,6 +131,7 @@ export class LiveState {
       this.#changed.add('silences')
     this.#status = { ...status, alerts, history }
     this.#lastDataMs = nowMs
+    this.#noteBackup(status.brokers)
     this.#changed.add('servers').add('brokers')
     if (status.alerts !== undefined) this.#changed.add('alerts').add('history')
     for (const alert of history) this.addHistory(alert)
@@ -159,11 +161,17 @@ export class LiveState {
     const { traffic: _, ...record } = sampled
     const before = this.#brokers
     this.#brokers = record
+    this.#noteBackup(record)
     this.#changed.add('brokers')
     if (before === null || record.ts <= before.ts) return
     const sample = throughputOf(record, before)
     this.#throughput = [...this.#throughput.slice(1 - maxThroughput), sample]
     this.#newThroughput.push(sample)
+  }
+
+  #noteBackup(record: BrokersRecord | null): void {
+    const reported = record?.brokers?.flatMap(({ lastBackupMs }) => lastBackupMs || []) ?? []
+    if (reported.length > 0) this.#lastBackupMs = Math.max(...reported)
   }
 
   /** The samples of the last quarter of an hour, oldest first. */
@@ -246,12 +254,14 @@ export class LiveState {
 
   #live(): Live {
     const direct = new Map(this.#status?.servers.map(record => [record.server, record]))
+    const brokers = this.#brokersNow()
+    const lastBackupMs = this.#lastBackupMs
     return {
       servers: [...this.#servers.values()].map(server => ({
         ...server,
         metrics: direct.get(server.name) ?? server.metrics,
       })),
-      brokers: this.#brokersNow(),
+      brokers: brokers === null || lastBackupMs === undefined ? brokers : { ...brokers, lastBackupMs },
       groups: [...this.#groups.values()],
       alerts:
         this.#status?.alerts ??

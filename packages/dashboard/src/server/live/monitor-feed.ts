@@ -72,7 +72,8 @@ export class MonitorFeed {
 
   /**
    * Polls the monitor over HTTP while a browser has the dashboard open, or while the monitor's topics are
-   * stale.
+   * stale. It also polls while a broker is down, because the next failure may stop the topics just before a
+   * notified person opens the incident page.
    */
   async followMonitor(isPageOpen: () => boolean): Promise<void> {
     const { monitor, state, clock, log, signal } = this.#options
@@ -80,7 +81,7 @@ export class MonitorFeed {
     let failingSinceMs: number | null = null
     while (monitor !== null && !signal.aborted) {
       const nowMs = clock.monotonicMs()
-      const isWanted = isPageOpen() || this.areTopicsStale || state.isEmpty
+      const isWanted = isPageOpen() || this.areTopicsStale || state.isEmpty || state.isAnyBrokerDown
       const status = isWanted
         ? await monitor.status(state.statusVersion).catch((error: Error) => error)
         : null

@@ -1,7 +1,5 @@
-import { plainSummary } from '@vivarium/monitor/internal'
 import type { ComponentChildren } from 'preact'
 import type { Brief } from '../../api/live.ts'
-import { entriesOf } from '../alert-entries.ts'
 import { AlertHistory } from '../components/alert-history.tsx'
 import { ChartsHeading } from '../components/charts.tsx'
 import { Mark } from '../components/mark.tsx'
@@ -9,6 +7,7 @@ import { PageHead, Problem } from '../components/page.tsx'
 import { availability, count, counted, dateTime, span } from '../format.ts'
 import {
   alertStatements,
+  causeOfOutage,
   healthOf,
   isServing,
   outageIn,
@@ -57,7 +56,9 @@ export function Overview() {
         >
           {/* In a healthy part, the sentence only repeats the figure, so it is left to screen readers. */}
           <span class={health === 'good' ? 'hidden' : undefined}>{note ?? withoutNoun(text)}</span>
-          <span class="soft">{detail}</span>
+          <span class="soft" title={detail}>
+            {detail}
+          </span>
         </Tile>
       )
     },
@@ -67,7 +68,7 @@ export function Overview() {
       <div class={outage === null ? undefined : 'headline outage'}>
         <PageHead
           title={outage ?? verdictOf(healthOf(state, nowMs.value, isStale, lacks.value))}
-          about={outage === null ? <About /> : causeOf(state)}
+          about={outage === null ? <About /> : causeOfOutage(state)}
         />
       </div>
       {isStale && ageMs !== null ? (
@@ -131,10 +132,7 @@ function About() {
 function KafkaOverview({ children }: { children: ComponentChildren }) {
   const asked = useBrokers()
   const canary = asked.value?.availability
-  const backupMs = Math.max(
-    0,
-    ...(live.value?.brokers?.brokers ?? []).map(({ lastBackupMs = 0 }) => lastBackupMs),
-  )
+  const backupMs = live.value?.brokers?.lastBackupMs
   const isBackupOld = firing.value.some(({ rule }) => rule === 'BackupTooOld')
   return (
     <>
@@ -150,7 +148,7 @@ function KafkaOverview({ children }: { children: ComponentChildren }) {
             <span class="soft">Canary · {range.value?.text ?? 'Last 15 minutes'}</span>
           </Tile>
         )}
-        {backupMs === 0 ? null : (
+        {backupMs === undefined ? null : (
           <Tile
             title="Last backup"
             state={isBackupOld ? 'warn' : 'good'}
@@ -205,14 +203,6 @@ function figuresOf({ servers, brokers: record, consumers }: Brief) {
     partitions: [(record?.partitions ?? 0) - Math.max(...unhealthy), record?.partitions],
     consumers: [sum(['keeping-up', 'new']), sum(Object.keys(consumers) as never)],
   } as const
-}
-
-function causeOf({ alerts }: Brief): string {
-  const causes = entriesOf(alerts).filter(({ alert }) =>
-    /(Down|DiskFull|ControllerQuorumLost)$/.test(alert.rule),
-  )
-  const named = causes.map(({ alert }) => plainSummary(alert).split('; ')[0])
-  return named.length === 0 ? 'The cause is not known yet' : `Cause: ${named.join(', ')}`
 }
 
 function verdictOf(statements: readonly Statement[]): string {
