@@ -154,6 +154,22 @@ test('the dashboard marks a topic to which a group no longer subscribes, and can
   await consuming
 })
 
+test('a long name keeps its end visible in a list, and does not widen the Alerts page', {
+  skip,
+}, async () => {
+  const groupId = `com.shop.${'fulfilment'.repeat(20)}.v17`
+  const admin = new Admin(kafka)
+  await admin.alterConsumerGroupOffsets(groupId, [{ topic: 'shop.returns', partition: 0, offset: 0 }])
+  await page.goto(`${origin}/groups`)
+  const link = page.getByRole('link', { name: groupId, exact: true })
+  await link.waitFor()
+  assert.ok((await link.boundingBox())!.width <= (await link.locator('..').boundingBox())!.width)
+  await page.goto(`${origin}/alerts`)
+  await shows(page, `Group ${groupId} has no members`)
+  await assertFits(page)
+  await admin.deleteConsumerGroups([groupId])
+})
+
 test('the page of a past incident reports a repeated failure', { skip }, async () => {
   cluster.kill('server-3')
   await page.goto(origin)

@@ -1,27 +1,17 @@
-import { Graph, layout } from '@dagrejs/dagre'
 import { Layers, Send, Users, Workflow } from 'lucide-preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { FlowEdge, FlowMap, FlowNode } from '../../api/flow.ts'
+import { type FlowStructure, layOutFlow, linkKey, nodeHeight, type Point } from '../flow-layout.ts'
 import { count, rate } from '../format.ts'
 import { isIdle, NodeName, nodeDetail } from './flow-node.tsx'
 import { statusLabels } from './group-status.tsx'
 
-const nodeSize = { width: 156, height: 52 }
-/** The space between two columns grows with the window, within these limits. */
-const minGap = 36
-const maxGap = 260
 const arrowLength = 8
 const icons = { producer: Send, topic: Layers, group: Users, application: Workflow }
 
-interface Point {
-  x: number
-  y: number
-}
-
 /**
  * Draws the data flow from left to right. Nodes show their metrics, and the width of an edge shows its rate.
- * Hovering over a node highlights its edges. The layout depends only on the graph's structure and the window
- * size, so nodes stay in place when metrics change.
+ * Hovering over a node highlights its edges.
  */
 export default function FlowDiagram({ nodes, edges }: Pick<FlowMap, 'nodes' | 'edges'>) {
   const element = useRef<HTMLDivElement>(null)
@@ -32,10 +22,11 @@ export default function FlowDiagram({ nodes, edges }: Pick<FlowMap, 'nodes' | 'e
     observer.observe(element.current!.parentElement!)
     return () => observer.disconnect()
   }, [])
-  const ids = nodes.map(({ id }) => id).sort()
-  const links = edges.map(({ from, to }) => [from, to] as const).sort()
-  const graph = useMemo(() => fitted(ids, links, available), [JSON.stringify([ids, links]), available])
-  const { width = 0, height = 0 } = graph.graph()
+  const structure = structureOf(nodes, edges)
+  const { width, height, nodeWidth, centers, routes } = useMemo(
+    () => layOutFlow(structure, available),
+    [JSON.stringify(structure), available],
+  )
   const highestRate = Math.max(1, ...edges.map(({ recordsPerSecond }) => recordsPerSecond ?? 0))
   const emphasisOf = ({ from, to }: FlowEdge) => {
     if (pointed === null) return ''
@@ -63,22 +54,22 @@ export default function FlowDiagram({ nodes, edges }: Pick<FlowMap, 'nodes' | 'e
             class={`edge ${isIdle(edge) ? 'idle' : ''} ${emphasisOf(edge)}`}
             stroke-width={1 + 2.5 * Math.sqrt((edge.recordsPerSecond ?? 0) / highestRate)}
             d={pathOf(
-              graph.node(edge.from) as Point,
-              graph.edge(edge.from, edge.to).points!,
-              graph.node(edge.to) as Point,
+              centers.get(edge.from)!,
+              routes.get(linkKey(edge.from, edge.to))!,
+              centers.get(edge.to)!,
+              nodeWidth,
             )}
             marker-end="url(#arrow)"
           />
         ))}
       </svg>
       {nodes.map(node => {
-        const { x, y } = graph.node(node.id) as Point
         const Icon = icons[node.kind]
         return (
           <div
             key={node.id}
             class={`node ${node.kind} ${statusLabels[node.status ?? 'unknown'].state}`}
-            style={boxAround(x, y)}
+            style={boxAround(centers.get(node.id)!, nodeWidth)}
             title={nodeDetail(node)}
             onPointerEnter={() => setPointed(node.id)}
             onPointerLeave={() => setPointed(null)}
@@ -105,47 +96,35 @@ function figureOf(node: FlowNode, edges: readonly FlowEdge[]): string {
   return perSecond ? rate(perSecond) : nodeDetail(node)
 }
 
-function boxAround(x: number, y: number) {
-  const { width, height } = nodeSize
+function boxAround({ x, y }: Point, width: number) {
   return {
     left: `${x - width / 2}px`,
-    top: `${y - height / 2}px`,
+    top: `${y - nodeHeight / 2}px`,
     width: `${width}px`,
-    height: `${height}px`,
+    height: `${nodeHeight}px`,
   }
 }
 
-type Links = readonly (readonly [string, string])[]
-
-/** Spreads the columns over the available width. */
-function fitted(ids: readonly string[], links: Links, available: number) {
-  const tight = laidOut(ids, links, minGap)
-  const gaps = new Set(ids.map(id => tight.node(id).x)).size - 1
-  const spare = available - tight.graph().width!
-  if (gaps === 0 || spare <= 0) return tight
-  return laidOut(ids, links, Math.min(maxGap, minGap + Math.floor(spare / gaps)))
-}
-
-function laidOut(ids: readonly string[], links: Links, gap: number) {
-  const graph = new Graph().setGraph({
-    rankdir: 'LR',
-    nodesep: 20,
-    edgesep: 0,
-    ranksep: gap,
-    marginx: 2,
-    marginy: 2,
-  })
-  for (const id of ids) graph.setNode(id, { ...nodeSize })
-  for (const [from, to] of links) graph.setEdge(from, to, {})
-  layout(graph)
-  return graph
+/** Returns what the layout depends on, in an order that does not change with the rates. */
+function structureOf(nodes: readonly FlowNode[], edges: readonly FlowEdge[]): FlowStructure {
+  return {
+    nodes: nodes
+      .toSorted((a, b) => (a.id < b.id ? -1 : 1))
+      .map(({ id, name, kind, recordsPerSecond }) => ({
+        id,
+        name,
+        isProducer: kind === 'producer',
+        hasTraffic: (recordsPerSecond ?? 0) > 0,
+      })),
+    links: edges.map(({ from, to }) => [from, to] as const).sort(),
+  }
 }
 
 /** Curves from the side of one node to the side of the other, through the bends of the layout. */
-function pathOf(from: Point, points: readonly Point[], to: Point): string {
-  const half = (Math.sign(to.x - from.x) * nodeSize.width) / 2
+function pathOf(from: Point, points: readonly Point[], to: Point, nodeWidth: number): string {
+  const half = (Math.sign(to.x - from.x) * nodeWidth) / 2
   // Edges that lead back would otherwise cover those that lead forward.
-  const shift = half < 0 ? nodeSize.height / 4 : 0
+  const shift = half < 0 ? nodeHeight / 4 : 0
   const way = [
     { x: from.x + half, y: from.y + shift },
     // The points of an edge alternate between the gaps and the columns of the diagram. Replace each point in

@@ -2,6 +2,7 @@ import type { FlowEdge, FlowNode } from '../../api/flow.ts'
 import { count, counted, rate, span } from '../format.ts'
 import { href } from '../location.ts'
 import { statusLabels } from './group-status.tsx'
+import { LongName } from './long-name.tsx'
 import { Mark } from './mark.tsx'
 
 /** A producer that has not written for this long is drawn as idle. */
@@ -9,7 +10,12 @@ const idleAfterMs = 30_000
 
 /** The name of a node, as a link if it has a page, and marked if it is in trouble. */
 export function NodeName({ node: { kind, name, status = 'unknown', hasTopology } }: { node: FlowNode }) {
-  if (kind === 'producer') return <span title={name}>{name || 'no client id'}</span>
+  if (kind === 'producer')
+    return (
+      <span title={name}>
+        <LongName name={name || 'no client id'} />
+      </span>
+    )
   const page = kind === 'topic' ? ['topics', name, 'metrics'] : [hasTopology ? 'streams' : 'groups', name]
   const { state } = statusLabels[status]
   return (
@@ -19,7 +25,9 @@ export function NodeName({ node: { kind, name, status = 'unknown', hasTopology }
           <Mark state={state} />{' '}
         </>
       ) : null}
-      <a href={href(page)}>{name}</a>
+      <a href={href(page)} aria-label={name}>
+        <LongName name={name} />
+      </a>
     </span>
   )
 }

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { href } from '../location.ts'
+import { LongName } from './long-name.tsx'
 import { Scroll } from './page.tsx'
 
 type Column<Row> = [title: string, cell: (row: Row) => ComponentChildren, classes?: string]
@@ -59,6 +60,15 @@ export function RowLink({ to, children }: { to: readonly string[]; children: Com
   return (
     <a href={href(to)} data-row>
       {children}
+    </a>
+  )
+}
+
+/** A `RowLink` for a name that may be too long for its column. */
+export function NameLink({ to, name }: { to: readonly string[]; name: string }) {
+  return (
+    <a href={href(to)} title={name} aria-label={name} data-row>
+      <LongName name={name} />
     </a>
   )
 }

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import type { GroupLook } from '../../api/groups.ts'
 import { StatusBadge } from '../components/group-status.tsx'
-import { RowLink } from '../components/table.tsx'
+import { NameLink } from '../components/table.tsx'
 import { count } from '../format.ts'
 
 /** A consumer group in a table: its name, status and lag, the cells in `children`, and the number of its members. */
@@ -15,7 +15,7 @@ export function GroupRow(props: {
   return (
     <tr>
       <th scope="row">
-        <RowLink to={['groups', id]}>{id || '(empty id)'}</RowLink>
+        <NameLink to={['groups', id]} name={id || '(empty id)'} />
       </th>
       <td>
         <StatusBadge look={look} />

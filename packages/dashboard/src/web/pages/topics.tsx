@@ -6,7 +6,7 @@ import { ParamCheckbox } from '../components/inputs.tsx'
 import { Badge } from '../components/mark.tsx'
 import { Empty, PageHead, Problem, Tabs } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
-import { RowLink } from '../components/table.tsx'
+import { NameLink } from '../components/table.tsx'
 import { VirtualRows } from '../components/virtual-rows.tsx'
 import { bytes, count, foundOf, rate, span } from '../format.ts'
 import { param, setParams } from '../location.ts'
@@ -97,6 +97,7 @@ function TopicList() {
           render={row => <Row key={row.name} row={row} />}
         />
       </table>
+      {page === null && problem === null ? <p class="footnote">Waiting for the brokers …</p> : null}
       {page?.found === 0 ? (
         <Empty>
           {page.total === 0 ? (
@@ -134,7 +135,7 @@ function Row({ row }: { row: TopicRow }) {
   return (
     <tr>
       <th scope="row" class="column-name">
-        <RowLink to={['topics', name]}>{name}</RowLink>
+        <NameLink to={['topics', name]} name={name} />
       </th>
       <td class="column-trouble">
         <Badge state={state}>{words}</Badge>
