@@ -43,8 +43,8 @@ test('a drain is shown with its progress, is not taken for under-replication, an
   // A dashboard that may change the cluster sets a timer, in order to remove a throttle after the reassignment.
   await moves.limit(1_000)
   await until(async () => (await moves.progress()).limit !== null)
-  const after = t.mock.fn(clock.after)
-  await new Moves(cluster, { ...clock, after }, { isReadOnly: true }).progress()
+  const after = t.mock.fn()
+  await new Moves(cluster, { after } as never, { isReadOnly: true }).progress()
   assert.equal(after.mock.callCount(), 0, 'a read-only dashboard must leave the throttle alone')
 
   await moves.cancel()

@@ -55,7 +55,8 @@ export function layOutFlow(structure: FlowStructure, availableWidth: number): Fl
 }
 
 function pipelinesOf(structure: FlowStructure): FlowStructure[] {
-  const pipelines = graphlib.alg.components(graphOf(structure, nodeWidths.min)).map(ids => {
+  const components: string[][] = graphlib.alg.components(graphOf(structure, nodeWidths.min))
+  const pipelines = components.map(ids => {
     const members = new Set(ids)
     return {
       nodes: structure.nodes.filter(({ id }) => members.has(id)),
