@@ -1,10 +1,10 @@
-// The incident page takes some facts from the summaries of alerts. These tests get their alerts from the monitor's
-// real rules, so that rewording a summary cannot break the page unnoticed.
+// The dashboard takes some facts from the summaries of alerts. These tests get their alerts from the monitor's
+// real rules, so that rewording a summary cannot break the incident page unnoticed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BrokerProber } from '../../monitor/src/collect/kafka/broker-prober.ts'
-import { broker, type Scene, Story } from '../../monitor/test/scenes.ts'
-import { Incidents } from '../src/server/alerts/incidents.ts'
+import { Incidents } from '../../dashboard/src/server/alerts/incidents.ts'
+import { BrokerProber } from '../src/collect/kafka/broker-prober.ts'
+import { broker, type Scene, Story } from './scenes.ts'
 
 /** Plays a scene until the rule fires. Returns the incident, with `logged` as the log entries of its first moment. */
 function incidentOf(rule: string, scene: Scene, logged: readonly object[] = [], story = new Story()) {
