@@ -49,3 +49,11 @@ export function nullIfUnavailable(error: unknown): null {
   if (error instanceof KafkaError) return null
   throw error
 }
+
+/**
+ * Returns the message of a failed request to one broker. The client of that broker knows no other broker, so its
+ * claim that no broker is reachable would mislead.
+ */
+export function failureOfBroker({ message }: Error): string {
+  return message.replace(/^No broker is reachable: /, '')
+}

@@ -1,6 +1,6 @@
 import { metadata } from '@vivarium/kafka-protocol'
 import { formatAddress } from '@vivarium/platform'
-import type { BrokerClients } from './broker-clients.ts'
+import { type BrokerClients, failureOfBroker } from './broker-clients.ts'
 
 /** The result of asking every broker for the cluster's metadata. */
 export interface Probe {
@@ -87,7 +87,7 @@ export class BrokerProber {
       const addresses = new Map(brokers.map(broker => [broker.nodeId, formatAddress(broker)]))
       return { brokers: addresses, controllerId: quorumLeader ?? controllerId }
     } catch (error) {
-      return new Error((error as Error).message.replace(/^No broker is reachable: /, ''))
+      return new Error(failureOfBroker(error as Error))
     }
   }
 }

@@ -3,7 +3,7 @@ import { apiVersions, errorCode, errorName } from '@vivarium/kafka-protocol'
 import { describeQuorum } from '@vivarium/kafka-protocol/internal'
 import type { Clock } from '@vivarium/platform'
 import type { QuorumStatus } from '../../records.ts'
-import { BrokerClients } from './broker-clients.ts'
+import { BrokerClients, failureOfBroker } from './broker-clients.ts'
 
 const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
 /**
@@ -44,7 +44,7 @@ export class QuorumProber {
     let failure: string | null = null
     for (let asked = 0; asked < Math.min(askedBrokers, addresses.length); asked++, this.#turn++) {
       failure = await this.#ask(addresses[this.#turn % addresses.length]!).catch((error: Error) => {
-        if (error instanceof KafkaError) return error.message
+        if (error instanceof KafkaError) return failureOfBroker(error)
         throw error
       })
       if (failure === null) return true
