@@ -3,9 +3,12 @@ import uPlot from 'uplot'
 import 'uplot/dist/uPlot.min.css'
 import type { ClusterEvent } from '../../api/history.ts'
 import { type Concern, useMarks } from '../chart-marks.ts'
-import { dateTime, time, weekday } from '../format.ts'
+import { count, dateTime, time, weekday } from '../format.ts'
 import { showBetween } from '../range.ts'
 import { colours } from '../theme.ts'
+
+/** The distances between the ticks of an axis that counts things. uPlot's default would label 2.5 partitions. */
+const wholeSteps = Array.from({ length: 16 }, (_, power) => [1, 2, 5].map(step => step * 10 ** power)).flat()
 
 const height = 150
 /** Half the width of the longest label of the time axis, which is centred on its tick. */
@@ -172,6 +175,7 @@ function optionsFor(
       {
         ...axis,
         space: 32,
+        ...(format === count && { incrs: wholeSteps }),
         // As wide as the longest label, so that none is cut off.
         size: (_self, labels) => Math.max(34, ...(labels ?? []).map(label => label.length * 6.5 + 14)),
         values: (_self, values) => values.map(format),

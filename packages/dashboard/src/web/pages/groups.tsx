@@ -36,7 +36,7 @@ export function Groups() {
               <th class="number">Lag</th>
               <th class="number wide">Time lag</th>
               <th class="number wide">Trend</th>
-              <th class="number column-catch-up wider">Catches up</th>
+              <th class="number wider">Catches up</th>
               <th class="column-topics wider">Topics</th>
               <th class="number column-members">Members</th>
             </tr>

@@ -89,7 +89,7 @@ function Ensemble() {
       />
       {changes.length === 0 ? (
         <Empty>
-          <p>No other server has become leader in the last 30 days.</p>
+          <p>The monitor has recorded no change of the leader in the last 30 days.</p>
         </Empty>
       ) : (
         <ol class="plain">
