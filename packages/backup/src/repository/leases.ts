@@ -75,10 +75,10 @@ export async function withLeasedBackup<T>(
   const renewing = keepRenewing()
   let keepsLease = false
   try {
-    return await read(await repository.read(id))
+    return await read(await readLeased(repository, id))
   } catch (error) {
     if (error instanceof BackupError && !(await repository.has(manifestName(id))))
-      throw new BackupError(`Backup ${id} has just been pruned from ${address}. Fix: choose another backup`)
+      throw justPruned(repository, id)
     keepsLease = resumableAs !== undefined
     throw error
   } finally {
@@ -94,6 +94,21 @@ export async function withLeasedBackup<T>(
           ),
         )
   }
+}
+
+/** Reads a manifest. If a pruner has removed it, and has put it back on seeing the lease, it is read again. */
+async function readLeased(repository: Repository, id: string): Promise<Backup> {
+  try {
+    return await repository.read(id)
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error
+    if (!(await repository.has(manifestName(id)))) throw justPruned(repository, id)
+    return repository.read(id)
+  }
+}
+
+function justPruned({ address }: Repository, id: string): BackupError {
+  return new BackupError(`Backup ${id} has just been pruned from ${address}. Fix: choose another backup`)
 }
 
 export async function listLeases({ store }: Repository) {
