@@ -92,6 +92,8 @@ export class LedPartitions {
     const { broker, clock, log, isrChanges } = this.#options
     for (const partition of [...this.#unsettled]) {
       if (partition.isSettled) this.#unsettled.delete(partition)
+      // Retention does not wake an idle partition, but a follower needs the log start offset to join the ISR.
+      if (partition.hasFollowerAwaitingLogStart) partition.wake()
       const nowMs = clock.monotonicMs()
       partition.noteComplete(nowMs)
       const isr = partition.shrunkIsr(nowMs)

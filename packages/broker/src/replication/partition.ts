@@ -99,6 +99,17 @@ export class Partition {
     return this.outdatedFollowers.copying.some(id => this.followers.has(id) && this.#options.isAlive(id))
   }
 
+  /** @internal Whether a follower outside the ISR has reported a lower log start offset than this leader has. */
+  get hasFollowerAwaitingLogStart(): boolean {
+    return this.followers
+      .entries()
+      .some(([id, { logStartOffset }]) => !this.isr.includes(id) && this.#isBeforeLogStart(logStartOffset))
+  }
+
+  #isBeforeLogStart(reportedOffset: number): boolean {
+    return reportedOffset >= 0 && reportedOffset < this.log.logStartOffset
+  }
+
   get isLeader(): boolean {
     return this.#state.leader === this.#options.brokerId
   }
@@ -267,7 +278,7 @@ export class Partition {
    * have deleted the records that this leader has deleted. Old versions of Fetch report no log start offset.
    */
   #hasCaughtUp({ logStartOffset, logEndOffset: fetchOffset }: FollowerProgress): boolean {
-    if (logStartOffset >= 0 && logStartOffset < this.log.logStartOffset) return false
+    if (this.#isBeforeLogStart(logStartOffset)) return false
     return fetchOffset >= this.highWatermark && fetchOffset >= this.#epochStartOffset
   }
 

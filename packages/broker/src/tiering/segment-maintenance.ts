@@ -95,7 +95,8 @@ export class SegmentMaintenance {
     if (expiry.status === 'rejected') throw expiry.reason
   }
 
-  async #expire({ log }: Partition, remote: RemoteLog, isCurrent: () => boolean): Promise<void> {
+  async #expire(partition: Partition, remote: RemoteLog, isCurrent: () => boolean): Promise<void> {
+    const { log } = partition
     const nowMs = this.#host.clock.wallMs()
     const available = firstAvailableOffset(log, remote)
     if (available > log.logStartOffset) {
@@ -109,7 +110,11 @@ export class SegmentMaintenance {
     const start = startAfterExpiry(log, remote, log.config, nowMs)
     if (start > available)
       this.#log.info(`[${log.name}] Log start offset is now ${start}; earlier records have expired`)
-    if (start > log.logStartOffset) await log.deleteRecordsBefore(start)
+    if (start > log.logStartOffset) {
+      await log.deleteRecordsBefore(start)
+      // Fetch sessions skip idle partitions, so the followers would keep offering the expired records.
+      partition.wake()
+    }
     await this.removeLateObjects(remote)
     const isOurs = ({ id }: RemoteSegment) => this.#copying.has(id)
     for (const segment of [
