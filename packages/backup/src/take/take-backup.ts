@@ -27,6 +27,10 @@ import { ClusterCopy } from './cluster-copy.ts'
 import { selectExpired } from './expire-backups.ts'
 
 const maxRounds = 40
+/** A few rounds are normal. Each round can take long, so the operator is told well before the backup gives up. */
+const roundsBeforeWarning = 10
+const adviceIfOvertaken =
+  "Fix: raise --throttle, raise the topic's retention or min.compaction.lag.ms, or use --exclude-topic"
 const maxZnodesAgeMs = 60_000
 /**
  * How often a backup checks that the objects it reuses still exist. The interval is slightly less than a day,
@@ -141,8 +145,10 @@ async function copyUntilConsistent(
       return { cut, znodes }
     }
     if (round === maxRounds)
-      throw new BackupError(
-        `${overtaken} loses records faster than they are copied. Fix: raise --throttle, raise the topic's retention or min.compaction.lag.ms, or use --exclude-topic`,
+      throw new BackupError(`${overtaken} loses records faster than they are copied. ${adviceIfOvertaken}`)
+    if (round === roundsBeforeWarning)
+      reporter.warn(
+        `The backup is waiting for a consistent copy of ${overtaken}, which keeps losing records while it is copied. It has used ${round} of ${maxRounds} attempts. ${adviceIfOvertaken}`,
       )
     // Save the znodes again, so that they are from about the same time as the records. The previous round may
     // have taken hours.

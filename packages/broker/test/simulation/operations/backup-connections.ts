@@ -2,12 +2,10 @@ import { type Connections, Repository, SnapshotClient } from '@vivarium/backup/i
 import { Throttle } from '@vivarium/log-storage'
 import type { SimulatedStore } from '../../../../test-support/src/simulation/remote-store.ts'
 import type { Tool } from './commands.ts'
-import type { Scene } from './scene.ts'
 
 /** Opens the connections of `vivarium backup` and `vivarium restore` in the process of a command. */
 export function connectionsOf(
-  scene: Scene,
-  { cluster, access, target }: Tool,
+  { cluster, access, target, warn }: Tool,
   bucket: SimulatedStore,
   bytesPerSecond = Number.POSITIVE_INFINITY,
 ): Connections {
@@ -24,6 +22,6 @@ export function connectionsOf(
     chroot: '',
     repository: new Repository(bucket.from(access)),
     throttle: new Throttle(clock, () => bytesPerSecond),
-    reporter: { warn: message => scene.note(`warning: ${message}`), progress: () => () => {} },
+    reporter: { warn, progress: () => () => {} },
   }
 }

@@ -201,7 +201,7 @@ export class Backups {
     // A throttled copy is overtaken by compaction, retention and deletions.
     const isThrottled = !scene.isEnding && !scene.features.hasSmallDisks && scene.chance.happens(0.3)
     const result = await command(scene, name, options, tool =>
-      work(connectionsOf(scene, tool, this.#bucket, isThrottled ? 10_000 : undefined)),
+      work(connectionsOf(tool, this.#bucket, isThrottled ? 10_000 : undefined)),
     )
     // Nothing corrupts the bucket, so an object can only be missing because pruning has removed it too early.
     if (!result.isOk && result.reason.includes(' is damaged')) scene.report(`${name}: ${result.reason}`)

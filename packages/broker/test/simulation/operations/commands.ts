@@ -10,7 +10,7 @@ subscribe('vivarium:kafka-client:warning', () => {})
 
 export const requestTimeoutMs = 4_000
 const retryForMs = 8_000
-/** A command that has neither finished nor failed after this time hangs. */
+/** A command that has not finished, failed or said what it is waiting for after this time hangs. */
 const commandTimeoutMs = 120_000
 const programmingErrors = [TypeError, RangeError, ReferenceError, AssertionError]
 
@@ -20,6 +20,8 @@ export interface Tool {
   admin: Admin
   access: MachineAccess
   target: SimulatedCluster
+  /** Prints a warning for the operator. */
+  warn(message: string): void
 }
 
 export type Result<T> = { isOk: true; value: T } | { isOk: false; reason: string }
@@ -65,9 +67,17 @@ export async function command<T>(
 
   scene.note(`${title} …`)
   const result = await new Promise<Result<T>>(resolve => {
-    clock.after(commandTimeoutMs, () => scene.report(`${title} hangs`))
+    let obstacle: string | null = null
+    const warn = (message: string) => {
+      scene.note(`warning: ${message}`)
+      if (message.includes(' is waiting for ')) obstacle = message
+    }
+    clock.after(commandTimeoutMs, () => {
+      if (obstacle === null) scene.report(`${title} hangs`)
+      else resolve({ isOk: false, reason: `interrupted after the warning: ${obstacle}` })
+    })
     void killAfter?.then(() => resolve({ isOk: false, reason: 'killed' }))
-    work({ cluster, admin: new Admin(cluster), access, target }).then(
+    work({ cluster, admin: new Admin(cluster), access, target, warn }).then(
       value => resolve({ isOk: true, value }),
       (error: Error) => {
         if (programmingErrors.some(type => error instanceof type)) scene.report(`${title}: ${error.stack}`)

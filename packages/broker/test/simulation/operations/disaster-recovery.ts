@@ -65,7 +65,7 @@ export async function recoverFromDisaster(
   await scene.waitFor(10_000, () => host.isServing)
 
   await command(scene, 'restore a cluster', { subject: backup.id, target, mustSucceed: true }, async tool => {
-    const connections = connectionsOf(scene, tool, bucket)
+    const connections = connectionsOf(tool, bucket)
     const { zk } = connections
     // The neighbour has survived, and has deleted its topic since the backup.
     await createForeignZnodes(zk, [applicationZnode, neighbourTopic])
