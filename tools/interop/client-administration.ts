@@ -71,8 +71,13 @@ async function manageGroup(cluster: Cluster, version: number, group: string): Pr
 
 async function manageRights(cluster: Cluster, version: number): Promise<void> {
   const acl: Acl = {
-    ...{ resourceType: 'TOPIC', resourceName: 'pay', patternType: 'PREFIXED' },
-    ...{ principal: 'User:anna', host: '*', operation: 'READ', permissionType: 'ALLOW' },
+    resourceType: 'TOPIC',
+    resourceName: 'pay',
+    patternType: 'PREFIXED',
+    principal: 'User:anna',
+    host: '*',
+    operation: 'READ',
+    permissionType: 'ALLOW',
   } as const
   await new Admin(cluster).createAcls([acl])
   await until(async () => (await new Admin(cluster).describeAcls()).length === 1)

@@ -28,7 +28,11 @@ export async function shareWork(
   const by = [0, 0]
   const start = (id: 0 | 1) => {
     const consumer = new GroupConsumer(cluster, {
-      ...{ groupId: name, topics: [name], startAt: 'earliest', heartbeatMs: 100, maxRecords: 10 },
+      groupId: name,
+      topics: [name],
+      startAt: 'earliest',
+      heartbeatMs: 100,
+      maxRecords: 10,
       ...options,
     } as const)
     const running = consumer.eachRecord(async ({ value }) => {
@@ -74,7 +78,10 @@ export async function copyOnce(cluster: Cluster, options: Partial<GroupConsumerO
   await producer.send(Array.from({ length: count }, (_, i) => ({ topic: 'source', value: `${i}` })))
   await using exactlyOnce = new TransactionalProducer(cluster, { transactionalId: 'copy' })
   const consumer = new GroupConsumer(cluster, {
-    ...{ groupId: 'copy', topics: ['source'], startAt: 'earliest', maxRecords: 50 },
+    groupId: 'copy',
+    topics: ['source'],
+    startAt: 'earliest',
+    maxRecords: 50,
     ...options,
   } as const)
   await consumer.eachBatch(

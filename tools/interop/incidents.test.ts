@@ -270,8 +270,11 @@ test('the incident of a broker with an expired certificate shows the expiry as e
   }
   await restartWith(
     makeCertificate({
-      ...{ name: 'vivarium', hosts: ['host3'], authority: { certificate: authority, key: authorityKey! } },
-      ...{ from: new Date(Date.now() - 60 * minuteMs), until: new Date(Date.now() - minuteMs) },
+      name: 'vivarium',
+      hosts: ['host3'],
+      authority: { certificate: authority, key: authorityKey! },
+      from: new Date(Date.now() - 60 * minuteMs),
+      until: new Date(Date.now() - minuteMs),
     }),
   )
   broker.start()

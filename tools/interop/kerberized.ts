@@ -40,7 +40,10 @@ export class Kerberized implements AsyncDisposable {
     const [member, broker] = [await entryOf('zkquorum/127.0.0.1'), keytabEntry(kafka.principal, kafka.keytab)]
     const sections = {
       Server: await entryOf('zookeeper/localhost'),
-      ...{ QuorumServer: member, QuorumLearner: member, KafkaServer: broker, Client: broker },
+      QuorumServer: member,
+      QuorumLearner: member,
+      KafkaServer: broker,
+      Client: broker,
     }
     const jaas = Object.entries(sections).map(([name, entry]) => `${name} {\n  ${entry}\n};\n`)
     const flags = `${kdc.flag} -Djava.security.auth.login.config=${await kdc.file('jaas.conf', jaas.join(''))}`

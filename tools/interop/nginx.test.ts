@@ -45,7 +45,10 @@ for (const [name, [path, block]] of Object.entries(blocks))
       }
       const dashboard = new Dashboard(
         {
-          ...{ cluster: 'proxied', host: '127.0.0.1', port: 0, readOnly: false },
+          cluster: 'proxied',
+          host: '127.0.0.1',
+          port: 0,
+          readOnly: false,
           servers: [{ name: 'server-1', address: cluster.zookeeperConnect }],
           bootstrapServers: cluster.bootstrapServers,
           ...(isConfigured && { publicUrl: url, asksForToken: true }),

@@ -84,8 +84,14 @@ async function localStart(cluster: Cluster): Promise<number> {
 async function readAt(cluster: Cluster, fetchOffset: number) {
   const partition = { partition: 0, currentLeaderEpoch: -1, fetchOffset, partitionMaxBytes: 100_000 }
   const answer = await cluster.any(fetch, {
-    ...{ replicaId: -1, maxWaitMs: 100, minBytes: 1, maxBytes: 100_000, isolationLevel: 0 },
-    ...{ sessionId: 0, sessionEpoch: -1, topics: [{ topic: 'orders', partitions: [partition] }] },
+    replicaId: -1,
+    maxWaitMs: 100,
+    minBytes: 1,
+    maxBytes: 100_000,
+    isolationLevel: 0,
+    sessionId: 0,
+    sessionEpoch: -1,
+    topics: [{ topic: 'orders', partitions: [partition] }],
   })
   const { errorCode: code, records } = answer.responses[0]!.partitions[0]!
   return { errorCode: code, sizeBytes: records?.length ?? 0 }

@@ -14,9 +14,21 @@ const apacheVersions: Record<string, [number, number]> = JSON.parse(
 
 /** For new groups. Their members must be able to connect again after an Apache Kafka broker has joined. */
 const groupVersions: typeof apacheVersions = {
-  ...{ 68: [0, 1], 69: [0, 1], 74: [0, 1] },
-  ...{ 76: [1, 1], 77: [1, 1], 78: [1, 2], 79: [1, 2] },
-  ...{ 83: [0, 0], 84: [0, 0], 85: [0, 1], 86: [0, 0], 87: [0, 1], 90: [0, 1], 91: [0, 0], 92: [0, 0] },
+  68: [0, 1],
+  69: [0, 1],
+  74: [0, 1],
+  76: [1, 1],
+  77: [1, 1],
+  78: [1, 2],
+  79: [1, 2],
+  83: [0, 0],
+  84: [0, 0],
+  85: [0, 1],
+  86: [0, 0],
+  87: [0, 1],
+  90: [0, 1],
+  91: [0, 0],
+  92: [0, 0],
 }
 /** Clients may use these only while all brokers are Vivarium's. */
 const newVersions: typeof apacheVersions = { 0: [0, 12], 15: [0, 6], 26: [0, 5], 28: [0, 5] }

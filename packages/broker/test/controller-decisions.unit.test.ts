@@ -177,7 +177,9 @@ test('AlterPartition is refused with an old or future epoch, and for an ISR with
   kill(world, context, 3)
   assert.equal(code([1, 2, 3], {}), errorCode.INELIGIBLE_REPLICA)
   const stale = {
-    ...{ brokerId: 1, brokerEpoch: -5, topics: [] },
+    brokerId: 1,
+    brokerEpoch: -5,
+    topics: [],
   }
   assert.equal(world.run(alterPartitions(context, stale, 3)).errorCode, errorCode.STALE_BROKER_EPOCH)
 })

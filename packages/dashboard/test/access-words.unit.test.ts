@@ -5,12 +5,22 @@ import { aclsFor, mayDo, sentencesOf } from '../src/web/access-words.ts'
 
 const anna = 'User:anna'
 const acl = (change: Partial<Acl>): Acl => ({
-  ...{ resourceType: 'TOPIC', resourceName: 'orders', patternType: 'LITERAL', principal: anna },
-  ...{ host: '*', operation: 'READ', permissionType: 'ALLOW' },
+  resourceType: 'TOPIC',
+  resourceName: 'orders',
+  patternType: 'LITERAL',
+  principal: anna,
+  host: '*',
+  operation: 'READ',
+  permissionType: 'ALLOW',
   ...change,
 })
 const view = (...acls: Acl[]): AccessView => ({
-  ...{ isEnforced: true, superUsers: ['User:admin'], allowsUnlisted: false, users: [], quotas: [], acls },
+  isEnforced: true,
+  superUsers: ['User:admin'],
+  allowsUnlisted: false,
+  users: [],
+  quotas: [],
+  acls,
 })
 const ask = (what: AccessView, operation: Acl['operation'], name = 'orders', principal = anna) =>
   mayDo(what, { principal, resourceType: 'TOPIC', operation, name })

@@ -4,7 +4,12 @@ import { chooseTopics, graphOf, groupOf, isInsideApplication, type Write } from 
 import { ReadRates } from '../src/server/flow/read-rates.ts'
 
 const write = (name: string, topic: string, more: Partial<Write> = {}): Write => ({
-  ...{ name, topic, group: null, host: 'a', recordsPerSecond: 1, idleMs: 0 },
+  name,
+  topic,
+  group: null,
+  host: 'a',
+  recordsPerSecond: 1,
+  idleMs: 0,
   ...more,
 })
 const read = (topic: string, group: string, lag = 0) => ({ topic, group, lag, recordsPerSecond: null })

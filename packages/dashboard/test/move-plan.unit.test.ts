@@ -9,7 +9,11 @@ const brokers = (...ids: number[]) => ids.map(id => ({ id, rack: null }))
 /** Partitions of one topic: `[replicas, megabytes]`. */
 const place = (...list: [number[], number][]): PartitionLoad[] =>
   list.map(([replicas, size], partition) => ({
-    ...{ topic: 't', partition, replicas, bytes: size * mb, bytesPerSecond: 0 },
+    topic: 't',
+    partition,
+    replicas,
+    bytes: size * mb,
+    bytesPerSecond: 0,
   }))
 const sizes = ({ brokers: list }: MovePlan) => list.map(({ after }) => after.bytes / mb)
 

@@ -88,8 +88,15 @@ test('every field type round-trips through JSON, and the error for an invalid va
   )
   const inner = { big_number: '18446744073709551615' }
   const value = {
-    ...{ b: 'AP8=', d: 'NaN', t: true, e: ['B', 7], m: { '-5': inner }, f: { true: 'x' }, y: 0 },
-    ...{ w: { value: 'w' }, any: { ...inner, '@type': 'type.googleapis.com/All.In' } },
+    b: 'AP8=',
+    d: 'NaN',
+    t: true,
+    e: ['B', 7],
+    m: { '-5': inner },
+    f: { true: 'x' },
+    y: 0,
+    w: { value: 'w' },
+    any: { ...inner, '@type': 'type.googleapis.com/All.In' },
   }
   assert.deepEqual(JSON.parse(codec.read(codec.write(JSON.stringify(value)))), value)
   for (const wrong of [

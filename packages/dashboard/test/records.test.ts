@@ -171,7 +171,9 @@ test('records of aborted and open transactions are marked, and left out of copie
   assert.deepEqual({ written, skipped }, { written: 2, skipped: { aborted: 2, open: 1 } })
   const messages = [{ partition: 0, offset: 0 }]
   assert.deepEqual(await post('/topics/payments/copies', { to: 'copied', messages }, 201), {
-    ...{ done: true, written: 0, skipped: { aborted: 1 } },
+    done: true,
+    written: 0,
+    skipped: { aborted: 1 },
   })
   await post('/topics/imported/import', await get('/topics/payments/export'))
   for (const topic of ['copied', 'imported']) assert.deepEqual(values(await browse(topic)), ['e', 'c'])
@@ -447,7 +449,10 @@ test('the large records to which dead letters point are replayed a few at a time
     viewer,
   )
   const copier = new Copier(client, {
-    ...{ withoutErrors: true, withUncommitted: false, isOpen: viewer.isOpen, onSkip: assert.fail },
+    withoutErrors: true,
+    withUncommitted: false,
+    isOpen: viewer.isOpen,
+    onSkip: assert.fail,
     read: (topic, positions) => records.readAt(topic, positions, viewer),
   })
   const batches: string[][] = []
@@ -531,8 +536,15 @@ test('a replay resumes at the given offsets, and a failed replay reports where t
   const resumeAt = [{ partition: 0, offset: 1 }]
   const { id: _, ...view } = await replay('resuming', { resumeAt, where: { only: '0:0,0:1,0:9' } })
   assert.deepEqual(view, {
-    ...{ kind: 'replay', state: 'done', share: 1, written: 1, targets: ['resumed'] },
-    ...{ skipped: { deleted: 1 }, notices: [], error: null, resume: null },
+    kind: 'replay',
+    state: 'done',
+    share: 1,
+    written: 1,
+    targets: ['resumed'],
+    skipped: { deleted: 1 },
+    notices: [],
+    error: null,
+    resume: null,
   })
   assert.deepEqual((await replay('resuming', { where: { only: '0:0', search: 'absent' } })).skipped, {})
   await producer.send([{ topic: 'resuming', value: 'without an origin' }])

@@ -12,8 +12,13 @@ function sample(
   { sinceMs = 0, omitted = 0, bytesIn = 0, isUp = true } = {},
 ) {
   const topics = Object.entries(records).map(([topic, count]) => ({
-    ...{ topic, records: count, bytesIn: count * 100, bytesOut: 0, sizeBytes: count * 100 },
-    ...{ batches: count, acknowledgeSeconds: count / 500 },
+    topic,
+    records: count,
+    bytesIn: count * 100,
+    bytesOut: 0,
+    sizeBytes: count * 100,
+    batches: count,
+    acknowledgeSeconds: count / 500,
   }))
   const brokers = [{ id: 1, isUp, produceMs: 3, counters: { bytesIn } }]
   return {

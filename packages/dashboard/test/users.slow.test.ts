@@ -49,7 +49,11 @@ before(async () => {
   const { bootstrap: bootstrapServers, zooKeeperConnect: address } = brokers
   dashboard = new Dashboard(
     {
-      ...{ cluster: 'vivarium', host: '127.0.0.1', port: 0, readOnly: false, bootstrapServers },
+      cluster: 'vivarium',
+      host: '127.0.0.1',
+      port: 0,
+      readOnly: false,
+      bootstrapServers,
       servers: [{ name: 'server-1', address }],
       peopleFile: join(folder, 'people.json'),
       auditFile: join(folder, 'audit.jsonl'),

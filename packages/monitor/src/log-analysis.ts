@@ -111,8 +111,19 @@ export class LogAnalysis {
     this.#zone = new LogZone(timeZone)
     this.#timeline = new LogTimeline(rules)
     this.#report = {
-      ...{ name, entries: 0, withStack: 0, guessed: 0, unparsed: 0, gc: 0, uncounted: 0, assumed: [] },
-      ...{ firstMs: null, lastMs: null, samples: [], unparsedSamples: [], alerts: [] },
+      name,
+      entries: 0,
+      withStack: 0,
+      guessed: 0,
+      unparsed: 0,
+      gc: 0,
+      uncounted: 0,
+      assumed: [],
+      firstMs: null,
+      lastMs: null,
+      samples: [],
+      unparsedSamples: [],
+      alerts: [],
     }
   }
 

@@ -53,7 +53,11 @@ async function main(): Promise<void> {
   const secrets = readMonitorSecrets()
   if (secrets.length === 0) refuseOpenChannels(config, configFile!)
   const world = {
-    ...{ clock: nodeClock, disk: nodeDisk, network: nodeNetwork, log, files: nodeLogFiles },
+    clock: nodeClock,
+    disk: nodeDisk,
+    network: nodeNetwork,
+    log,
+    files: nodeLogFiles,
     secretNetwork: secretNetwork(secrets, refusalLogger(log.warn)),
   }
   const monitor = new Monitor(config, world, die)

@@ -56,7 +56,11 @@ async function setUp(form: Receiver['form'], notified: AlertRecord[] = []) {
   }
   let running = await start()
   return {
-    ...{ world, access, service, accepted, pass },
+    world,
+    access,
+    service,
+    accepted,
+    pass,
     /** Notifies as the alerter does, and waits a second. */
     async notify(...alerts: AlertRecord[]) {
       const others = notified.filter(

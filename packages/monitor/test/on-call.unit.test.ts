@@ -19,7 +19,10 @@ import { alert } from './alerts.ts'
 
 const about = (rule: string, value: number, labels: Record<string, string> = {}, summary = rule) =>
   alert({
-    ...{ rule, value, labels: { cluster: 'c', ...labels }, id: summary },
+    rule,
+    value,
+    labels: { cluster: 'c', ...labels },
+    id: summary,
     fingerprint: [rule, ...Object.values(labels)].join('.'),
     annotations: { summary, advice: '', runbook: '' },
   })

@@ -6,7 +6,9 @@ import { BrokerScraper } from '../src/collect/kafka/broker-scraper.ts'
 import { clock, network } from './stall-proof-world.ts'
 
 const topic = (name: string, replicationFactor: number, minIsr: number) => ({
-  ...{ name, partitions: 1, replicationFactor },
+  name,
+  partitions: 1,
+  replicationFactor,
   configs: { 'min.insync.replicas': `${minIsr}` },
 })
 

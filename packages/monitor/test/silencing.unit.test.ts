@@ -8,8 +8,16 @@ test('maintenance of a broker silences what follows from its absence, and nothin
   const trouble = { count: 4, names: ['orders-1'] }
   story.play(60, { logs: [{ message: 'Started' }] })
   const [other, away] = [0, 1].map(id => ({
-    ...{ id, address: `h:${9092 + id}`, isUp: id === 0, isController: id === 0, leads: 10, holds: 30 },
-    ...{ disk: { totalBytes: 100, freeBytes: 5 }, produceMs: 4, lostLogs: 0, offlineLogDirs: 0 },
+    id,
+    address: `h:${9092 + id}`,
+    isUp: id === 0,
+    isController: id === 0,
+    leads: 10,
+    holds: 30,
+    disk: { totalBytes: 100, freeBytes: 5 },
+    produceMs: 4,
+    lostLogs: 0,
+    offlineLogDirs: 0,
   }))
   story.play(120, { brokers: { brokers: [other!, away!], underReplicated: trouble, offline: trouble } })
   const loud = (key: string) =>

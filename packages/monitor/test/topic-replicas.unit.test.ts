@@ -51,8 +51,10 @@ test(
   withThreeBrokers(async scene => {
     const { admin, cluster } = scene
     const released = {
-      ...{ 'cleanup.policy': 'delete', 'retention.ms': '604800000' },
-      ...{ 'retention.bytes': '268435456', 'segment.bytes': '33554432' },
+      'cleanup.policy': 'delete',
+      'retention.ms': '604800000',
+      'retention.bytes': '268435456',
+      'segment.bytes': '33554432',
     }
     await admin.createTopics([
       { name: topics.metrics, partitions: 1, replicationFactor: 1, configs: released },

@@ -63,7 +63,11 @@ async function beat(
   const { memberEpoch, instanceId, rackId, rebalanceTimeoutMs, topicPartitions } = request
   const answer = await group.beat(
     {
-      ...{ memberId, memberEpoch, instanceId, rackId, clientId },
+      memberId,
+      memberEpoch,
+      instanceId,
+      rackId,
+      clientId,
       clientHost: `/${clientHost}`,
       rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? null : rebalanceTimeoutMs,
       topicNames: request.subscribedTopicNames,

@@ -81,7 +81,9 @@ function describe(group: LiveGroup, broker: Broker, client: Client) {
     memberType: member.classic === null ? newMember : classicMember,
   })
   return {
-    ...{ groupId, groupState, errorCode: errorCode.NONE as number },
+    groupId,
+    groupState,
+    errorCode: errorCode.NONE as number,
     groupEpoch: current.epoch,
     assignmentEpoch: current.targetEpoch,
     assignorName: preferredAssignor(current, group.assignors),

@@ -29,7 +29,10 @@ export default handler(shareGroupHeartbeat, [1, 1], async (request, context, bro
   }
   const answer = await group.beat(
     {
-      ...{ memberId, memberEpoch, rackId, clientId },
+      memberId,
+      memberEpoch,
+      rackId,
+      clientId,
       clientHost: `/${clientHost}`,
       topicNames: subscribedTopicNames,
     },

@@ -23,12 +23,14 @@ export default handler(
         return { groupId, errorCode: group }
       if (typeof group === 'number' || group.type !== 'share')
         return {
-          ...{ groupId, errorCode: errorCode.GROUP_ID_NOT_FOUND },
+          groupId,
+          errorCode: errorCode.GROUP_ID_NOT_FOUND,
           errorMessage: `Group ${groupId} is not a share group.`,
         }
       if ([...group.subscribedTopics()].some(name => !client.may('Describe', 'Topic', name)))
         return {
-          ...{ groupId, errorCode: errorCode.TOPIC_AUTHORIZATION_FAILED },
+          groupId,
+          errorCode: errorCode.TOPIC_AUTHORIZATION_FAILED,
           errorMessage: 'The group subscribes to topics that you are not authorized to describe.',
         }
       const operations = includeAuthorizedOperations ? operationsOf(client, groupId) : {}
@@ -43,7 +45,9 @@ function operationsOf(client: Client, groupId: string) {
 
 function describe({ id: groupId, state: groupState, current }: LiveShareGroup, { metadata }: Broker) {
   return {
-    ...{ groupId, groupState, errorCode: errorCode.NONE as number },
+    groupId,
+    groupState,
+    errorCode: errorCode.NONE as number,
     groupEpoch: current.epoch,
     assignmentEpoch: current.targetEpoch,
     assignorName: 'simple',

@@ -38,7 +38,9 @@ export default handler(shareFetch, [1, 2], async (request, context, broker) => {
   const groupId = request.groupId!
   const { shareSessionEpoch: epoch, maxWaitMs } = request
   const session = sharing.sessions.next({
-    ...{ groupId, memberId: request.memberId!, epoch },
+    groupId,
+    memberId: request.memberId!,
+    epoch,
     added: epoch === finalEpoch ? [] : idsOf(groupId, request.topics),
     removed: request.forgottenTopicsData.flatMap(({ topicId, partitions }) =>
       partitions.map(partition => ({ groupId, topicId, partition })),

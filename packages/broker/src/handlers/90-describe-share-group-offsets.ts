@@ -75,12 +75,14 @@ async function describeTopic(
   const code: number = isAllowed ? errorCode.NONE : errorCode.TOPIC_AUTHORIZATION_FAILED
   if (topicId === ZERO_UUID)
     return {
-      ...{ topicName, topicId },
+      topicName,
+      topicId,
       partitions: partitions.map(partitionIndex => ({ partitionIndex, ...nothing, errorCode: code })),
     }
   const ends = await endOffsets(broker, topicName, partitions)
   return {
-    ...{ topicName, topicId },
+    topicName,
+    topicId,
     partitions: await Promise.all(
       partitions.map(async partitionIndex => {
         if (broker.metadata.partition(topicName, partitionIndex) === null)

@@ -22,7 +22,9 @@ export default handler(deleteShareGroupOffsets, [0, 0], async ({ groupId, topics
     const known = [...unsettled, ...initialized].filter(([, { name }]) => name === topicName)
     if (topicId === ZERO_UUID || known.length === 0)
       return {
-        ...{ topicName, topicId, errorCode: errorCode.UNKNOWN_TOPIC_OR_PARTITION as number },
+        topicName,
+        topicId,
+        errorCode: errorCode.UNKNOWN_TOPIC_OR_PARTITION as number,
         errorMessage: 'There is no offset information to delete.',
       }
     for (const [id, topic] of known) forgotten.set(id, topic)

@@ -156,8 +156,13 @@ export class Restorer {
     check()
     const lineage = await this.#lineageFor(partition, remote, source)
     const { added, last } = planRestore(lineage, {
-      ...{ topic: log.topic, topicId: remote.topicId, partition: log.partition, leaderEpoch, brokerId },
-      ...{ nowMs: clock.wallMs(), newId: () => randomUuid(count => random.bytes(count)) },
+      topic: log.topic,
+      topicId: remote.topicId,
+      partition: log.partition,
+      leaderEpoch,
+      brokerId,
+      nowMs: clock.wallMs(),
+      newId: () => randomUuid(count => random.bytes(count)),
     })
     const segments = added.map(({ segment }) => segment)
     const endOffset = last.endOffset + 1

@@ -157,7 +157,10 @@ test('records released while others were being read are not skipped', () => {
 
 test('a new leader continues with the stored state; records between the batches may have been delivered', () => {
   const batch = (firstOffset: number, lastOffset: number, deliveryState: number, deliveryCount: number) => ({
-    ...{ firstOffset, lastOffset, deliveryState, deliveryCount },
+    firstOffset,
+    lastOffset,
+    deliveryState,
+    deliveryCount,
   })
   const all = deliveries(10, [
     batch(10, 11, archived, 5),

@@ -84,7 +84,9 @@ export class Member {
       consumerGroupHeartbeat,
       1,
       {
-        ...{ groupId: 'readers', memberId: this.id, memberEpoch },
+        groupId: 'readers',
+        memberId: this.id,
+        memberEpoch,
         ...(memberEpoch === 0 ? subscription : { topicPartitions: await this.#owned() }),
         ...this.#fields,
         ...fields,
@@ -111,7 +113,9 @@ export class Member {
       offsetCommit,
       version,
       {
-        ...{ groupId: 'readers', memberId: this.id, generationIdOrMemberEpoch: epoch },
+        groupId: 'readers',
+        memberId: this.id,
+        generationIdOrMemberEpoch: epoch,
         topics: [{ name: 'orders', partitions }],
       },
       { timeoutMs },

@@ -22,9 +22,18 @@ test('a group is assigned a newly added partition even if the first write of the
   }
   const beat = async (memberEpoch: number) => {
     const request = {
-      ...{ memberId: 'a', memberEpoch, instanceId: null, rackId: null, clientId: '', clientHost: '' },
-      ...{ rebalanceTimeoutMs: 1_000, topicNames: ['orders'], topicRegex: null, assignor: null },
-      ...{ owned: null, classic: null },
+      memberId: 'a',
+      memberEpoch,
+      instanceId: null,
+      rackId: null,
+      clientId: '',
+      clientHost: '',
+      rebalanceTimeoutMs: 1_000,
+      topicNames: ['orders'],
+      topicRegex: null,
+      assignor: null,
+      owned: null,
+      classic: null,
     }
     const answer = await group.beat(request, topics, 0)
     return typeof answer === 'number' ? 'refused' : answer.member.assigned.size

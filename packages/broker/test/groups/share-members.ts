@@ -56,7 +56,9 @@ export class Worker {
       shareGroupHeartbeat,
       1,
       {
-        ...{ groupId: this.groupId, memberId: this.id, memberEpoch },
+        groupId: this.groupId,
+        memberId: this.id,
+        memberEpoch,
         rackId: null,
         subscribedTopicNames: memberEpoch === 0 ? ['jobs'] : null,
       },
@@ -89,8 +91,14 @@ export class Worker {
       shareFetch,
       2,
       {
-        ...{ groupId: this.groupId, memberId: this.id, shareSessionEpoch: this.sessionEpoch },
-        ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1_000_000, maxRecords: 500, batchSize: 500 },
+        groupId: this.groupId,
+        memberId: this.id,
+        shareSessionEpoch: this.sessionEpoch,
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxBytes: 1_000_000,
+        maxRecords: 500,
+        batchSize: 500,
         topics: partitions.length === 0 ? [] : [this.#topic(partitions, acknowledged)],
         ...fields,
       },
@@ -151,7 +159,9 @@ export class Worker {
       shareAcknowledge,
       2,
       {
-        ...{ groupId: this.groupId, memberId: this.id, shareSessionEpoch: sessionEpoch },
+        groupId: this.groupId,
+        memberId: this.id,
+        shareSessionEpoch: sessionEpoch,
         isRenewAck: type === renew,
         topics: [
           this.#topic(

@@ -16,7 +16,10 @@ import {
 const { available, accepted, archived } = recordState
 
 const batch = (firstOffset: number, lastOffset: number, deliveryState: number, deliveryCount = 1) => ({
-  ...{ firstOffset, lastOffset, deliveryState, deliveryCount },
+  firstOffset,
+  lastOffset,
+  deliveryState,
+  deliveryCount,
 })
 
 test('newer states replace older ones, in any order of arrival', () => {
@@ -38,8 +41,12 @@ test('newer states replace older ones, in any order of arrival', () => {
 
 const id = { groupId: 'workers', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 3 }
 const fresh: ShareProgress = {
-  ...{ snapshotEpoch: 0, stateEpoch: 1, leaderEpoch: 0, startOffset: -1 },
-  ...{ deliveryCompleteCount: -1, stateBatches: [] },
+  snapshotEpoch: 0,
+  stateEpoch: 1,
+  leaderEpoch: 0,
+  startOffset: -1,
+  deliveryCompleteCount: -1,
+  stateBatches: [],
 }
 
 test('a coordinator that takes over replays snapshots and updates, and knows which records it needs', () => {

@@ -40,7 +40,10 @@ const batch = buildBatch({ records: [{ key: null, value: null, timestampMs: 1 }]
 
 const transactional = buildBatch({
   records: [{ key: null, value: null, timestampMs: 1 }],
-  ...{ producerId: 5, producerEpoch: 0, baseSequence: 0, isTransactional: true },
+  producerId: 5,
+  producerEpoch: 0,
+  baseSequence: 0,
+  isTransactional: true,
 })
 const write = (records: Buffer | null) => ({
   acks: -1,

@@ -93,9 +93,15 @@ class Ledger {
         wrong(`has delivery ${deliveryCount} after ${known.deliveryCount}`)
     }
     this.jobs.set(key, {
-      ...{ stored: null, acceptedMs: Number.POSITIVE_INFINITY, acceptors: new Set<Worker>() },
+      stored: null,
+      acceptedMs: Number.POSITIVE_INFINITY,
+      acceptors: new Set<Worker>(),
       ...known,
-      ...{ deliveryCount, term, worker, receivedMs: nowMs, ownedUntilMs: askedMs + lockMs },
+      deliveryCount,
+      term,
+      worker,
+      receivedMs: nowMs,
+      ownedUntilMs: askedMs + lockMs,
     })
   }
 
@@ -149,7 +155,9 @@ class Worker extends ClusterClient {
     const coordinator = await this.coordinator(groupId)
     if (coordinator === null) return
     const answer = await this.ask(coordinator, shareGroupHeartbeat, 1, {
-      ...{ groupId, memberId: this.name, memberEpoch: this.#epoch },
+      groupId,
+      memberId: this.name,
+      memberEpoch: this.#epoch,
       subscribedTopicNames: [topic],
     })
     if (answer === null) return
@@ -185,7 +193,9 @@ class Worker extends ClusterClient {
     const term = this.#termOf(leader.id, partition)
     const askedMs = this.clock.monotonicMs()
     const answer = await this.ask(leader.id, shareFetch, 2, {
-      ...{ groupId, memberId: this.name, shareSessionEpoch },
+      groupId,
+      memberId: this.name,
+      shareSessionEpoch,
       ...{
         maxWaitMs: this.isDiligent ? 20 : 300,
         minBytes: 1,
@@ -229,7 +239,9 @@ class Worker extends ClusterClient {
     const batch = { firstOffset: offset, lastOffset: offset, acknowledgeTypes: [type] }
     const askedMs = this.clock.monotonicMs()
     const answer = await this.ask(broker, shareAcknowledge, 2, {
-      ...{ groupId, memberId: this.name, shareSessionEpoch: this.#sessions.get(broker) ?? 0 },
+      groupId,
+      memberId: this.name,
+      shareSessionEpoch: this.#sessions.get(broker) ?? 0,
       topics: [
         {
           topicId: this.#topicId,

@@ -83,7 +83,9 @@ abstract class Member extends ClusterClient {
     }
     if (committedOffset === from) return
     await this.ask(coordinator, offsetCommit, 9, {
-      ...{ groupId, memberId: this.memberId, generationIdOrMemberEpoch: this.epoch },
+      groupId,
+      memberId: this.memberId,
+      generationIdOrMemberEpoch: this.epoch,
       topics: [{ name: topic, partitions: [{ partitionIndex, committedOffset, committedMetadata: '' }] }],
     })
   }
@@ -98,7 +100,10 @@ class ConsumerMember extends Member {
     const owned =
       this.partitions.length === 0 ? [] : [{ topicId: this.#topicId, partitions: [...this.partitions] }]
     const answer = await this.ask(coordinator, consumerGroupHeartbeat, 1, {
-      ...{ groupId, memberId: this.memberId, memberEpoch: this.epoch, rebalanceTimeoutMs: timeoutMs },
+      groupId,
+      memberId: this.memberId,
+      memberEpoch: this.epoch,
+      rebalanceTimeoutMs: timeoutMs,
       subscribedTopicNames: [topic],
       topicPartitions: owned,
     })
@@ -137,7 +142,10 @@ class ClassicMember extends Member {
 
   async #join(coordinator: number, count: number): Promise<boolean> {
     const joined = await this.ask(coordinator, joinGroup, 6, {
-      ...{ groupId, memberId: this.memberId, sessionTimeoutMs: timeoutMs, rebalanceTimeoutMs: timeoutMs },
+      groupId,
+      memberId: this.memberId,
+      sessionTimeoutMs: timeoutMs,
+      rebalanceTimeoutMs: timeoutMs,
       protocolType: 'simulated',
       protocols: [{ name: 'by number', metadata: Buffer.of(count) }],
     })

@@ -25,7 +25,12 @@ async function scene(settings = {}) {
   const controller = () => brokers.find(({ broker }) => broker?.controller.isActive)!
   const partitions = () => [...controller().broker!.metadata.partitions()]
   return {
-    ...{ world, client, brokers, added, controller, partitions },
+    world,
+    client,
+    brokers,
+    added,
+    controller,
+    partitions,
     ask: async (request: object) =>
       (await during(world, 'it answers', client.ask(controller().id, rebalance, 0, request)))!,
     done: () =>

@@ -74,8 +74,13 @@ export class StoredWorker extends Administrator {
   async take(): Promise<string[]> {
     const partitions = [0, 1].map(partitionIndex => ({ partitionIndex, acknowledgementBatches: [] }))
     const answer = await this.ask(1, shareFetch, 2, {
-      ...{ ...member, shareSessionEpoch: this.#sessionEpoch++ },
-      ...{ maxWaitMs: 500, minBytes: 1, maxBytes: 100_000, maxRecords: 100, batchSize: 100 },
+      ...member,
+      shareSessionEpoch: this.#sessionEpoch++,
+      maxWaitMs: 500,
+      minBytes: 1,
+      maxBytes: 100_000,
+      maxRecords: 100,
+      batchSize: 100,
       topics: [{ topicId: this.#topicId, partitions }],
     })
     return answer!.responses[0]!.partitions.flatMap(({ partitionIndex, acquiredRecords }) =>
@@ -91,7 +96,8 @@ export class StoredWorker extends Administrator {
   async acknowledge(partitionIndex: number, offset: number, type: number): Promise<void> {
     const acknowledgementBatches = [{ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [type] }]
     const answer = await this.ask(1, shareAcknowledge, 2, {
-      ...{ ...member, shareSessionEpoch: this.#sessionEpoch++ },
+      ...member,
+      shareSessionEpoch: this.#sessionEpoch++,
       topics: [{ topicId: this.#topicId, partitions: [{ partitionIndex, acknowledgementBatches }] }],
     })
     assert.equal(answer!.responses[0]!.partitions[0]!.errorCode, errorCode.NONE)

@@ -132,7 +132,11 @@ export function aclsFor(
 ): Acl[] {
   const allow = (resourceType: Acl['resourceType'], name: string, ...operations: Operation[]): Acl[] =>
     operations.map(operation => ({
-      ...{ resourceType, principal, operation, host: '*', permissionType: 'ALLOW' as const },
+      resourceType,
+      principal,
+      operation,
+      host: '*',
+      permissionType: 'ALLOW' as const,
       resourceName: name.length > 1 && name.endsWith('*') ? name.slice(0, -1) : name,
       patternType: name.length > 1 && name.endsWith('*') ? ('PREFIXED' as const) : ('LITERAL' as const),
     }))

@@ -70,7 +70,8 @@ export function stalledPartitions(group: GroupDetails): GroupPartition[] {
 export function slowestMember(group: GroupDetails): { id: string; clientId: string; lag: number } | null {
   if (group.isQueue) return null
   const loads = group.members.map(({ id, clientId, partitions }) => ({
-    ...{ id, clientId },
+    id,
+    clientId,
     lag: sumOf(readBy(group, partitions)),
   }))
   const slowest = loads.toSorted((a, b) => b.lag - a.lag)[0]

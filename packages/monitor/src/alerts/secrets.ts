@@ -22,7 +22,12 @@ export class Secrets {
     key: string,
   ): Promise<Receiver> {
     return {
-      ...{ form, minimum, from, to, match, remindMinutes },
+      form,
+      minimum,
+      from,
+      to,
+      match,
+      remindMinutes,
       ...(await this.#endpoint(given, key, form === 'email' ? ['smtp:', 'smtps:'] : ['http:', 'https:'])),
       secret: await this.#read(given.secret, `${key}.secret`),
       routingKey: await this.#read(given.routingKey, `${key}.routingKey`),

@@ -7,9 +7,27 @@ export type TimeReader = typeof timestampAt
 
 /** Maps the pattern letters of Java's SimpleDateFormat and DateTimeFormatter to timestamp fields. */
 const parts: Readonly<Record<string, string>> = {
-  ...{ y: 'year', Y: 'year', u: 'year', M: 'month', L: 'month', d: 'day' },
-  ...{ H: 'hour', k: 'hour', h: 'hour', K: 'hour', a: 'half', m: 'minute', s: 'second' },
-  ...{ S: 'fraction', n: 'fraction', X: 'zone', x: 'zone', Z: 'zone', z: 'zone', O: 'zone', V: 'zone' },
+  y: 'year',
+  Y: 'year',
+  u: 'year',
+  M: 'month',
+  L: 'month',
+  d: 'day',
+  H: 'hour',
+  k: 'hour',
+  h: 'hour',
+  K: 'hour',
+  a: 'half',
+  m: 'minute',
+  s: 'second',
+  S: 'fraction',
+  n: 'fraction',
+  X: 'zone',
+  x: 'zone',
+  Z: 'zone',
+  z: 'zone',
+  O: 'zone',
+  V: 'zone',
 }
 
 /**

@@ -57,7 +57,9 @@ export function jsonOf(record: LogRecord): string {
   if (!isOrdinary || special.test(message)) return JSON.stringify(record)
   if (source.file !== latest.file || server !== latest.server || cluster !== latest.cluster)
     latest = {
-      ...{ server, cluster, file: source.file },
+      server,
+      cluster,
+      file: source.file,
       afterMessage: flat(
         `","server":${JSON.stringify(server)},"cluster":${JSON.stringify(cluster)},"template":"`,
       ),

@@ -84,7 +84,11 @@ export function ruleFrom(name: string, own: CustomRule): Rule {
     const matchesAsIs = (text: string) => log.test(text)
     const matchesAfterPrefix = afterAnyPrefix(log)
     return logRule(name, {
-      ...{ severity, forSeconds, advice, atLeast, withinSeconds },
+      severity,
+      forSeconds,
+      advice,
+      atLeast,
+      withinSeconds,
       entry: String(log),
       // If the parser only guessed where the message starts, `^` may also match after a prefix of unknown
       // fields. Otherwise it matches only at the start.

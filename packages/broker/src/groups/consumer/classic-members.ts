@@ -60,7 +60,11 @@ export class ClassicMembers {
       return failedJoin(errorCode.MEMBER_ID_REQUIRED, memberId)
     const answer = await this.#group.beat(
       {
-        ...{ memberId, instanceId, clientId, clientHost, memberEpoch: joining },
+        memberId,
+        instanceId,
+        clientId,
+        clientHost,
+        memberEpoch: joining,
         rackId: subscription.rackId,
         rebalanceTimeoutMs: request.rebalanceTimeoutMs,
         topicNames: subscription.topics,

@@ -50,7 +50,11 @@ export function downgraded(group: ConsumerGroup): Parameters<Group['restore']>[0
   const members = [...group.members.values()].map(
     ({ id, instanceId, clientId, clientHost, rebalanceTimeoutMs, assigned, classic }) =>
       ({
-        ...{ id, groupInstanceId: instanceId, clientId, clientHost, rebalanceTimeoutMs },
+        id,
+        groupInstanceId: instanceId,
+        clientId,
+        clientHost,
+        rebalanceTimeoutMs,
         sessionTimeoutMs: classic!.sessionTimeoutMs,
         protocols: classic!.protocols,
         assignment: assignmentOf(group, assigned),

@@ -221,7 +221,11 @@ function metadataIn(value: Buffer): Partial<ConsumerMember> {
   const stored = decodeStored(consumerGroupMemberValue, value).value
   const { instanceId, rackId, clientId, clientHost, rebalanceTimeoutMs, classicMemberMetadata } = stored
   return {
-    ...{ instanceId, rackId, clientId, clientHost, rebalanceTimeoutMs },
+    instanceId,
+    rackId,
+    clientId,
+    clientHost,
+    rebalanceTimeoutMs,
     topicNames: stored.subscribedTopicNames,
     topicRegex: stored.subscribedTopicRegex,
     assignor: stored.serverAssignor,

@@ -78,7 +78,9 @@ export class Copier {
       const partitions = this.targets.get(topic) ?? (await this.#addTarget(topic))
       const { key, value, headers } = content
       copies.push({
-        ...{ topic, key, value },
+        topic,
+        key,
+        value,
         headers: withoutErrors ? headers.filter(([name]) => !isErrorHeader(name)) : headers,
         // The original producer may have used another partitioner.
         ...(topic === origin.topic && origin.partition! < partitions && { partition: origin.partition! }),
@@ -130,7 +132,9 @@ export class Copier {
       for await (const record of this.#options.read(topic, positions)) {
         const { key, value, headers } = storedIn(record)
         originals.set(idOf(record.metadata), {
-          ...{ key: own(key), value: own(value), transaction: record.metadata.transaction },
+          key: own(key),
+          value: own(value),
+          transaction: record.metadata.transaction,
           headers: headers.map(([name, bytes]) => [name, own(bytes)]),
         })
         if (totalBytes > maxOriginalBytes && records.length > 1) return null

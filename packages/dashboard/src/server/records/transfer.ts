@@ -20,8 +20,16 @@ export class Transfer {
 
   constructor(kind: TransferView['kind']) {
     this.view = {
-      ...{ id: randomUUID(), kind, state: 'running', share: null, written: 0 },
-      ...{ targets: [], skipped: {}, notices: [], error: null, resume: null },
+      id: randomUUID(),
+      kind,
+      state: 'running',
+      share: null,
+      written: 0,
+      targets: [],
+      skipped: {},
+      notices: [],
+      error: null,
+      resume: null,
     }
   }
 

@@ -28,7 +28,9 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
   const limit = Number(param('limit', '100'))
   const url = urlOf(topic, 'messages', {
     ...where,
-    ...{ columns: fieldColumns().join(), sort: param('sort'), descending: param('descending') },
+    columns: fieldColumns().join(),
+    sort: param('sort'),
+    descending: param('descending'),
     limit: String(limit),
   })
   // A record that was just produced here appears at once, unless that would restart a search.

@@ -157,8 +157,12 @@ export class BrokerScraper implements AsyncDisposable {
         partitions
           .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
           .map(({ partitionIndex: partition, leaderId: leader, replicaNodes: replicas, isrNodes: isr }) => ({
-            ...{ topic: topic!, partition, name: `${topic}-${partition}` },
-            ...{ leader, replicas, isr },
+            topic: topic!,
+            partition,
+            name: `${topic}-${partition}`,
+            leader,
+            replicas,
+            isr,
           })),
       )
       return null

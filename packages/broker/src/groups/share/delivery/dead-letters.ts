@@ -216,7 +216,10 @@ export class DeadLetterWriter {
   async #find({ partition }: Source, offset: number) {
     const { tiered } = this.#broker
     const read = await readRecords(partition.log, tiered?.reads ?? null, {
-      ...{ fromOffset: offset, upTo: partition.highWatermark, minBytes: 0, maxBytes: readBytes },
+      fromOffset: offset,
+      upTo: partition.highWatermark,
+      minBytes: 0,
+      maxBytes: readBytes,
       wantsAborted: false,
       allocate: Buffer.allocUnsafe,
     })

@@ -43,7 +43,9 @@ export class Sharing {
     this.sessions = new ShareSessions(values['group.share.max.share.sessions'])
     this.deadLetters = new DeadLetterWriter(broker, this.#log)
     this.partitions = new SharePartitions({
-      ...{ metadata: broker.metadata, replicas: broker.replicas, store: broker.shareStore },
+      metadata: broker.metadata,
+      replicas: broker.replicas,
+      store: broker.shareStore,
       counts: broker.metrics.shareGroups,
       clock: broker.clock,
       log: this.#log,

@@ -92,7 +92,9 @@ export function shareHeartbeat(
   if (memberEpoch !== joining && !isCurrent) return errorCode.FENCED_MEMBER_EPOCH
   const before = known ?? newMember(memberId)
   const member = {
-    ...{ ...before, clientId, clientHost },
+    ...before,
+    clientId,
+    clientHost,
     rackId: rackId ?? before.rackId,
     topicNames: topicNames ?? before.topicNames,
   }
@@ -211,8 +213,14 @@ const none: Partitions = new Set()
 
 export function newMember(id: string): ShareMember {
   return {
-    ...{ id, rackId: null, clientId: '', clientHost: '', topicNames: [] },
-    ...{ epoch: joining, previousEpoch: joining, assigned: none },
+    id,
+    rackId: null,
+    clientId: '',
+    clientHost: '',
+    topicNames: [],
+    epoch: joining,
+    previousEpoch: joining,
+    assigned: none,
   }
 }
 

@@ -93,7 +93,8 @@ function assignmentOf({ epoch, previousEpoch, assigned }: ShareMember): Buffer {
 function topicsIn({ initialized, unsettled }: ShareGroup): Buffer {
   const listOf = (topics: ReadonlyMap<string, SharedTopic>) =>
     Array.from(topics, ([topicId, { name, partitions }]) => ({
-      ...{ topicId, topicName: name },
+      topicId,
+      topicName: name,
       partitions: [...partitions],
     }))
   return encodeStored(shareGroupTopicsValue, 0, {
