@@ -101,7 +101,9 @@ class AdminServer implements AsyncDisposable {
   }
 }
 
-/** Returns the fields and types of a response. Treats keys that are numbers, such as session ids, as equal. */
+/**
+ * Returns the fields and types of a response. Treats keys that are numbers, such as session ids, as equal.
+ */
 function shapeOf(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(shapeOf)
   if (typeof value !== 'object' || value === null) return value === null ? null : typeof value

@@ -6,8 +6,9 @@ import { BrokerProcess, until } from './brokers.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf, Worker } from './programs.ts'
 
-// Everyday administration on three brokers, while a producer writes and a consumer reads: once on Vivarium's and once on
-// Apache's. Users must get the same responses, and no more records may be lost, repeated or delayed.
+// Everyday administration on three brokers, while a producer writes and a consumer reads: once on Vivarium's
+// and once on Apache's. Users must get the same responses, and no more records may be lost, repeated or
+// delayed.
 
 const skip = without('apache-3.9')
 

@@ -6,7 +6,8 @@ import { RunningCluster } from '../../packages/cli/test/running-cluster.ts'
 import { without } from './peers.ts'
 import { java, linesOf } from './programs.ts'
 
-// Runs Apache's command-line tools against a Vivarium cluster and its files. The tests build on each other: all use one topic.
+// Runs Apache's command-line tools against a Vivarium cluster and its files. The tests build on each other:
+// all use one topic.
 
 const skip = without('apache-3.9')
 const count = 200_000

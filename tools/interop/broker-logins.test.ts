@@ -103,8 +103,8 @@ async function createUser(): Promise<void> {
 }
 
 /**
- * Returns the error message that a user sees. Some clients keep the reason in a cause, in a list of errors, or in the broker's
- * response.
+ * Returns the error message that a user sees. Some clients keep the reason in a cause, in a list of errors,
+ * or in the broker's response.
  */
 function errorMessageOf(error: Partial<AggregateError> & { response?: { errorMessage?: string } }): string {
   const inner = [error.cause, ...(error.errors ?? [])].filter(one => one instanceof Error)

@@ -13,7 +13,9 @@ import { until as poll } from '../../packages/test-support/src/until.ts'
 import { classpath, type PeerName } from './peers.ts'
 import { pathOf } from './programs.ts'
 
-/** On a busy machine, three of Apache’s brokers that start at once need more than a minute, and so do clients. */
+/**
+ * On a busy machine, three of Apache’s brokers that start at once need more than a minute, and so do clients.
+ */
 const startTimeoutMs = 180_000
 
 /** A broker process: a Vivarium broker, or Apache's 3.9 with the same settings, port and data directory. */
@@ -70,7 +72,10 @@ export class BrokerProcess implements AsyncDisposable {
     return this.#start('java', [...shortLived, '-Xmx384m', log, '-cp', classpath(peer), 'kafka.Kafka'])
   }
 
-  /** Apache's brokers exit if an earlier registration is still there. After a fast failover, clients do not wait for its expiry. */
+  /**
+   * Apache's brokers exit if an earlier registration is still there. After a fast failover, clients do not
+   * wait for its expiry.
+   */
   async #untilUnregistered(): Promise<void> {
     await using zookeeper = this.openZooKeeper()
     const isGone = async () => (await zookeeper.exists(`/brokers/ids/${this.id}`)) === null

@@ -39,7 +39,10 @@ interface Rotation {
   old: ClusterProtection
 }
 
-/** Trusts both CAs, replaces the certificates, and drops the old CA, while requests on new connections go to every process. */
+/**
+ * Trusts both CAs, replaces the certificates, and drops the old CA, while requests on new connections go to
+ * every process.
+ */
 async function rotate({ site, deployment, old }: Rotation): Promise<number> {
   const next = await newAuthority('next')
   const both = old.authority + next.authority

@@ -74,7 +74,10 @@ function manifestOf(rendered: readonly Document[], introduction: readonly string
   return `${head.map(line => `# ${line}`.trimEnd()).join('\n')}\n${body.replaceAll('vivarium.streaming.', 'vivarium.')}`
 }
 
-/** Removes Helm's bookkeeping and the namespace, so that `kubectl apply` can create the resource in any namespace. */
+/**
+ * Removes Helm's bookkeeping and the namespace, so that `kubectl apply` can create the resource in any
+ * namespace.
+ */
 function detachFromRelease(resource: Document): void {
   for (const key of ['namespace', 'annotations']) resource.deleteIn(['metadata', key])
   const helmLabels = ['app.kubernetes.io/managed-by', 'app.kubernetes.io/version', 'helm.sh/chart']

@@ -4,7 +4,10 @@ import { until } from '../../packages/test-support/src/until.ts'
 
 const partition = { topic: 'managed', partition: 0 } as const
 
-/** Calls each admin function. `version` is that of the brokers, e.g. 208 for 2.8. `group` must exist without members. */
+/**
+ * Calls each admin function. `version` is that of the brokers, e.g. 208 for 2.8. `group` must exist without
+ * members.
+ */
 export async function administer(cluster: Cluster, version: number, group: string): Promise<void> {
   await manageTopic(cluster, version)
   await manageGroup(cluster, version, group)
@@ -95,7 +98,9 @@ async function manageRights(cluster: Cluster, version: number): Promise<void> {
   })
 }
 
-/** Lowers the level of a feature and raises it again. With ZooKeeper, brokers choose the levels themselves. */
+/**
+ * Lowers the level of a feature and raises it again. With ZooKeeper, brokers choose the levels themselves.
+ */
 async function manageFeatures(cluster: Cluster): Promise<void> {
   const levelOf = async (wanted: string) =>
     (await new Admin(cluster).describeFeatures()).find(({ name }) => name === wanted)?.level ?? 0

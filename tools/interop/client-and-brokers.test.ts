@@ -104,8 +104,8 @@ async function writeInTransactions(cluster: Cluster): Promise<void> {
 }
 
 /**
- * The first values of a topic in alphabetical order, with their headers. Waits for them, because Apache's brokers show the records of a
- * transaction some time after `commit`.
+ * The first values of a topic in alphabetical order, with their headers. Waits for them, because Apache's
+ * brokers show the records of a transaction some time after `commit`.
  */
 async function valuesOf(cluster: Cluster, topic: string, count: number): Promise<string[]> {
   const values: string[] = []

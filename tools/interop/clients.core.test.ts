@@ -5,8 +5,8 @@ import { RunningCluster } from '../../packages/cli/test/running-cluster.ts'
 import { without } from './peers.ts'
 import { java, linesOf, type Outcome, python, runProgram } from './programs.ts'
 
-// Clients in other languages read log records from a Vivarium cluster. The JavaScript clients kafkajs and @platformatic/kafka are
-// tested by `npm test`.
+// Clients in other languages read log records from a Vivarium cluster. The JavaScript clients kafkajs
+// and @platformatic/kafka are tested by `npm test`.
 
 const count = 5
 let cluster: RunningCluster

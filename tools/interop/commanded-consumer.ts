@@ -3,7 +3,10 @@ import { commitOffsets, GroupMember } from '@vivarium/kafka-client/internal'
 
 type Membership = Exclude<Parameters<typeof commitOffsets>[2], { groupId: string; memberId?: never }>
 
-/** The only member of a consumer group. It reads and commits only on request, so that a test can make it slow or stuck. */
+/**
+ * The only member of a consumer group. It reads and commits only on request, so that a test can make it slow
+ * or stuck.
+ */
 export class CommandedConsumer implements AsyncDisposable {
   readonly #cluster: Cluster
   readonly #partitions: readonly { topic: string; partition: number }[]
@@ -37,8 +40,8 @@ export class CommandedConsumer implements AsyncDisposable {
   }
 
   /**
-   * Reads at most `maxRecords` records of each partition, and commits their offsets. While the coordinator moves, the commit waits
-   * for the next call.
+   * Reads at most `maxRecords` records of each partition, and commits their offsets. While the coordinator
+   * moves, the commit waits for the next call.
    */
   async read(maxRecords = Number.POSITIVE_INFINITY): Promise<void> {
     if (this.#membership === null) return

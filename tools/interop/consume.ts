@@ -1,5 +1,5 @@
-// Reads a topic as a member of a consumer group, and prints each value and the time at which it arrived. Exits when its
-// standard input closes.
+// Reads a topic as a member of a consumer group, and prints each value and the time at which it arrived.
+// Exits when its standard input closes.
 import { once } from 'node:events'
 import { Cluster, GroupConsumer } from '@vivarium/kafka-client'
 import { Kafka, logLevel } from 'kafkajs'

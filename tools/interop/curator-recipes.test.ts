@@ -35,7 +35,9 @@ import { until } from '../../packages/test-support/src/until.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf } from './programs.ts'
 
-/** A Java program that takes commands such as `lead` or `register`, and executes them with Curator's recipes. */
+/**
+ * A Java program that takes commands such as `lead` or `register`, and executes them with Curator's recipes.
+ */
 class Partner implements AsyncDisposable {
   readonly #folder = mkdtempSync(join(tmpdir(), 'interop-partner-'))
   readonly #program

@@ -12,8 +12,8 @@ import { pathOf, runProgram } from './programs.ts'
 const needsApachesServer = ['TestLeaderSelectorEdges']
 
 /**
- * Expires its session inside the client and sends a request immediately, with one retry after a millisecond. It is flaky, even
- * against Apache's server, when the client has not noticed the expiry yet.
+ * Expires its session inside the client and sends a request immediately, with one retry after a millisecond.
+ * It is flaky, even against Apache's server, when the client has not noticed the expiry yet.
  */
 const flaky: readonly string[] = ['testPersistentLock']
 
@@ -45,7 +45,8 @@ test('the tests of Curator’s recipes pass against Vivarium servers', {
 }, async t => {
   const folder = mkdtempSync(join(tmpdir(), 'interop-curator-'))
   t.after(() => rmSync(folder, { recursive: true, force: true }))
-  // The suite starts its servers through a class of this name, which this one replaces to start Vivarium servers.
+  // The suite starts its servers through a class of this name, which this one replaces to start Vivarium
+  // servers.
   const adapter = pathOf('curator/ZooKeeperServerEmbeddedAdapter.java')
   execFileSync('javac', ['-cp', classpath('curator'), '-d', folder, adapter])
   const { stdout } = await runProgram(

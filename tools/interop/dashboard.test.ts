@@ -1,4 +1,5 @@
-// On Apache's brokers, the dashboard shows what they know of producers, and administers them; the monitor samples their topics.
+// On Apache's brokers, the dashboard shows what they know of producers, and administers them; the monitor
+// samples their topics.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Dashboard } from '@vivarium/dashboard'

@@ -14,7 +14,8 @@ import { DelayingProxy } from './delaying-proxy.ts'
 import { classpath, program, without } from './peers.ts'
 import { linesOf, pathOf, runProgram } from './programs.ts'
 
-// Clients without KIP-890 run transactions through a proxy that delays requests on abandoned connections (KAFKA-17754).
+// Clients without KIP-890 run transactions through a proxy that delays requests on abandoned connections
+// (KAFKA-17754).
 
 const count = Number(process.env.TRANSACTIONS ?? 400)
 const skip = without('apache-3.9', 'python')

@@ -14,8 +14,9 @@ const delayable = new Set(
 )
 
 /**
- * A proxy in front of one broker. Now and then it holds a transactional request back and closes the client's connection. It delivers
- * the request over the old connection to the broker after the client has sent some more, so usually during its next transaction.
+ * A proxy in front of one broker. Now and then it holds a transactional request back and closes the client's
+ * connection. It delivers the request over the old connection to the broker after the client has sent some
+ * more, so usually during its next transaction.
  */
 export class DelayingProxy implements AsyncDisposable {
   delayedCount = 0
@@ -31,7 +32,10 @@ export class DelayingProxy implements AsyncDisposable {
     this.#rate = rate
   }
 
-  /** `rate` is the share of EndTxn requests that are delayed. The other requests are five times as many, and get a fifth of it. */
+  /**
+   * `rate` is the share of EndTxn requests that are delayed. The other requests are five times as many, and
+   * get a fifth of it.
+   */
   static async before(brokerPort: number, rate: number): Promise<DelayingProxy> {
     const proxy = new DelayingProxy(brokerPort, rate)
     await once(proxy.#server.listen(0, '127.0.0.1'), 'listening')

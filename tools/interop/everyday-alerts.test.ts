@@ -93,8 +93,8 @@ test('an hour of ordinary operation raises no alert', async () => {
 })
 
 /**
- * Stops the simulated time until a server leads and all replicas are in sync. This takes a second or two, but on a busy machine
- * minutes of simulated time would pass.
+ * Stops the simulated time until a server leads and all replicas are in sync. This takes a second or two, but
+ * on a busy machine minutes of simulated time would pass.
  */
 async function settled(): Promise<void> {
   let behind: string[] = []

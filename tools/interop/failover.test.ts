@@ -6,8 +6,9 @@ import { openZooKeeper, until } from './brokers.ts'
 import { classpath, program, without } from './peers.ts'
 import { pathOf, Worker } from './programs.ts'
 
-// Clients in other languages create znodes while the leader is killed. Each must keep its session, and every acknowledged znode
-// must exist afterwards. The programs print the path of each znode whose creation was acknowledged.
+// Clients in other languages create znodes while the leader is killed. Each must keep its session, and every
+// acknowledged znode must exist afterwards. The programs print the path of each znode whose creation was
+// acknowledged.
 
 const clients = {
   kazoo: {

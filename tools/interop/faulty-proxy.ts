@@ -6,8 +6,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { StoreFault } from '../../packages/test-support/src/store-contract.ts'
 
 /**
- * A proxy in front of an S3 service, which counts its traffic and can inject a fault into one step. A request has four steps: its start,
- * the middle of its body, the start of the response, and the middle of that. Empty bodies have no middle.
+ * A proxy in front of an S3 service, which counts its traffic and can inject a fault into one step. A request
+ * has four steps: its start, the middle of its body, the start of the response, and the middle of that. Empty
+ * bodies have no middle.
  */
 export class FaultyProxy implements AsyncDisposable {
   readonly #target: URL

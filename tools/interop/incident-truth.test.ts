@@ -1,5 +1,6 @@
-// Injects twelve incidents, on Vivarium's servers and on Apache's, each after unrelated noise. While an incident lasts, the
-// headline of its page is compared with the experience of a real client. Cause, evidence and timeline must fit the fault.
+// Injects twelve incidents, on Vivarium's servers and on Apache's, each after unrelated noise. While an
+// incident lasts, the headline of its page is compared with the experience of a real client. Cause, evidence
+// and timeline must fit the fault.
 import assert from 'node:assert/strict'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,6 @@
-// Six incidents on the test site. Each alert arrives in a real Alertmanager; a browser follows its link through nginx, and finds
-// impact, cause and evidence on that page. Then the fault is undone, and the alert resolves in Alertmanager.
+// Six incidents on the test site. Each alert arrives in a real Alertmanager; a browser follows its link
+// through nginx, and finds impact, cause and evidence on that page. Then the fault is undone, and the alert
+// resolves in Alertmanager.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
@@ -105,7 +106,8 @@ async function setUp(parts: AsyncDisposableStack, { secure = false } = {}) {
     const cause = page.getByRole('region', { name: 'Cause' })
     try {
       await shows(page.locator('.page-head'), state)
-      // The headline has the impact while it lasts. Afterwards, the line below it has the impact in the past tense.
+      // The headline has the impact while it lasts. Afterwards, the line below it has the impact in the past
+      // tense.
       await shows(page.locator('h1, .worst'), expected.impact)
       await shows(cause.getByRole('list'), expected.cause)
       await shows(cause.locator('.finding, .log-line, pre.content, .next-record'), expected.evidence)
@@ -147,7 +149,8 @@ test('incidents show impact, cause and evidence on a cluster without TLS or auth
     await zookeeper.create('/before', Buffer.alloc(0))
     const release = site.hosts[1]!.hangDisk()
     const writing = zookeeper.create('/during', Buffer.alloc(0))
-    // The length of the fault: above fsync.warningthresholdms, and below the timeouts of the monitor's probes.
+    // The length of the fault: above fsync.warningthresholdms, and below the timeouts of the monitor's
+    // probes.
     await delay(1_700)
     release()
     await writing
@@ -191,7 +194,8 @@ test('incidents show impact, cause and evidence on a cluster without TLS or auth
 
   await t.test('a full disk raises BrokerDiskFull, and the incident names the broker', async () => {
     const free = site.hosts[2]!.fillDisk()
-    // Its replicas stay in sync until they have used their part of the reserve. Some writes fail before it has handed over.
+    // Its replicas stay in sync until they have used their part of the reserve. Some writes fail before it
+    // has handed over.
     for (let n = 0; n < 60; n++)
       await producer.send([{ topic: 'shop.orders', value: randomBytes(500_000) }]).catch(() => {})
     await investigate('disk', /BrokerDiskFull/, {

@@ -33,7 +33,10 @@ interface Release {
   errors: { name: string; code: number; retriable: boolean }[]
 }
 
-/** Kafka 4 dropped old versions and the requests between brokers and their controller, so no single release has all that we declare. */
+/**
+ * Kafka 4 dropped old versions and the requests between brokers and their controller, so no single release
+ * has all that we declare.
+ */
 const peers = ['apache-3.9', 'apache-4.4'] as const
 const skip = without(...peers)
 const releases: Release[] = []

@@ -62,7 +62,10 @@ const kinds = {
 
 type Kind = keyof typeof kinds
 
-/** Starts the first members, and then replaces the oldest, which leads the group, by each of the later ones. Returns the duplicates. */
+/**
+ * Starts the first members, and then replaces the oldest, which leads the group, by each of the later ones.
+ * Returns the duplicates.
+ */
 async function migrate(first: readonly Kind[], later: readonly Kind[]): Promise<number> {
   await using servers = await startCluster()
   const broker = servers.bootstrapServers[0]!

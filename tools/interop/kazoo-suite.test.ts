@@ -10,8 +10,8 @@ import { pathOf, runProgram } from './programs.ts'
 const excluded = [
   // Needs TLS for clients.
   'TestSSLClient',
-  // After a wrong password, kazoo raises AuthFailedError or a timeout, depending on which of its threads is first.
-  // logins.test.ts tests this, too.
+  // After a wrong password, kazoo raises AuthFailedError or a timeout, depending on which of its threads is
+  // first. logins.test.ts tests this, too.
   'test_invalid_sasl_auth',
 ]
 
@@ -23,8 +23,8 @@ test('kazoo’s own tests pass against a Vivarium ensemble', {
 }, async t => {
   const folder = mkdtempSync(join(tmpdir(), 'interop-kazoo-'))
   t.after(() => rmSync(folder, { recursive: true, force: true }))
-  // The suite runs `java -D… QuorumPeerMain zoo.cfg`. This script, named `java`, starts a Vivarium server instead, with the same
-  // flags.
+  // The suite runs `java -D… QuorumPeerMain zoo.cfg`. This script, named `java`, starts a Vivarium server
+  // instead, with the same flags.
   const java = join(folder, 'java')
   const start = pathOf('../../bin/zookeeper-server-start.sh')
   writeFileSync(

@@ -15,8 +15,8 @@ export interface Account {
 }
 
 /**
- * A KDC with the principals of ZooKeeper servers and brokers, and one JAAS file for all of them. Programs that this process starts get
- * the same flags, whether they are Apache's or Vivarium's.
+ * A KDC with the principals of ZooKeeper servers and brokers, and one JAAS file for all of them. Programs
+ * that this process starts get the same flags, whether they are Apache's or Vivarium's.
  */
 export class Kerberized implements AsyncDisposable {
   readonly kdc: Kdc
@@ -105,7 +105,10 @@ export function startServer(kind: Kind, ensemble: Processes, id: number): void {
   ])
 }
 
-/** Waits until all servers accept clients. On a busy machine, JVMs need longer than `Processes.serving` allows. */
+/**
+ * Waits until all servers accept clients. On a busy machine, JVMs need longer than `Processes.serving`
+ * allows.
+ */
 export function serving(ensemble: Processes): Promise<void> {
   return until(
     async () => !(await Promise.all(ensemble.ids.map(id => ensemble.mode(id)))).includes(null),

@@ -29,7 +29,9 @@ function framed(...parts: Uint8Array[]): Buffer {
   return frame
 }
 
-/** Returns a function that writes bytes and resolves to the next frame, or to null if the connection closes. */
+/**
+ * Returns a function that writes bytes and resolves to the next frame, or to null if the connection closes.
+ */
 async function open(port: number): Promise<(bytes: Buffer) => Promise<Buffer | null>> {
   const socket = connect(port, '127.0.0.1').unref()
   await once(socket, 'connect')

@@ -14,7 +14,8 @@ test('with tickets that last a minute, traffic flows for five, also while the KD
   const ensemble = await site.ensemble(3, { sessionRequireClientSASLAuth: 'true' })
   for (const id of ensemble.ids) startServer('Vivarium', ensemble, id)
   await ensemble.serving()
-  // Open connections need no ticket. So those of Kafka expire here, and the leader of the ensemble is killed repeatedly.
+  // Open connections need no ticket. So those of Kafka expire here, and the leader of the ensemble is killed
+  // repeatedly.
   const brokers = await Promise.all(
     [0, 1].map(id => site.broker(id, ensemble, ['connections.max.reauth.ms=15000'])),
   )

@@ -1,4 +1,5 @@
-// Runs the chart with TLS, SASL and its optional features on a real Kubernetes cluster, and the plain manifests with TLS.
+// Runs the chart with TLS, SASL and its optional features on a real Kubernetes cluster, and the plain
+// manifests with TLS.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { issueCertificate, kcatWithCertificate } from './engines/certificate.ts'
@@ -158,7 +159,8 @@ describe('the chart with TLS, SASL, ACLs and an arbitrary user id', { skip }, ()
     })
 
     test('an upgrade that is repeated after a timeout gives replicas to the added broker', async () => {
-      // Like an upgrade that times out while it waits for the pod, this upgrade does not reach its last hooks.
+      // Like an upgrade that times out while it waits for the pod, this upgrade does not reach its last
+      // hooks.
       await assert.rejects(helm('upgrade', { replicas: 2 }, '--no-hooks --timeout 3s'), /UPGRADE FAILED/)
       await helm('upgrade', { replicas: 2 })
       await sandbox.until(`${kcat} -L | grep 'replicas: 1, isrs'`)

@@ -1,5 +1,5 @@
-// Installs the chart with its defaults on a real Kubernetes cluster, and operates the release. ROUNDS sets the number
-// of rolling restarts.
+// Installs the chart with its defaults on a real Kubernetes cluster, and operates the release. ROUNDS sets
+// the number of rolling restarts.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'

@@ -40,7 +40,10 @@ function open(path: string): Promise<LogDirectory> {
   return LogDirectory.open(world, { ...options, onFailure: error => assert.fail(error) })
 }
 
-/** Records of 50 keys in every codec, some of them tombstones; idempotent producers; transactions that commit or abort. */
+/**
+ * Records of 50 keys in every codec, some of them tombstones; idempotent producers; transactions that commit
+ * or abort.
+ */
 function fill(log: PartitionLog, seed: number, batches: number): void {
   const chance = new Chance(seed)
   const sequences = new Map<number, number>()

@@ -1,4 +1,5 @@
-// Apache's ZooKeeper server writes its log in many layouts at once, through log4j 1, log4j 2 and logback. Each must raise the same alerts.
+// Apache's ZooKeeper server writes its log in many layouts at once, through log4j 1, log4j 2 and logback.
+// Each must raise the same alerts.
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'

@@ -140,7 +140,8 @@ test('servers log the expected messages about each other and about their data', 
   for (const id of [2, 3]) provoked.start(id)
   await servers.serving([2, 3])
   await provoked.says('PeerLinkDown', 2)
-  // The others have a leader and do not look for servers any more. So server 1 connects to them, not they to it.
+  // The others have a leader and do not look for servers any more. So server 1 connects to them, not they to
+  // it.
   provoked.start(1)
   await provoked.says('ElectionNoise', 1)
   const leader = await servers.serving([1, 2, 3])

@@ -1,5 +1,5 @@
-// logrotate and the rolling appenders of log4j and logback rotate a log under load. The monitor's follower reads it from the disk, and
-// through `vivarium agent`.
+// logrotate and the rolling appenders of log4j and logback rotate a log under load. The monitor's follower
+// reads it from the disk, and through `vivarium agent`.
 import assert from 'node:assert/strict'
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
@@ -20,7 +20,9 @@ const pattern = '%d{ISO8601} [myid:1] - %-5p [%t:%c{1}@1] - %m%n'
 /** `nothing`: every line must arrive. Otherwise, each run of missing lines needs a report of that kind. */
 type MayLose = 'nothing' | 'with a gap' | 'with a note'
 
-/** `write` rotates the log at `path` while it writes the numbers from 1 upwards, and returns the last number. */
+/**
+ * `write` rotates the log at `path` while it writes the numbers from 1 upwards, and returns the last number.
+ */
 async function follow(
   t: TestContext,
   mayLose: MayLose,

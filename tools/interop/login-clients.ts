@@ -10,7 +10,10 @@ import { pathOf, runProgram, Worker } from './programs.ts'
 export const mechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
 export type Mechanism = (typeof mechanisms)[number]
 
-/** A client's mechanism and credentials. With OAUTHBEARER, name and password are those of its account at the OAuth provider. */
+/**
+ * A client's mechanism and credentials. With OAUTHBEARER, name and password are those of its account at the
+ * OAuth provider.
+ */
 export interface Login {
   readonly mechanism: Mechanism
   readonly user: string

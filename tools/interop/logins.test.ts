@@ -17,7 +17,10 @@ after(() => rmSync(folder, { recursive: true, force: true }))
 
 const digest = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
 
-/** Writes a JAAS file, and returns the flags with which a JVM uses it. Apache's clients reject DIGEST-MD5 in FIPS mode. */
+/**
+ * Writes a JAAS file, and returns the flags with which a JVM uses it. Apache's clients reject DIGEST-MD5 in
+ * FIPS mode.
+ */
 function flagsWith(name: string, sections: string): string[] {
   const path = join(folder, name)
   writeFileSync(path, sections)

@@ -1,4 +1,5 @@
-// Logs from separate machines reach the topic and the rules: from our servers, through the agent, and through a real shipper.
+// Logs from separate machines reach the topic and the rules: from our servers, through the agent, and through
+// a real shipper.
 import assert from 'node:assert/strict'
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -83,7 +84,10 @@ interface Source {
   mark(port: number): void
 }
 
-/** Both kinds of server log a connection to the election port that makes no sense, ours with the client's port. */
+/**
+ * Both kinds of server log a connection to the election port that makes no sense, ours with the client's
+ * port.
+ */
 function babble({ name }: Host, localPort = 0): void {
   const message = Buffer.alloc(20, 0x7f)
   message.writeBigInt64BE(-65_536n)

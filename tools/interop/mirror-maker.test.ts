@@ -10,7 +10,8 @@ import { until } from './brokers.ts'
 import { LoneBroker } from './lone-broker.ts'
 import { classpath, without } from './peers.ts'
 
-// Runs MirrorMaker with the configuration that the manual gives. It keeps the state of Kafka Connect in the new cluster.
+// Runs MirrorMaker with the configuration that the manual gives. It keeps the state of Kafka Connect in the
+// new cluster.
 
 const manual = readFileSync('docs/guides/coming-from-apache.md', 'utf8')
 const documented = /^ *clusters=[^`]*/m.exec(manual)![0]
@@ -81,7 +82,8 @@ for (const [from, to] of [
     const configs = await newAdmin.describeConfigs({ type: 'topic', name: 'orders' }, ['retention.ms'])
     assert.equal(configs[0]!.value, '86400000')
 
-    // The transaction's marker takes an offset only in the old cluster, so MirrorMaker must translate the offsets.
+    // The transaction's marker takes an offset only in the old cluster, so MirrorMaker must translate the
+    // offsets.
     const ends = (offset: number) => [0, 1].map(partition => ({ topic: 'orders', partition, offset }))
     await oldAdmin.alterConsumerGroupOffsets('billing', ends(251))
     await untilMirrored('the group', async () => {

@@ -6,7 +6,8 @@ import { BrokerProcess, until } from './brokers.ts'
 import { classpath, without } from './peers.ts'
 import { java, linesOf } from './programs.ts'
 
-// Vivarium's and Apache's brokers in one cluster take over from each other while a producer writes with acks=all.
+// Vivarium's and Apache's brokers in one cluster take over from each other while a producer writes with
+// acks=all.
 
 const skip = without('apache-3.9')
 

@@ -9,8 +9,9 @@ import { fourLetterWord } from '../../packages/test-support/src/wire-client.ts'
 import { openZooKeeper, until } from './brokers.ts'
 import { classpath, type PeerName, without } from './peers.ts'
 
-// Vivarium's and Apache's servers replace each other on the same data directories while a client writes. Of servers with the same
-// history the one with the largest id is elected, so both kinds lead and follow during a test.
+// Vivarium's and Apache's servers replace each other on the same data directories while a client writes. Of
+// servers with the same history the one with the largest id is elected, so both kinds lead and follow during
+// a test.
 
 const skip = without('apache-3.9')
 
@@ -59,8 +60,8 @@ async function assertKept(port: number, acknowledged: ReadonlySet<string>): Prom
 }
 
 /**
- * Each server compares the digest of its tree with the leader's after every transaction, and counts the mismatches. Returns the
- * count of each server, or NaN for one that does not serve.
+ * Each server compares the digest of its tree with the leader's after every transaction, and counts the
+ * mismatches. Returns the count of each server, or NaN for one that does not serve.
  */
 async function mismatchesOf(ensemble: Processes, ids: readonly number[]): Promise<number[]> {
   const words = await Promise.all(ids.map(id => fourLetterWord(ensemble.port(id), 'mntr')))
@@ -76,9 +77,9 @@ async function assertDigestsAgree(ensemble: Processes, ids: readonly number[], w
 }
 
 /**
- * Checks that the servers count no further digest mismatches. A few old ones are not an error: Apache's 3.8 logs some
- * transactions twice when it joins under load, and counts mismatches when it reads that log. If trees really differed, the
- * count would grow.
+ * Checks that the servers count no further digest mismatches. A few old ones are not an error: Apache's 3.8
+ * logs some transactions twice when it joins under load, and counts mismatches when it reads that log. If
+ * trees really differed, the count would grow.
  */
 async function assertDigestsAgreeFromNowOn(
   ensemble: Processes,
@@ -151,7 +152,8 @@ for (const peer of ['zookeeper-3.8', 'zookeeper-3.7'] as const) {
   test(`a follower of Apache’s ${peer} that restarts under load synchronises at its first attempt`, {
     skip: without(peer),
   }, async () => {
-    // Regression: a COMMIT after NEWLEADER for a transaction proposed before it made the follower reconnect repeatedly.
+    // Regression: a COMMIT after NEWLEADER for a transaction proposed before it made the follower reconnect
+    // repeatedly.
     const ids = [1, 2, 3]
     await using ensemble = await Processes.configure(3, { config: { initLimit: 40 } })
     for (const id of ids) ensemble.start(id)

@@ -12,7 +12,10 @@ import { entriesIn } from '../../packages/monitor/test/log-lines.ts'
 
 const groupsEverySeconds = 5
 
-/** Watches a real cluster with parts of the monitor, in simulated time: a test chooses the number of seconds between two samples. */
+/**
+ * Watches a real cluster with parts of the monitor, in simulated time: a test chooses the number of seconds
+ * between two samples.
+ */
 export class MonitoredDay {
   readonly alerts: AlertRecord[] = []
   readonly #cluster: TestCluster

@@ -102,7 +102,8 @@ test('the monitor watches Apache’s ensemble and writes to Apache’s broker: l
     await webhook.told('DigestMismatch', `zk${id}`)
     took.push(Math.round(performance.now() - startMs))
   }
-  // `quietTimes` in packages/monitor/test/simulation/scenario.ts proves in simulated time that this takes at most 2 s.
+  // `quietTimes` in packages/monitor/test/simulation/scenario.ts proves in simulated time that this takes at
+  // most 2 s.
   t.diagnostic(`from a log line to the webhook: ${took.join(', ')} ms`)
 
   const leader = await ensemble.serving(ids)

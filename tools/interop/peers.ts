@@ -487,7 +487,8 @@ export function whatIs(name: PeerName): string {
 }
 
 /**
- * The value for a test's `skip` option: false if all these programs are installed, else a message that names the missing ones.
+ * The value for a test's `skip` option: false if all these programs are installed, else a message that names
+ * the missing ones.
  */
 export function without(...names: PeerName[]): string | false {
   const missing = names.filter(name => !isCurrent(name))
@@ -541,7 +542,10 @@ async function fetchJars(into: string, artifacts: readonly string[]): Promise<vo
   await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${into}`])
 }
 
-/** Unpacks Debian packages without installing them: that would start their services, and two syslog daemons conflict. */
+/**
+ * Unpacks Debian packages without installing them: that would start their services, and two syslog daemons
+ * conflict.
+ */
 async function unpackPackages(into: string, packages: readonly string[]): Promise<void> {
   await need('apt-get')
   mkdirSync(into, { recursive: true })

@@ -50,7 +50,10 @@ const weights: Readonly<Record<string, number>> = {
   ListOffsets: 3,
 }
 
-/** Fields without which Apache's brokers send no response, or only UNKNOWN_SERVER_ERROR. Clients always fill them. */
+/**
+ * Fields without which Apache's brokers send no response, or only UNKNOWN_SERVER_ERROR. Clients always fill
+ * them.
+ */
 const single = new Set(['markers'])
 const neverNull = new Set(['Metadata.topics.name', 'DeleteTopics.topics.name'])
 const neverEmpty = new Set([
@@ -77,13 +80,16 @@ export function namesOf(chapter: number): Record<'topics' | 'groups' | 'transact
 }
 
 /**
- * Makes random requests from the declarations of the protocol: any version, and in each field a value that is consistent
- * with earlier requests, or one that brokers reject.
+ * Makes random requests from the declarations of the protocol: any version, and in each field a value that is
+ * consistent with earlier requests, or one that brokers reject.
  */
 export class RandomBrokerRequests {
   readonly #chance: Chance
   readonly #apis: readonly Api[]
-  /** Distinguishes the names of this chapter, in which requests concern the same topics and groups, from those before. */
+  /**
+   * Distinguishes the names of this chapter, in which requests concern the same topics and groups, from those
+   * before.
+   */
   readonly #chapter: number
   readonly #topicIds: readonly string[]
   readonly #facts: Facts[] = []
@@ -153,7 +159,10 @@ export class RandomBrokerRequests {
     return chance.pick(usual)
   }
 
-  /** Apache's brokers merge elements that name the same thing twice, and skip topics without partitions. No client sends those. */
+  /**
+   * Apache's brokers merge elements that name the same thing twice, and skip topics without partitions. No
+   * client sends those.
+   */
   #list(name: string, element: Field<unknown>, version: number, path: string): unknown[] {
     const length = single.has(name)
       ? 1
@@ -210,7 +219,8 @@ export class RandomBrokerRequests {
       'IncrementalAlterConfigs.resourceName': [topics.slice(0, 2)],
       'AlterReplicaLogDirs.name': [topics.slice(0, 2)],
       resourceName: anyTopic,
-      // Apache's brokers respond to some markers that no coordinator sends with UNKNOWN_SERVER_ERROR, or not at all.
+      // Apache's brokers respond to some markers that no coordinator sends with UNKNOWN_SERVER_ERROR, or not
+      // at all.
       'WriteTxnMarkers.name': [topics.slice(0, 2)],
       'WriteTxnMarkers.partitionIndexes': [[0]],
       'WriteTxnMarkers.producerId': [[inventedProducer]],
@@ -374,7 +384,10 @@ function subscriptionTo(topic: string): Buffer {
   return encodeStored(consumerProtocolSubscription, 0, { topics: [topic] })
 }
 
-/** Returns equal values for two elements that concern the same topic, partition or member, which their first field identifies. */
+/**
+ * Returns equal values for two elements that concern the same topic, partition or member, which their first
+ * field identifies.
+ */
 function identityOf(element: unknown): unknown {
   if (typeof element !== 'object' || element === null) return element
   const [first, second] = Object.values(element)

@@ -1,4 +1,5 @@
-// Grows the cluster of the Kubernetes manifest from three brokers to six and shrinks it again, under load. Prints the figures.
+// Grows the cluster of the Kubernetes manifest from three brokers to six and shrinks it again, under load.
+// Prints the figures.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

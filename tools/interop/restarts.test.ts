@@ -11,8 +11,8 @@ import { BrokerProcess, until } from './brokers.ts'
 import { classpath, program, without } from './peers.ts'
 import { pathOf, Worker } from './programs.ts'
 
-// Clients of six libraries, with their default settings, write and read while brokers restart. `RESTARTS=20 npm run interop --
-// restarts` repeats each kind of restart five times.
+// Clients of six libraries, with their default settings, write and read while brokers restart.
+// `RESTARTS=20 npm run interop -- restarts` repeats each kind of restart five times.
 
 const restarts = Number(process.env.RESTARTS ?? 4)
 const brokerCount = 3
@@ -109,8 +109,8 @@ class Witness implements AsyncDisposable {
   }
 
   /**
-   * Resolves when numbers are acknowledged again. They only need to be consumed by the end of the test, because kafka-go may
-   * pause for 30 s, a whole session.
+   * Resolves when numbers are acknowledged again. They only need to be consumed by the end of the test,
+   * because kafka-go may pause for 30 s, a whole session.
    */
   async goOn(): Promise<void> {
     this.#listen()
@@ -135,8 +135,8 @@ class Witness implements AsyncDisposable {
 }
 
 /**
- * Whether every broker reports that all brokers are up and all replicas in sync. A restarted broker may first report the state
- * without itself.
+ * Whether every broker reports that all brokers are up and all replicas in sync. A restarted broker may first
+ * report the state without itself.
  */
 async function isWhole(channels: BrokerChannels, brokers: readonly BrokerProcess[]): Promise<boolean> {
   const answers = await Promise.allSettled(

@@ -1,5 +1,6 @@
-// Restarts all servers of the Kubernetes manifest as a StatefulSet does, knowing only SIGTERM and /ready. Prints the latencies of the
-// writes. `ROUNDS=20 BEHIND_MB=1000 npm run interop -- rolling-restart` is the long run.
+// Restarts all servers of the Kubernetes manifest as a StatefulSet does, knowing only SIGTERM and /ready.
+// Prints the latencies of the writes. `ROUNDS=20 BEHIND_MB=1000 npm run interop -- rolling-restart` is the
+// long run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'

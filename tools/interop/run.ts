@@ -1,6 +1,7 @@
-// `npm run interop`: downloads Apache's servers and tools, and clients in other languages, and tests this clone against them.
-// `npm run interop -- clients znodes` runs only `clients.core.test.ts` and `znodes.core.test.ts`. `--lag` works as in `npm test`.
-// `--core` runs only the scenarios named `*.core.test.ts`. `--download` runs no tests.
+// `npm run interop`: downloads Apache's servers and tools, and clients in other languages, and tests this
+// clone against them. `npm run interop -- clients znodes` runs only `clients.core.test.ts` and
+// `znodes.core.test.ts`. `--lag` works as in `npm test`. `--core` runs only the scenarios named
+// `*.core.test.ts`. `--download` runs no tests.
 import { globSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { withLag } from '../tests/environment.ts'
@@ -43,8 +44,8 @@ const env = {
   ...(values.lag && withLag),
   APACHE_ZOOKEEPER_CLASSPATH: classpath('apache-3.9'),
 }
-// The suites of Curator and kazoo mostly wait, so they run together. Other files run one at a time, because each starts a cluster and
-// often JVMs as well.
+// The suites of Curator and kazoo mostly wait, so they run together. Other files run one at a time, because
+// each starts a cluster and often JVMs as well.
 const byConcurrency = Map.groupBy(files, path => (path.endsWith('-suite.test.ts') ? 2 : 1))
 for (const [concurrency, group] of byConcurrency) {
   // `--test-force-exit` ends a file whose failed test left something running.

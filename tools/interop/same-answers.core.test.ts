@@ -28,8 +28,8 @@ import { until } from './brokers.ts'
 import { classpath, without } from './peers.ts'
 import { type RandomRequest, RandomRequests } from './random-requests.ts'
 
-// Sends the same random requests to a Vivarium and an Apache server and compares the replies. For a longer run:
-// `SEED=7 STEPS=50000 npm run interop -- same-answers`.
+// Sends the same random requests to a Vivarium and an Apache server and compares the replies. For a longer
+// run: `SEED=7 STEPS=50000 npm run interop -- same-answers`.
 const seed = Number(process.env.SEED ?? 1)
 const steps = Number(process.env.STEPS ?? 6_000)
 
@@ -71,8 +71,9 @@ for (const [count, share] of [
 }
 
 /**
- * One to five requests that are sent together. An auth is sent alone, because servers reply to it out of order. Nothing
- * follows a closeSession, nor a setACL, because Apache's servers check the next request against the old ACL.
+ * One to five requests that are sent together. An auth is sent alone, because servers reply to it out of
+ * order. Nothing follows a closeSession, nor a setACL, because Apache's servers check the next request
+ * against the old ACL.
  */
 function nextBurst(chance: Chance, requests: RandomRequests): RandomRequest[] {
   const burst = Array.from({ length: chance.between(1, 5) }, () => requests.next())
@@ -143,8 +144,8 @@ class Servers implements AsyncDisposable {
   }
 
   /**
-   * Sends requests from one client. Returns the replies, the events before each reply, and the events that the other clients
-   * received. `burst: null` makes the client reconnect to its session instead.
+   * Sends requests from one client. Returns the replies, the events before each reply, and the events that
+   * the other clients received. `burst: null` makes the client reconnect to its session instead.
    */
   async answer(from: number, burst: readonly RandomRequest[] | null): Promise<unknown> {
     const client = this.#clients[from]!

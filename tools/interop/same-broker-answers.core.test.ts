@@ -5,7 +5,8 @@ import { BrokerProcess } from './brokers.ts'
 import { without } from './peers.ts'
 import { TwinBrokers } from './twin-brokers.ts'
 
-// Sends the same random requests to a Vivarium and an Apache broker and compares the responses. For a longer run: `SEED=7
+// Sends the same random requests to a Vivarium and an Apache broker and compares the responses. For a longer
+// run: `SEED=7
 // STEPS=100000 npm run interop -- same-broker-answers`.
 const seed = Number(process.env.SEED ?? 1)
 const steps = Number(process.env.STEPS ?? 3_000)

@@ -29,9 +29,10 @@ function problemOf(read: () => unknown): string | null {
 }
 
 /**
- * Settings that only one side checks: ours loads no Java classes, has settings of groups from Kafka 4, checks those that Apache's
- * brokers pass on to plugins for tiered storage, and rejects settings that reduce protection. Apache's parse the rules for Kerberos
- * principals only later, when a listener with GSSAPI starts.
+ * Settings that only one side checks: ours loads no Java classes, has settings of groups from Kafka 4, checks
+ * those that Apache's brokers pass on to plugins for tiered storage, and rejects settings that reduce
+ * protection. Apache's parse the rules for Kerberos principals only later, when a listener with GSSAPI
+ * starts.
  */
 const checkedByOne = [
   /class(\.name)?$|^(remote|rsm|rlmm)\.|^(group\.)?share\.|^group\.consumer\..*(assignment\.interval|offload)|^errors\.deadletterqueue\.|^controller\.listener\.names$|^early\.start\.listeners$/,

@@ -14,7 +14,8 @@ test('kafka-share-groups prints the same as Apache’s', { skip: without('apache
   await using broker = await LoneBroker.start('ours', ['share.coordinator.state.topic.replication.factor=1'])
   await using cluster = new Cluster({ bootstrapServers: broker.address })
   await using queue = await queueOf(cluster, 'painters', ['a', 'b'])
-  // One job stays acquired. The other workers are idle, because a member without one gives up its partitions after a while.
+  // One job stays acquired. The other workers are idle, because a member without one gives up its partitions
+  // after a while.
   const compared = Promise.withResolvers<void>()
   const working = queue.eachJob(({ value }) => (`${value}` === 'b' ? compared.promise : undefined))
   try {

@@ -5,7 +5,8 @@ import { LoneBroker } from './lone-broker.ts'
 import { classpath, type PeerName, without } from './peers.ts'
 import { linesOf, pathOf, runProgram } from './programs.ts'
 
-// Java's consumer for share groups (KIP-932) gets the same results from Vivarium's brokers as from Apache's newest ones.
+// Java's consumer for share groups (KIP-932) gets the same results from Vivarium's brokers as from Apache's
+// newest ones.
 
 async function outcome(kind: 'ours' | PeerName): Promise<string[]> {
   await using broker = await LoneBroker.start(kind, [

@@ -1,6 +1,6 @@
-// Hosts that fail without closing their connections, with default settings. RUNS=20 repeats each fault that often, and MINUTES=60
-// prolongs the overload. With ZOOKEEPER=leader, the failing host is that of the ZooKeeper leader.
-// machine-failures.test.ts measures what real clients see.
+// Hosts that fail without closing their connections, with default settings. RUNS=20 repeats each fault that
+// often, and MINUTES=60 prolongs the overload. With ZOOKEEPER=leader, the failing host is that of the
+// ZooKeeper leader. machine-failures.test.ts measures what real clients see.
 import assert from 'node:assert/strict'
 import { availableParallelism, cpus } from 'node:os'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// Correct consumers that each use one common package or habit. `simulate` must run and replay them, and accuse none.
+// Correct consumers that each use one common package or habit. `simulate` must run and replay them, and
+// accuse none.
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,7 +14,10 @@ type Exports = { work(id: string): Promise<unknown> }
 
 const runs = Number(process.env.RUNS ?? 4)
 
-/** Runs a probe with faults, and then checks that the seed of the first run gives the same results at the same times. */
+/**
+ * Runs a probe with faults, and then checks that the seed of the first run gives the same results at the same
+ * times.
+ */
 async function runAndReplay(probe: Probe, module: string | Exports, mocks = {}): Promise<void> {
   const logs: { id: string; result: string; atMs: number }[][] = []
   const scenario = async (sim: Simulation) => {

@@ -1,5 +1,5 @@
-// One small module for each package or habit that services commonly have. Each URL is a loopback address, so that
-// nothing leaves the machine if an interception fails.
+// One small module for each package or habit that services commonly have. Each URL is a loopback address, so
+// that nothing leaves the machine if an interception fails.
 
 export interface Probe {
   /** The top of the module. */
@@ -10,7 +10,9 @@ export interface Probe {
   readonly result: RegExp
   /** The fake that answers HTTP requests instead of `sim.http`. It is installed before the simulation. */
   readonly fake?: keyof typeof httpFakes
-  /** Whether the probe must also replay if the test imports it once, and passes a function to `sim.process`. */
+  /**
+   * Whether the probe must also replay if the test imports it once, and passes a function to `sim.process`.
+   */
   readonly isShareable?: true
   /** The probe is refused, and runs with these mocks, as the refusal advises. */
   readonly mocks?: Record<string, unknown>

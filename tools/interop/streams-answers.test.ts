@@ -1,4 +1,5 @@
-// Kafka Streams and our streams get the same random records, late and out of order ones among them, and must write the same.
+// Kafka Streams and our streams get the same random records, late and out of order ones among them, and must
+// write the same.
 // RECORD=1 stores its results for new topologies, RECORD=all to all, for
 // packages/streams/test/recorded-answers.unit.test.ts.
 

@@ -1,4 +1,5 @@
-// The tests of our streams and of our Kafka client, which `npm test` runs on our brokers, on Apache Kafka 3.9 and 4.
+// The tests of our streams and of our Kafka client, which `npm test` runs on our brokers, on Apache Kafka 3.9
+// and 4.
 
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'

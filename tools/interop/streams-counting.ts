@@ -1,5 +1,5 @@
-// Counts orders per customer and writes every count. Run as a separate process, so that it can be killed. Arguments: bootstrap
-// servers, guarantee, folder for state.
+// Counts orders per customer and writes every count. Run as a separate process, so that it can be killed.
+// Arguments: bootstrap servers, guarantee, folder for state.
 import { app, int64, type StartOptions, text, topic } from '@vivarium/streams'
 
 const [bootstrapServers, guarantee, folder] = process.argv.slice(2) as [

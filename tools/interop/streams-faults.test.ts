@@ -1,7 +1,7 @@
-// Brokers and instances of an application are killed at random while records arrive, or an instance is paused for longer than its
-// session timeout. With exactly once every count must be written once and in order, as without faults; with at least once no record may
-// be lost. `KILLS=20 npm run interop -- streams-faults` causes 20 faults; each run prints the longest time in which no order of a
-// customer was counted.
+// Brokers and instances of an application are killed at random while records arrive, or an instance is paused
+// for longer than its session timeout. With exactly once every count must be written once and in order, as
+// without faults; with at least once no record may be lost. `KILLS=20 npm run interop -- streams-faults`
+// causes 20 faults; each run prints the longest time in which no order of a customer was counted.
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,5 +1,5 @@
-// A machine of streams-machines.test.ts, in its own network namespace. The first one has the broker, starts the second one, and
-// prints what both have found.
+// A machine of streams-machines.test.ts, in its own network namespace. The first one has the broker, starts
+// the second one, and prints what both have found.
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
@@ -20,7 +20,10 @@ function plugIn(device: string, address: string): void {
     ip(command)
 }
 
-/** Returns the number of entries that a query finds once each machine has one task, or its error. The instance keeps running. */
+/**
+ * Returns the number of entries that a query finds once each machine has one task, or its error. The instance
+ * keeps running.
+ */
 async function ask(id: string, queries: QueryOptions) {
   const shop = app(id)
   const prices = shop.table(topic('prices', { value: text }))

@@ -1,4 +1,5 @@
-// Two instances on different machines answer each other's queries. The machines are network namespaces, joined by a virtual cable.
+// Two instances on different machines answer each other's queries. The machines are network namespaces,
+// joined by a virtual cable.
 import assert from 'node:assert/strict'
 import { execFile, spawnSync } from 'node:child_process'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// Debian's rsyslog and syslog-ng, each following a file and writing its lines to Kafka with its default template.
+// Debian's rsyslog and syslog-ng, each following a file and writing its lines to Kafka with its default
+// template.
 import { globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type PeerName, program } from './peers.ts'

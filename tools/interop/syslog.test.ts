@@ -1,4 +1,5 @@
-// Debian's rsyslog and syslog-ng ship a ZooKeeper log to a topic of three partitions, from which the monitor alerts and publishes.
+// Debian's rsyslog and syslog-ng ship a ZooKeeper log to a topic of three partitions, from which the monitor
+// alerts and publishes.
 import assert from 'node:assert/strict'
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

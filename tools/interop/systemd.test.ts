@@ -1,4 +1,5 @@
-// Runs the units of deploy/systemd under a real systemd, in a virtual machine. Each test builds on the tests before it.
+// Runs the units of deploy/systemd under a real systemd, in a virtual machine. Each test builds on the tests
+// before it.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { prepareEngines } from './engines/sandbox.ts'

@@ -8,8 +8,8 @@ import { BrokerProcess, until } from './brokers.ts'
 import { classpath, type PeerName, without } from './peers.ts'
 import { pathOf, Worker } from './programs.ts'
 
-// Apache's Java clients copy a topic in transactions while every broker is killed in turn, and with it the coordinators of the
-// transactions and of the consumer group. Each record must be copied once, and in order.
+// Apache's Java clients copy a topic in transactions while every broker is killed in turn, and with it the
+// coordinators of the transactions and of the consumer group. Each record must be copied once, and in order.
 
 const partitions = 3
 const topics = ['input', 'output', '__transaction_state', '__consumer_offsets']

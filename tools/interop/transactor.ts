@@ -1,6 +1,6 @@
-// Arguments: brokers, topic, count. Runs that many transactions with kafkajs, each with a record for two partitions and an offset.
-// Aborts and commits in turn, and prints each outcome. After an error it continues with a new producer: kafkajs cannot
-// retry EndTxn.
+// Arguments: brokers, topic, count. Runs that many transactions with kafkajs, each with a record for two
+// partitions and an offset. Aborts and commits in turn, and prints each outcome. After an error it continues
+// with a new producer: kafkajs cannot retry EndTxn.
 import { Kafka, logLevel, type Producer } from 'kafkajs'
 
 const [brokers, topic, count] = process.argv.slice(2) as [string, string, string]

@@ -11,7 +11,8 @@ import { shortLived } from '../../packages/test-support/src/java.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf } from './programs.ts'
 
-// Runs Apache's tools, and compares their output with the transcripts that packages/cli/test replays with our tools. `UPDATE=1
+// Runs Apache's tools, and compares their output with the transcripts that packages/cli/test replays with our
+// tools. `UPDATE=1
 // npm run interop -- transcripts` records them again.
 
 const skip = without('apache-3.9')

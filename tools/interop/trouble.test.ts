@@ -1,6 +1,6 @@
-// Consumers of four libraries read the same records during the same failures, with their default settings. `TROUBLE=long npm
-// run interop -- trouble` causes all kinds of failures, for realistic durations, and waits until all consumers have
-// recovered.
+// Consumers of four libraries read the same records during the same failures, with their default settings.
+// `TROUBLE=long npm run interop -- trouble` causes all kinds of failures, for realistic durations, and waits
+// until all consumers have recovered.
 
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -16,7 +16,9 @@ const isLong = process.env.TROUBLE === 'long'
 const awayMs = isLong ? 20_000 : 2_000
 /** Time for the consumers to catch up. In the short version, consumers other than ours may need more. */
 const catchUpTimeoutMs = isLong ? 60_000 : 15_000
-/** Delay that is allowed for our consumer after the fastest of the others, because the machine may be busy. */
+/**
+ * Delay that is allowed for our consumer after the fastest of the others, because the machine may be busy.
+ */
 const slackMs = 3_000
 const idleMs = 6_000
 /** All clients look for new partitions every 5 minutes. */
@@ -43,7 +45,8 @@ const shortTroubles: Readonly<Record<string, Trouble>> = {
     const { topic, partition } = cluster.broker(1).coordinatorPartition('group', 'Vivarium')
     await source.cluster.refresh([topic])
     const coordinator = cluster.broker(source.cluster.leaderOf(topic, partition)!)
-    // This broker leads partitions, too. A record that it has acknowledged but not replicated yet could not be read.
+    // This broker leads partitions, too. A record that it has acknowledged but not replicated yet could not
+    // be read.
     await source.pause()
     await caughtUp()
     coordinator.pause()

@@ -11,11 +11,16 @@ const errors = { 500: 'InternalError', 503: 'SlowDown', 429: 'TooManyRequests' }
 type Status = keyof typeof errors
 const delayMs = 300
 
-/** Every second request has one of these, in turn. The others get through, because clients give up after a few attempts. */
+/**
+ * Every second request has one of these, in turn. The others get through, because clients give up after a few
+ * attempts.
+ */
 const troubles = [500, 'late', 503, 'request lost', 429, 'answer lost', 'answer cut'] as const
 type Trouble = (typeof troubles)[number] | 'away' | null
 
-/** An HTTP proxy between clients and an object store, which injects the faults that stores and networks have. */
+/**
+ * An HTTP proxy between clients and an object store, which injects the faults that stores and networks have.
+ */
 export class TroubledStore implements AsyncDisposable {
   readonly #counts = new Map<string, number>()
   readonly #target: URL

@@ -1,7 +1,9 @@
 import { BatchCursor, batchFromMessageSet, decodeRecords, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { inventedProducer } from './random-broker-requests.ts'
 
-/** Fields whose values each broker chooses, with a common name for fields that hold the same kind of value. */
+/**
+ * Fields whose values each broker chooses, with a common name for fields that hold the same kind of value.
+ */
 const chosen: Readonly<Record<string, string>> = {
   memberId: 'member',
   leader: 'member',
@@ -40,8 +42,8 @@ const maxBatchBytes = 1024 * 1024
 type Struct = Readonly<Record<string, unknown>>
 
 /**
- * Compares the responses of two brokers to the same requests. Values that each broker chooses, such as member ids, are learned
- * as pairs: from then on, one must appear wherever the other does.
+ * Compares the responses of two brokers to the same requests. Values that each broker chooses, such as member
+ * ids, are learned as pairs: from then on, one must appear wherever the other does.
  */
 export class TwinAnswers {
   /** By kind and value of the first broker: the value of the second. */

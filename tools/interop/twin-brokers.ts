@@ -31,18 +31,21 @@ const clientCount = 5
 /** Time within which a broker responds, unless it waits for other members of a group. */
 const promptMs = 60
 const responseTimeoutMs = 15_000
-/** Time to wait for the second response to a JoinGroup or SyncGroup. Apache's brokers never respond to some. */
+/**
+ * Time to wait for the second response to a JoinGroup or SyncGroup. Apache's brokers never respond to some.
+ */
 const groupResponseTimeoutMs = 3_000
 const maxMessageSetBytes = 1_000_000
 /**
- * Maximum number of requests in a chapter, which all use the same topics and groups. After a difference, new ones are used,
- * because it may cause others.
+ * Maximum number of requests in a chapter, which all use the same topics and groups. After a difference, new
+ * ones are used, because it may cause others.
  */
 const chapterLength = 250
 
 /** Requests that are not compared. */
 const excluded: Readonly<Record<string, string>> = {
-  // The generator has no values for these yet, and Apache's brokers close the connection when they see nonsense.
+  // The generator has no values for these yet, and Apache's brokers close the connection when they see
+  // nonsense.
   ...Object.fromEntries(
     ['Acls', 'ClientQuotas', 'DelegationToken'].flatMap(what =>
       ['Describe', 'Create', 'Delete', 'Alter', 'Renew', 'Expire'].map(verb => [
@@ -196,13 +199,17 @@ export class TwinBrokers implements AsyncDisposable {
     }
   }
 
-  /** Sends random requests, in chapters with separate names, and returns the differences between the responses. */
+  /**
+   * Sends random requests, in chapters with separate names, and returns the differences between the
+   * responses.
+   */
   async compare(seed: number, steps: number): Promise<Difference[]> {
     const differences = new Map<string, Difference>()
     for (let step = 0; step < steps; step += chapterLength) {
       const found = await this.#runChapter(seed + step)
       if (found.size === 0) continue
-      // Two brokers do not do everything at the same moment, which can change a response. A real difference appears again.
+      // Two brokers do not do everything at the same moment, which can change a response. A real difference
+      // appears again.
       const again = await this.#runChapter(seed + step)
       for (const [what, example] of found) {
         if (!again.has(what)) continue
@@ -253,7 +260,10 @@ export class TwinBrokers implements AsyncDisposable {
     return [await first!, await second!]
   }
 
-  /** Sends one request. Returns the differences in its response, and in earlier responses that have waited for it. */
+  /**
+   * Sends one request. Returns the differences in its response, and in earlier responses that have waited for
+   * it.
+   */
   async #step(chance: Chance, requests: RandomBrokerRequests): Promise<[what: string, example: string][]> {
     const idle = this.#idle()
     if (idle.length === 0) {
@@ -311,7 +321,10 @@ export class TwinBrokers implements AsyncDisposable {
     return [...this.#clients.keys()].filter(index => !this.#waiting.has(index))
   }
 
-  /** Waits until the end of a transaction is written to all partitions, which takes different times on the two brokers. */
+  /**
+   * Waits until the end of a transaction is written to all partitions, which takes different times on the two
+   * brokers.
+   */
   async #settle({ api, body }: Asked): Promise<void> {
     const { transactionalId } = body
     if ((api.name !== 'EndTxn' && api.name !== 'InitProducerId') || !transactionalId) return

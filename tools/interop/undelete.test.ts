@@ -69,7 +69,8 @@ for (const [follower, start] of [
     const [first, second] = site.brokers as [BrokerProcess, BrokerProcess]
     const admin = new Admin(site.cluster)
     await using producer = new Producer(site.cluster)
-    // The replica of `lagging` stays on the second broker. The others are reassigned while that broker is down.
+    // The replica of `lagging` stays on the second broker. The others are reassigned while that broker is
+    // down.
     const topics = start === 'startOurs' ? ['lagging', 'moved'] : ['lagging']
     const configs = {
       'cleanup.policy': 'compact',
@@ -141,7 +142,8 @@ test('a topic with 15,000 consumer groups is undeleted and purged, and ZooKeeper
   assert.doesNotMatch(site.brokers[0]!.output, /jute\.maxbuffer/)
 })
 
-// The recreated topic has one partition, so with three partitions the consumer also commits for unknown partitions.
+// The recreated topic has one partition, so with three partitions the consumer also commits for unknown
+// partitions.
 for (const partitions of [1, 3])
   test(`a Java consumer that has auto-created a deleted topic resumes at its old offset once the original is undeleted (partitions: ${partitions})`, {
     skip: without('apache-3.9'),
@@ -176,7 +178,8 @@ for (const partitions of [1, 3])
     ])
     await untilCommitted(1)
     await admin.deleteTopics(['orders'])
-    // With three partitions, the consumer keeps retrying its commit, and only the offset of partition 0 is stored.
+    // With three partitions, the consumer keeps retrying its commit, and only the offset of partition 0 is
+    // stored.
     if (partitions === 1) await untilCommitted(0)
     else
       await until(

@@ -1,4 +1,5 @@
-// The package `vivarium` on Node for Windows, under Wine. Wine allows more with open files than Windows does; the simulated disk covers that.
+// The package `vivarium` on Node for Windows, under Wine. Wine allows more with open files than Windows does;
+// the simulated disk covers that.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import {

@@ -12,7 +12,10 @@ export class DeletedTopicError extends BackupError {}
  */
 export const laneOf = (worker: number) => `fetch ${worker % connectionsPerBroker}` as const
 
-/** Calls `ask` with the leader of a partition. After a retriable error, it looks up the leader and calls again. */
+/**
+ * Calls `ask` with the leader of a partition. After a retriable error, it looks up the leader and calls
+ * again.
+ */
 export function atLeader<T>(
   cluster: Cluster,
   { topic, partition }: TopicPartition,

@@ -6,7 +6,10 @@ export const smallTransfers = 32
 /** Concurrency of transfers that hold whole segments in memory. */
 export const largeTransfers = 4
 
-/** Runs a task for each item, a few at a time. After a failure, it starts no more tasks, and waits for the running tasks. */
+/**
+ * Runs a task for each item, a few at a time. After a failure, it starts no more tasks, and waits for the
+ * running tasks.
+ */
 export async function inParallel<T>(
   items: Iterable<T>,
   task: (item: T, worker: number) => Promise<unknown>,

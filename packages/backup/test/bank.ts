@@ -1,4 +1,5 @@
-// A bank for simulated and real clusters. Tellers write transfers in transactions, and a stream application keeps the balances.
+// A bank for simulated and real clusters. Tellers write transfers in transactions, and a stream application
+// keeps the balances.
 import assert from 'node:assert/strict'
 import {
   Admin,
@@ -22,7 +23,10 @@ export function createBank(cluster: Cluster): Promise<void> {
   ])
 }
 
-/** Transfers money until `isOpen` returns false. Some transactions are aborted halfway. Resolves to the duration of each commit. */
+/**
+ * Transfers money until `isOpen` returns false. Some transactions are aborted halfway. Resolves to the
+ * duration of each commit.
+ */
 export async function teller(
   options: ClusterOptions,
   transactionalId: string,
@@ -77,7 +81,10 @@ export async function startBookkeeper(options: ClusterOptions): Promise<Instance
   return instance
 }
 
-/** Checks that no money is missing, and that the application continues to the exact balances. Returns the number of entries. */
+/**
+ * Checks that no money is missing, and that the application continues to the exact balances. Returns the
+ * number of entries.
+ */
 export async function audit(options: ClusterOptions): Promise<number> {
   await using cluster = new Cluster(options)
   const entries = await readAll(cluster, 'entries')

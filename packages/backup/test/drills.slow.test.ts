@@ -1,4 +1,5 @@
-// Restores as operators rehearse them: into a smaller cluster, into a cluster that is in use, and several times in a row.
+// Restores as operators rehearse them: into a smaller cluster, into a cluster that is in use, and several
+// times in a row.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Producer, TransactionalProducer } from '@vivarium/kafka-client'

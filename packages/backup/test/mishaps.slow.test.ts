@@ -1,4 +1,5 @@
-// Recovery when more than the cluster has gone wrong: the repository is damaged, full or not mounted, or the target differs.
+// Recovery when more than the cluster has gone wrong: the repository is damaged, full or not mounted, or the
+// target differs.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Producer } from '@vivarium/kafka-client'

@@ -13,7 +13,10 @@ export async function restored(from: Stage, more: Parameters<typeof stage>[0] = 
   return target
 }
 
-/** Awaits `hook` before each request that the operator sends to a broker. The hook may delay or fail the request. */
+/**
+ * Awaits `hook` before each request that the operator sends to a broker. The hook may delay or fail the
+ * request.
+ */
 export function beforeRequests({ cluster }: Stage, hook: (api: string) => unknown): void {
   const send = cluster.broker.bind(cluster)
   cluster.broker = async (...request) => {

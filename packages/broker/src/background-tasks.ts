@@ -1,21 +1,22 @@
 /**
  * Runs a broker's periodic tasks, and makes the bugs of all its background work visible.
  *
- * Nobody waits for the result of a background task. If its errors were only logged and retried, a bug would look
- * like a slow peer forever. If a bug crashed the process, then stored data that triggers the bug would crash
- * every broker that reads it, after every restart. So a bug (see `isBug`) has these consequences:
+ * Nobody waits for the result of a background task. If its errors were only logged and retried, a bug would
+ * look like a slow peer forever. If a bug crashed the process, then stored data that triggers the bug would
+ * crash every broker that reads it, after every restart. So a bug (see `isBug`) has these consequences:
  *
  *     kind of task                                      operational error      bug
  *     periodic: scrubbing, retention, rebalancing       retried next time      the task stops until a restart
  *     single job: loading a partition, one upload       logged                 the job ends
  *     request loop: fetching, ISR changes, markers      retried                retried, as writes depend on it
  *
- * In all three cases, the bug appears in `/health`, raises the alert BackgroundTaskFailed, and fails a simulation.
- * Tasks that this class does not run only have to pass the error to their logger, because all loggers of a broker
- * derive from `log`.
+ * In all three cases, the bug appears in `/health`, raises the alert BackgroundTaskFailed, and fails a
+ * simulation. Tasks that this class does not run only have to pass the error to their logger, because all
+ * loggers of a broker derive from `log`.
  *
- * The timers that expire group members, shrink ISRs and detect crashes are different. They read no stored data, and
- * a broker without them would stall its clients, so a bug in them crashes the process and other brokers take over.
+ * The timers that expire group members, shrink ISRs and detect crashes are different. They read no stored
+ * data, and a broker without them would stall its clients, so a bug in them crashes the process and other
+ * brokers take over.
  */
 import { type Clock, type Log, sleep, type Timer } from '@vivarium/platform'
 import { isBug } from '@vivarium/platform/internal/base'

@@ -51,8 +51,8 @@ export interface Broker extends BrokerWorld {
   readonly id: number
   readonly clusterId: string
   /**
-   * The broker epoch: the czxid of `/brokers/ids/<id>`. It changes with each restart, so that requests meant for an earlier run are
-   * fenced.
+   * The broker epoch: the czxid of `/brokers/ids/<id>`. It changes with each restart, so that requests meant
+   * for an earlier run are fenced.
    */
   readonly epoch: number
   readonly settings: BrokerSettings

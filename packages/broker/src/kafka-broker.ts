@@ -74,8 +74,8 @@ import { TransactionVerification } from './transactions/verification.ts'
 import { KeptTopics } from './undelete/kept-topics.ts'
 
 /**
- * A Kafka broker that keeps its metadata in ZooKeeper. There is no global state, so one process can run several. This class only
- * wires the parts together; each has its own directory.
+ * A Kafka broker that keeps its metadata in ZooKeeper. There is no global state, so one process can run
+ * several. This class only wires the parts together; each has its own directory.
  */
 export class KafkaBroker implements Broker {
   readonly settings: BrokerSettings
@@ -141,7 +141,10 @@ export class KafkaBroker implements Broker {
   #isStarted = false
   #isStopped = false
 
-  /** `onFailure` is called once if the broker cannot continue, for example after a disk error. The process must then exit. */
+  /**
+   * `onFailure` is called once if the broker cannot continue, for example after a disk error. The process
+   * must then exit.
+   */
   constructor(settings: BrokerSettings, world: BrokerWorld, onFailure: (error: Error) => void) {
     this.settings = settings
     this.clock = world.clock
@@ -265,7 +268,10 @@ export class KafkaBroker implements Broker {
     return this.#isStarted ? [...this.#registration!.problems, ...problemsOf(this)] : []
   }
 
-  /** Resolves when the broker is registered and accepts requests. Rejects with an error that tells the operator what to fix. */
+  /**
+   * Resolves when the broker is registered and accepts requests. Rejects with an error that tells the
+   * operator what to fix.
+   */
   async start(): Promise<void> {
     try {
       const failed = await this.#lockDirectories()
@@ -433,7 +439,8 @@ export class KafkaBroker implements Broker {
   }
 
   /**
-   * Shuts down gracefully: moves partition leadership to other brokers, closes everything, and marks the logs as cleanly closed.
+   * Shuts down gracefully: moves partition leadership to other brokers, closes everything, and marks the logs
+   * as cleanly closed.
    */
   async stop(): Promise<void> {
     if (this.#isStopped) return

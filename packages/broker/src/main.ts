@@ -142,7 +142,8 @@ async function servePages(broker: KafkaBroker, address: Address, shortages: () =
   }
 }
 
-// The broker compacts its logs, inspects compressed batches and serves its own log in threads that run this file, too.
+// The broker compacts its logs, inspects compressed batches and serves its own log in threads that run this
+// file, too.
 if (isMainThread) background(main(), die)
 else if (workerData === inspectionRole) serveInspections(parentPort!)
 else if (!runIfLogThread()) serveCompactions(parentPort!, nodeDisk, nodeClock)

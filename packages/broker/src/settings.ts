@@ -70,8 +70,9 @@ export interface BrokerSettings {
 type LoginFile = ReadonlyMap<string, readonly JaasEntry[]>
 
 /**
- * Reads `server.properties` and applies `overrides`, given as `key=value`. `flags` are those of KAFKA_OPTS. `ownName` looks up the
- * host name, which is advertised if the file has no address for clients. Rejects with a ConfigError.
+ * Reads `server.properties` and applies `overrides`, given as `key=value`. `flags` are those of KAFKA_OPTS.
+ * `ownName` looks up the host name, which is advertised if the file has no address for clients. Rejects with
+ * a ConfigError.
  */
 export async function readSettings(
   disk: Disk,
@@ -121,10 +122,15 @@ export async function readSettings(
   }
 }
 
-/** Lets `kafka-storage.sh format --standalone` make a single node of a broker that has `zookeeper.connect`. */
+/**
+ * Lets `kafka-storage.sh format --standalone` make a single node of a broker that has `zookeeper.connect`.
+ */
 const standaloneKey = 'vivarium.standalone.enable'
 
-/** One sample configuration serves the quickstarts of both Kafka 3 and Kafka 4. The latter formats the directory first. */
+/**
+ * One sample configuration serves the quickstarts of both Kafka 3 and Kafka 4. The latter formats the
+ * directory first.
+ */
 async function asFormatted(disk: Disk, settings: BrokerSettings): Promise<BrokerSettings> {
   const { file, values, given, logDirs, loginFile } = settings
   if (!settings.mayBeStandalone || values['zookeeper.connect'] === embeddedConnect) return settings

@@ -14,7 +14,10 @@ const apacheBroker = JSON.stringify({
   timestamp: '1795351984005',
 })
 
-/** Makes the brokers believe that an Apache Kafka broker has joined them. It leaves when the returned session is closed. */
+/**
+ * Makes the brokers believe that an Apache Kafka broker has joined them. It leaves when the returned session
+ * is closed.
+ */
 export async function registerApacheBroker(cluster: InspectableCluster): Promise<ZooKeeper> {
   const session = new ZooKeeper({
     connect: `${cluster.zooKeeperConnect}/kafka`,

@@ -56,7 +56,10 @@ class Knowledge {
   }
 }
 
-/** Requests as a controller sends them to one broker: brokers register, and partitions get leaders, move there and away. */
+/**
+ * Requests as a controller sends them to one broker: brokers register, and partitions get leaders, move there
+ * and away.
+ */
 function history(chance: Chance, count: number): ControlRequest[] {
   const requests: ControlRequest[] = []
   const here = new Set<number>()
@@ -220,7 +223,10 @@ test('merged metadata updates keep an undeleted topic, even if another topic wit
   assert.equal(cache.topic('orders')?.topicId, 'old')
 })
 
-/** Sends 400 partition changes to all brokers. Returns how often the controller has encoded the state of a partition. */
+/**
+ * Sends 400 partition changes to all brokers. Returns how often the controller has encoded the state of a
+ * partition.
+ */
 async function countEncodings(brokerCount: number): Promise<number> {
   const world = new World(1)
   const { clock } = world.machine('10.0.0.1').start()

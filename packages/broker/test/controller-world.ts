@@ -14,7 +14,10 @@ import {
 import { takeOver } from '../src/controller/failover.ts'
 import { type PartitionStateZnode, paths, readPartitionState } from '../src/metadata/zookeeper-layout.ts'
 
-/** Replaces ZooKeeper and the other brokers: keeps znodes in memory and records the requests that the controller sends. */
+/**
+ * Replaces ZooKeeper and the other brokers: keeps znodes in memory and records the requests that the
+ * controller sends.
+ */
 export class World {
   readonly znodes = new Map<string, Znode>()
   sent: ControlRequest[] = []
@@ -87,7 +90,10 @@ export class World {
     return step.value
   }
 
-  /** Executes the first steps of a decision, like a controller that stops then. Returns whether that was the whole decision. */
+  /**
+   * Executes the first steps of a decision, like a controller that stops then. Returns whether that was the
+   * whole decision.
+   */
   runPart(deciding: Deciding<unknown>, count: number): boolean {
     let step = deciding.next()
     for (let done = 0; step.done !== true && done < count; done++)

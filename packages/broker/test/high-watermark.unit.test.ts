@@ -6,8 +6,8 @@ const lagLimitMs = 30_000
 const nowMs = 100_000
 
 /**
- * Computes the high watermark of a leader whose log ends at 10 and whose high watermark was 5. `followers` maps each id to the
- * end of its log and the time in ms since it last had all records.
+ * Computes the high watermark of a leader whose log ends at 10 and whose high watermark was 5. `followers`
+ * maps each id to the end of its log and the time in ms since it last had all records.
  */
 function check(
   followers: Record<number, [end: number, caughtUpAgoMs: number]>,

@@ -8,8 +8,8 @@ import { Partition, type PartitionOptions } from '../src/replication/partition.t
 const lagLimitMs = 1_000
 
 /**
- * Broker 1 leads an idle partition that has ten records; broker 2 is in sync. `proposals` are the in-sync replicas that the leader
- * asks the controller for.
+ * Broker 1 leads an idle partition that has ten records; broker 2 is in sync. `proposals` are the in-sync
+ * replicas that the leader asks the controller for.
  */
 function leader(replicas = [1, 2]) {
   const world = new World(1)

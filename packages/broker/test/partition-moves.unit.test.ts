@@ -40,7 +40,10 @@ test('a new controller continues a reassignment that another one started', () =>
   assert.deepEqual(successor.partition('orders', 0)!.replicas, [4])
 })
 
-/** The replicas that broker 1 knows after these requests. It ignores a state whose leader epoch it has already. */
+/**
+ * The replicas that broker 1 knows after these requests. It ignores a state whose leader epoch it has
+ * already.
+ */
 function replicasKnownAfter(requests: readonly ControlRequest[]): readonly number[] {
   let known: { leaderEpoch: number; replicas: readonly number[] } = { leaderEpoch: 0, replicas: [1, 2, 3] }
   for (const request of requests) {

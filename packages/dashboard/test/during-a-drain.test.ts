@@ -40,7 +40,8 @@ test('a drain is shown with its progress, is not taken for under-replication, an
     return partitions === 1 && brokers.every(({ holds }) => holds === 1) && underReplicated.count === 0
   })
 
-  // A dashboard that may change the cluster sets a timer, in order to remove a throttle after the reassignment.
+  // A dashboard that may change the cluster sets a timer, in order to remove a throttle after the
+  // reassignment.
   await moves.limit(1_000)
   await until(async () => (await moves.progress()).limit !== null)
   const after = t.mock.fn()

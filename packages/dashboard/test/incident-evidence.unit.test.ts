@@ -13,7 +13,10 @@ const brokerDown = alert('BrokerDown', { broker: 'broker-1' })
 const entry = (seconds: number, server: string, level: string, message: string, stack?: string) =>
   ({ ts: startsAt + seconds * 1_000, server, level, message, stack, template: message }) as Remembered
 
-/** Returns how broker-1, or the subject of another alert, has failed according to a log and the error of the probe. */
+/**
+ * Returns how broker-1, or the subject of another alert, has failed according to a log and the error of the
+ * probe.
+ */
 function failure(entries: Remembered[], error = 'ECONNREFUSED', down = brokerDown) {
   const episode = {
     alert: { ...down, annotations: { summary: error } } as AlertRecord,

@@ -210,7 +210,9 @@ test('a CSV export names the encodings of keys and values, and damaged records f
   assert.deepEqual([transfer.view.written, transfer.view.share], [2, 0.5])
 })
 
-/** Copies one of Spring's dead letters, which failed in `orders`. Each original has its position as its value. */
+/**
+ * Copies one of Spring's dead letters, which failed in `orders`. Each original has its position as its value.
+ */
 async function copyLetter(
   origin: Record<string, string | Buffer>,
   content: object | null = {},

@@ -12,7 +12,8 @@ test('while a killed broker still counts as leader, the rest of the cluster is s
 }, async () => {
   await using cluster = await startCluster({ brokers: 2, brokerSettings: longTimeouts })
   await cluster.createTopic('orders', { partitions: 4, replicationFactor: 1 })
-  // Retrying a request to the dead broker, or waiting for its session to expire, would make the test time out.
+  // Retrying a request to the dead broker, or waiting for its session to expire, would make the test time
+  // out.
   const client = new Cluster({ bootstrapServers: cluster.bootstrapServers, retryForMs: 3_600_000 })
   const producer = new Producer(client)
   await producer.send(

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { WordFinder } from '../src/server/records/word-finder.ts'
 
-/** Finds the records that may contain all words. Each text is a record, and each list of texts is a buffer. */
+/**
+ * Finds the records that may contain all words. Each text is a record, and each list of texts is a buffer.
+ */
 function found(words: readonly string[], buffers: readonly (readonly string[])[]): string[] {
   const finder = new WordFinder(words)
   return buffers.flatMap(texts => {

@@ -9,7 +9,10 @@ export function addressTemplate(address: z.ZodType, example: string) {
   }, `is not an address with {host} or {id}, such as ${example}`)
 }
 
-/** Fills in a template for the broker that advertises `address` (`host:port`). An IPv6 host keeps its brackets. */
+/**
+ * Fills in a template for the broker that advertises `address` (`host:port`). An IPv6 host keeps its
+ * brackets.
+ */
 export function fillAddressTemplate(template: string, id: number, address: string): string {
   const host = address.slice(0, address.lastIndexOf(':'))
   return template.replace(/\{(host|id)\}/g, (_, name) => (name === 'host' ? host : String(id)))

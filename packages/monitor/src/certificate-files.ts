@@ -16,7 +16,9 @@ type World = { clock: Clock; disk: Disk; log: Log }
 type Access = Pick<KafkaClientSettings, 'tls'> | undefined
 type Clients = { client?: Access; zookeeper?: Access; store?: { client?: Access } | undefined }
 
-/** Replaces the paths in the TLS settings of all clients with the files' contents, and keeps them up to date. */
+/**
+ * Replaces the paths in the TLS settings of all clients with the files' contents, and keeps them up to date.
+ */
 export async function followClientCertificates(world: World, clients: Clients): Promise<void> {
   const { client, zookeeper, store } = clients
   for (const [name, access] of Object.entries({ client, zookeeper, 'store.client': store?.client })) {

@@ -13,7 +13,10 @@ import type { MonitorStatus, Silence } from './records.ts'
 export { severityRanks, topics } from './records.ts'
 export type { MonitorConfig }
 
-/** Reads a monitor's settings, and the certificates with which it connects to the cluster. Rejects with a ConfigError. */
+/**
+ * Reads a monitor's settings, and the certificates with which it connects to the cluster. Rejects with a
+ * ConfigError.
+ */
 export async function readClientConfig(disk: Disk, path: string): Promise<MonitorConfig> {
   const config = await readConfig(disk, path)
   await readClientCertificates(disk, config)

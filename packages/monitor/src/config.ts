@@ -18,7 +18,10 @@ const schema = z.strictObject({
           /** `broker-<id>` */
           name: z.string().min(1),
           ...logSettings,
-          /** URL of its Prometheus metrics: `http://host:port/metrics`. The monitor reads them with the certificates of `client`. */
+          /**
+           * URL of its Prometheus metrics: `http://host:port/metrics`. The monitor reads them with the
+           * certificates of `client`.
+           */
           metrics: z.url().optional(),
         })
         .refine(hasOneLog, oneLog),

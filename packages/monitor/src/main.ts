@@ -125,7 +125,10 @@ async function testAlerts(config: MonitorConfig, settings: AlertSettings): Promi
   process.exit(isWorking ? 0 : 1)
 }
 
-/** The configured file may be missing, as it may while the monitor runs. One that was named on the command line must be there. */
+/**
+ * The configured file may be missing, as it may while the monitor runs. One that was named on the command
+ * line must be there.
+ */
 async function readAlerts(config: MonitorConfig, named: string | undefined): Promise<AlertSettings> {
   const path = named ?? config.alertsFile
   const read = (file: string) =>

@@ -50,8 +50,8 @@ interface Parts {
 }
 
 /**
- * Monitors a cluster. Each sample takes two paths: through the rules to the receivers, and into Kafka topics. The first path never
- * waits for the second.
+ * Monitors a cluster. Each sample takes two paths: through the rules to the receivers, and into Kafka topics.
+ * The first path never waits for the second.
  */
 export class Monitor {
   readonly #config: MonitorConfig
@@ -106,7 +106,9 @@ export class Monitor {
     if (this.#parts !== null) await this.#close(this.#parts)
   }
 
-  /** The current status; null until every source has been sampled. `known`: the version of an earlier status. */
+  /**
+   * The current status; null until every source has been sampled. `known`: the version of an earlier status.
+   */
   status(known: string | null = null): MonitorStatus | null {
     const { alerter, pair } = this.#parts ?? {}
     if (!alerter?.isFresh) return null

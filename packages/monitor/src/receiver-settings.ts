@@ -6,7 +6,10 @@ const reference = z.union([
   z.strictObject({ env: z.string().min(1) }),
 ])
 
-/** A string, or a reference to a file or environment variable, so that the settings need not contain the secret. */
+/**
+ * A string, or a reference to a file or environment variable, so that the settings need not contain the
+ * secret.
+ */
 export type Secret = string | z.infer<typeof reference>
 
 const secretOf = (literal: z.ZodType<string>) =>

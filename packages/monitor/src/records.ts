@@ -13,9 +13,13 @@ export const topics = {
   deadLetters: 'monitor-dlq',
 } as const
 
-/** One log entry of a ZooKeeper server or a broker. Topics `zookeeper-logs` and `kafka-logs`; key: its name. */
+/**
+ * One log entry of a ZooKeeper server or a broker. Topics `zookeeper-logs` and `kafka-logs`; key: its name.
+ */
 export interface LogRecord {
-  /** Milliseconds since the Unix epoch. docs/guides/alerting.md explains how the time zone of a log is found. */
+  /**
+   * Milliseconds since the Unix epoch. docs/guides/alerting.md explains how the time zone of a log is found.
+   */
   ts: number
   server: string
   /** The server's `myid`; null where the line leaves it empty. */
@@ -40,7 +44,10 @@ export interface LogRecord {
   source: { kind: 'file'; file: string; offset: number; line?: number }
   /** The entry was longer than 64 KiB and was truncated. */
   truncated?: true
-  /** The layout does not mark where the message begins, so `message` may begin with fields that were not recognised. */
+  /**
+   * The layout does not mark where the message begins, so `message` may begin with fields that were not
+   * recognised.
+   */
   guessed?: true
 }
 
@@ -77,9 +84,9 @@ export interface MetricsRecord {
   /** `looking`: it responds but serves no clients; `down`: it does not respond. */
   role: ServerRole
   /**
-   * Keys of `mntr` without `zk_`, plus `zxid_epoch` and `zxid_counter`, `cnt_latency` and `sum_latency` of all requests,
-   * `certificate_ends_ms` with TLS, and, for a server on this machine, `disk_total_bytes` and `disk_free_bytes`. Empty when the
-   * server is down.
+   * Keys of `mntr` without `zk_`, plus `zxid_epoch` and `zxid_counter`, `cnt_latency` and `sum_latency` of
+   * all requests, `certificate_ends_ms` with TLS, and, for a server on this machine, `disk_total_bytes` and
+   * `disk_free_bytes`. Empty when the server is down.
    */
   values: Record<string, number>
   /** The disk with the server's log, if the server is down and on this machine. */
@@ -140,27 +147,39 @@ export interface BrokerStatus {
   /** The log directory with the least free space; null if the broker does not report it. */
   disk: { totalBytes: number; freeBytes: number } | null
   /**
-   * Size of its replicas, when `traffic` was last sampled. Missing if it does not report it, and in records of earlier
-   * releases.
+   * Size of its replicas, when `traffic` was last sampled. Missing if it does not report it, and in records
+   * of earlier releases.
    */
   sizeBytes?: number
-  /** 99th percentile of the total time of recent produce requests; null if the broker's metrics cannot be read. */
+  /**
+   * 99th percentile of the total time of recent produce requests; null if the broker's metrics cannot be
+   * read.
+   */
   produceMs: number | null
   /** 99th percentile of the local time of recent consumer fetches. Missing in records of earlier releases. */
   fetchMs?: number
   /** 99th percentile of the request queue time of recent produce and fetch requests. */
   queuedMs?: number
-  /** When the certificate that it presents to clients expires: milliseconds since the Unix epoch. Missing without TLS. */
+  /**
+   * When the certificate that it presents to clients expires: milliseconds since the Unix epoch. Missing
+   * without TLS.
+   */
   certificateEndsMs?: number
   /** Partitions whose records were lost with a disk of the broker. */
   lostLogs: number
   /** The time of the cluster's last complete backup. Absent if the cluster has never been backed up. */
   lastBackupMs?: number
-  /** How long it has been unable to copy old segments to remote storage; missing if it has none, or does not report it. */
+  /**
+   * How long it has been unable to copy old segments to remote storage; missing if it has none, or does not
+   * report it.
+   */
   remoteStalledSeconds?: number
   /** How long its reads from remote storage have been failing; missing likewise. */
   remoteReadFailingSeconds?: number
-  /** Orphaned segments: those in remote storage that no longer belong to any log, for the partitions that it leads. */
+  /**
+   * Orphaned segments: those in remote storage that no longer belong to any log, for the partitions that it
+   * leads.
+   */
   orphanedSegments?: { topic: string; count: number }[]
   /** Up to five topics for which it has failed produce requests in the last five minutes. */
   failingTopics?: string[]
@@ -262,46 +281,65 @@ export interface BrokersRecord {
    */
   lag?: number
   topics: number
-  /** How many of `topics` belong to the brokers, the monitor, the registry or the dashboard. Missing in records of earlier releases. */
+  /**
+   * How many of `topics` belong to the brokers, the monitor, the registry or the dashboard. Missing in
+   * records of earlier releases.
+   */
   systemTopics?: number
   partitions: number
   /**
-   * Records written to all partitions. Only its increase is meaningful: after a restart, the monitor counts from a different base.
+   * Records written to all partitions. Only its increase is meaningful: after a restart, the monitor counts
+   * from a different base.
    */
   written: number
   /**
-   * Unhealthy partitions, each as `topic-partition`: all are counted, the first 20 named. A replica on a broker that is down counts
-   * as neither leader nor in sync, even if the metadata still says so.
+   * Unhealthy partitions, each as `topic-partition`: all are counted, the first 20 named. A replica on a
+   * broker that is down counts as neither leader nor in sync, even if the metadata still says so.
    */
   offline: Trouble
   underReplicated: Trouble
   underMinIsr: Trouble
-  /** Partitions with records whose high watermark has not advanced for ten seconds. Missing in records of earlier releases. */
+  /**
+   * Partitions with records whose high watermark has not advanced for ten seconds. Missing in records of
+   * earlier releases.
+   */
   stalled?: Trouble
-  /** Number of partitions whose ISR still lists a follower that is down, so that writes with acks=all wait. Missing if it is 0. */
+  /**
+   * Number of partitions whose ISR still lists a follower that is down, so that writes with acks=all wait.
+   * Missing if it is 0.
+   */
   awaitingIsrShrink?: number
-  /** How often the canary's partitions were checked since the monitor started, and how often a record was overdue. */
+  /**
+   * How often the canary's partitions were checked since the monitor started, and how often a record was
+   * overdue.
+   */
   canary?: { checks: number; failures: number }
-  /** Set if no broker has provided metadata. The partitions are then evaluated with the last known metadata, if there is any. */
+  /**
+   * Set if no broker has provided metadata. The partitions are then evaluated with the last known metadata,
+   * if there is any.
+   */
   error?: string
   /** Partitions whose preferred replica is up but is not the leader. */
   notPreferred: number
   /**
-   * Partitions with a replication factor of 1, although there are enough brokers for more. Missing in records of earlier
-   * releases.
+   * Partitions with a replication factor of 1, although there are enough brokers for more. Missing in records
+   * of earlier releases.
    */
   singleCopy?: Trouble
   /**
-   * Replicated partitions whose `min.insync.replicas` equals their replication factor, although there are enough brokers for
-   * more. Missing in records of earlier releases.
+   * Replicated partitions whose `min.insync.replicas` equals their replication factor, although there are
+   * enough brokers for more. Missing in records of earlier releases.
    */
   needAll?: Trouble
   /**
-   * Topics without new records for ten minutes, though they got some at this time on each of the last six days. Missing in records of
-   * earlier releases.
+   * Topics without new records for ten minutes, though they got some at this time on each of the last six
+   * days. Missing in records of earlier releases.
    */
   silentTopics?: Trouble
-  /** Present only in the topic's records, and in at most every second one; less often the more topics have traffic. */
+  /**
+   * Present only in the topic's records, and in at most every second one; less often the more topics have
+   * traffic.
+   */
   traffic?: TrafficSample
   scrapeMs: number
 }
@@ -337,12 +375,15 @@ export interface Trouble {
 }
 
 /**
- * Progress of a consumer group. `empty`: it has lag but no members; `stuck`: the committed offset of a partition with lag
- * does not advance; `new`: not observed for long enough.
+ * Progress of a consumer group. `empty`: it has lag but no members; `stuck`: the committed offset of a
+ * partition with lag does not advance; `new`: not observed for long enough.
  */
 export type GroupVerdict = 'keeping-up' | 'falling-behind' | 'stuck' | 'empty' | 'new'
 
-/** One sample of a consumer group. Topic `consumer-lag`, key: the group's id. A tombstone follows when the group is deleted. */
+/**
+ * One sample of a consumer group. Topic `consumer-lag`, key: the group's id. A tombstone follows when the
+ * group is deleted.
+ */
 export interface GroupRecord {
   ts: number
   cluster: string
@@ -350,23 +391,23 @@ export interface GroupRecord {
   state: string
   members: number
   /**
-   * Consumer lag: records that the group has not consumed yet. Transaction markers and aborted records at its committed
-   * offsets do not count.
+   * Consumer lag: records that the group has not consumed yet. Transaction markers and aborted records at its
+   * committed offsets do not count.
    */
   lag: number
   /**
-   * A lower bound on the age of the oldest of them, in milliseconds; 0 if there is none. Missing in records of earlier
-   * releases.
+   * A lower bound on the age of the oldest of them, in milliseconds; 0 if there is none. Missing in records
+   * of earlier releases.
    */
   oldestMs?: number
   /**
-   * Sum of the end offsets of its partitions; its increase is the number of records written. Missing in records of earlier
-   * releases.
+   * Sum of the end offsets of its partitions; its increase is the number of records written. Missing in
+   * records of earlier releases.
    */
   written?: number
   /**
-   * Rebalances (changes of members or assignments) that the monitor has seen since it started. Missing in records of earlier
-   * releases.
+   * Rebalances (changes of members or assignments) that the monitor has seen since it started. Missing in
+   * records of earlier releases.
    */
   rebalances?: number
   verdict: GroupVerdict
@@ -382,7 +423,10 @@ export interface GroupRecord {
    * a few times.
    */
   trend?: { direction: 'growing' | 'steady' | 'shrinking'; writtenPerSecond: number; readPerSecond: number }
-  /** The lag in each topic that the group reads, for the 20 topics with the highest lag. Missing in records of earlier releases. */
+  /**
+   * The lag in each topic that the group reads, for the 20 topics with the highest lag. Missing in records of
+   * earlier releases.
+   */
   topicLags?: { topic: string; lag: number }[]
   /** Up to 20 topics in which the group has lag. */
   lagging?: string[]
@@ -392,8 +436,8 @@ export interface GroupRecord {
    */
   unsubscribed?: string[]
   /**
-   * A share group's delivered but unacknowledged records, by delivery count. Missing for other groups, and if no broker
-   * reports them.
+   * A share group's delivered but unacknowledged records, by delivery count. Missing for other groups, and if
+   * no broker reports them.
    */
   attempts?: readonly Attempts[]
 }
@@ -439,7 +483,10 @@ export interface DeadLetter {
 export type Severity = 'info' | 'warning' | 'critical'
 export type AlertState = 'pending' | 'firing' | 'resolved' | 'inactive'
 
-/** An alert after a change of its state. Topics `alerts` (the newest of each) and `alerts-history` (all); key: fingerprint. */
+/**
+ * An alert after a change of its state. Topics `alerts` (the newest of each) and `alerts-history` (all); key:
+ * fingerprint.
+ */
 export interface AlertRecord {
   /** Identifies this transition permanently: receivers may drop a duplicate with the same id. */
   id: string
@@ -469,7 +516,10 @@ export interface AlertRecord {
   topics?: readonly string[] | undefined
   /** Set if this notification is a reminder for an alert that is still firing. */
   isReminder?: boolean | undefined
-  /** Only in notifications about an incident: the fingerprint of its first alert. Alerts of one incident are sent together. */
+  /**
+   * Only in notifications about an incident: the fingerprint of its first alert. Alerts of one incident are
+   * sent together.
+   */
   incident?: string | undefined
   /**
    * Set together with `incident`: the rule of the incident's first alert. Receivers group all alerts of the
@@ -499,7 +549,10 @@ export interface MonitorStatus {
   brokers: BrokersRecord | null
   /** Present only if the monitor is part of a pair. A standby reports the active monitor's alerts. */
   role?: 'active' | 'standby'
-  /** Changes whenever `alerts` or `history` do. With `?known=<version>`, both are omitted if they are unchanged. */
+  /**
+   * Changes whenever `alerts` or `history` do. With `?known=<version>`, both are omitted if they are
+   * unchanged.
+   */
   version: string
   /**
    * Silences and acknowledgements by key, which may include expired entries. Earlier releases omit this

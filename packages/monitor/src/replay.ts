@@ -17,10 +17,15 @@ import { clientSecurity, storeOf } from './watched-settings.ts'
 
 const sources = [topics.logs, topics.brokerLogs, topics.metrics, topics.brokers, topics.groups]
 
-/** The topics have a sample every few seconds. In a longer gap, the monitor did not run, or its clock was set. */
+/**
+ * The topics have a sample every few seconds. In a longer gap, the monitor did not run, or its clock was set.
+ */
 const gapMs = 20_000
 
-/** Runs rules on the records in the topics since `sinceMs`, and yields the alerts that would have fired and resolved. */
+/**
+ * Runs rules on the records in the topics since `sinceMs`, and yields the alerts that would have fired and
+ * resolved.
+ */
 export async function* replay(
   config: MonitorConfig,
   rules: readonly Rule[],
@@ -49,7 +54,8 @@ export async function* replay(
     const sample = sampleIn(record)
     if (sample === null) continue
     const passedMs = record.timestampMs - now.wallMs
-    // A log entry may have been published long after it was written, so only the other samples advance the clock.
+    // A log entry may have been published long after it was written, so only the other samples advance the
+    // clock.
     if (Math.abs(passedMs) > maxGapMs && sample.kind !== 'log') {
       now.nowMs = Math.max(now.nowMs + 1, record.timestampMs)
       now.wallMs = record.timestampMs

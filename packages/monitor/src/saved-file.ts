@@ -1,7 +1,10 @@
 import type { Disk, Log } from '@vivarium/platform'
 import { nullIfMissing } from '@vivarium/platform/internal/base'
 
-/** A JSON file that keeps state between runs. The monitor must keep alerting on a full disk, so a failed write is only reported. */
+/**
+ * A JSON file that keeps state between runs. The monitor must keep alerting on a full disk, so a failed write
+ * is only reported.
+ */
 export class SavedFile<T> {
   readonly path: string
   /** Why the last write failed; null if it succeeded. */
@@ -23,8 +26,8 @@ export class SavedFile<T> {
   }
 
   /**
-   * Resolves when the content is on disk, or the write has failed. `content` is called when the write begins, so calls can share
-   * one.
+   * Resolves when the content is on disk, or the write has failed. `content` is called when the write begins,
+   * so calls can share one.
    */
   write(content: () => T): Promise<void> {
     if (this.#isQueued) return this.written

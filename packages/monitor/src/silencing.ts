@@ -18,7 +18,10 @@ const consequences = {
   server: ['QuorumAtRisk', 'LeaderChanged', 'PeerLinkDown', 'ElectionStorm'],
 }
 
-/** Rules about data that cannot be read or written while a broker or server is down. Maintenance does not silence them. */
+/**
+ * Rules about data that cannot be read or written while a broker or server is down. Maintenance does not
+ * silence them.
+ */
 const outages = {
   broker: ['UnderMinIsr', 'OfflinePartitions', 'WritesStalled', 'NoController', 'PublishingStalled'],
   server: ['NoLeader'],
@@ -44,8 +47,8 @@ function kindOf(name: string): 'broker' | 'server' {
 }
 
 /**
- * Whether a silence with this key matches the alert. Maintenance of a broker or server also silences the consequences of its
- * absence, but never an alert that data cannot be read or written.
+ * Whether a silence with this key matches the alert. Maintenance of a broker or server also silences the
+ * consequences of its absence, but never an alert that data cannot be read or written.
  */
 export function isSilencedBy(key: string, { rule, fingerprint, labels }: Named): boolean {
   const name = underMaintenance(key)

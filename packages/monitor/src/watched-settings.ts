@@ -26,7 +26,10 @@ const server = z
       }
     }),
     ...logSettings,
-    /** The file with the server's audit log, which may be `logFile`. The monitor publishes its events to `zookeeper-audit`. */
+    /**
+     * The file with the server's audit log, which may be `logFile`. The monitor publishes its events to
+     * `zookeeper-audit`.
+     */
     auditFile: z.string().optional(),
   })
   .refine(hasOneLog, oneLog)
@@ -40,7 +43,10 @@ export const watchedSettings = {
   bootstrapServers: z.array(bootstrapServer).default([]),
   /** How to connect to the brokers, if they require TLS or authentication. */
   client: kafkaClient.optional(),
-  /** How to connect to the ZooKeeper servers, if they require TLS or authentication. The monitor needs only TLS there. */
+  /**
+   * How to connect to the ZooKeeper servers, if they require TLS or authentication. The monitor needs only
+   * TLS there.
+   */
   zookeeper: zooKeeperClient.optional(),
   /**
    * A separate Kafka cluster that stores the monitor's topics, so that they are not written to the monitored

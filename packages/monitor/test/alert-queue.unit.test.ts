@@ -9,7 +9,10 @@ const about = (server: string, change: Partial<AlertRecord> = {}) =>
   alert({ labels: { cluster: 'c', server }, ...change })
 const resolved = (server: string) => about(server, { state: 'resolved', endsAt: 3_000 })
 
-/** A receiver that rejects posts about one server. Sends all alerts that are due; returns the posts that it has accepted. */
+/**
+ * A receiver that rejects posts about one server. Sends all alerts that are due; returns the posts that it
+ * has accepted.
+ */
 function deliver(
   queue: AlertQueue,
   nowMs: number,

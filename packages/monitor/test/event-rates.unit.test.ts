@@ -5,7 +5,10 @@ import { anomalies, countEntry, countRequests, type EventRates } from '../src/ru
 
 const minuteMs = 60_000
 
-/** Logs entries of one kind, with the given number in each minute. Returns the anomalies after the last minute. */
+/**
+ * Logs entries of one kind, with the given number in each minute. Returns the anomalies after the last
+ * minute.
+ */
 function log(perMinute: readonly number[], template = 'a', habits: EventRates = {}): string[] {
   for (const [minute, count] of perMinute.entries())
     for (let n = 0; n < count; n++)

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type DiskHistory, followDisk } from '../src/rules/forecast.ts'
 
-/** Follows a disk of 100 GB, of which `freeAt` are free at an hour. Returns the hours at which a forecast says that it will be full. */
+/**
+ * Follows a disk of 100 GB, of which `freeAt` are free at an hour. Returns the hours at which a forecast says
+ * that it will be full.
+ */
 function warnings(hours: number, freeAt: (hour: number) => number): { hour: number; left: number }[] {
   const disks: Record<string, DiskHistory> = {}
   const found: { hour: number; left: number }[] = []

@@ -1,4 +1,7 @@
-/** Generates conversion patterns of log4j and logback, each with a function that prints an event as the library would. */
+/**
+ * Generates conversion patterns of log4j and logback, each with a function that prints an event as the
+ * library would.
+ */
 import { fc } from '../../test-support/src/fast-check.ts'
 
 export interface LogEvent {

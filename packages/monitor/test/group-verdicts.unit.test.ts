@@ -10,7 +10,10 @@ interface Partition {
   start?: number
 }
 
-/** Samples a group every five seconds: `at` returns its commits at that time. Returns the verdicts, without repetitions. */
+/**
+ * Samples a group every five seconds: `at` returns its commits at that time. Returns the verdicts, without
+ * repetitions.
+ */
 function verdicts(
   seconds: number,
   at: (second: number) => Partition | Partition[],
@@ -223,7 +226,9 @@ test('a stuck group stays stuck after its consumer has exited, until its offset 
   assert.equal(afterMonitorRestart(0, 0, 7, 100).verdict, 'stuck')
 })
 
-/** Returns the second in which each direction of the lag was first reported. 100 records arrive per second. */
+/**
+ * Returns the second in which each direction of the lag was first reported. 100 records arrive per second.
+ */
 function directions(lagAt: (second: number) => number, burstAt = Number.POSITIVE_INFINITY) {
   const history = new GroupHistory()
   const firstSeen: Record<string, number> = {}

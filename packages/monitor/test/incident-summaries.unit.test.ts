@@ -1,12 +1,15 @@
-// The dashboard takes some facts from the summaries of alerts. These tests get their alerts from the monitor's
-// real rules, so that rewording a summary cannot break the incident page unnoticed.
+// The dashboard takes some facts from the summaries of alerts. These tests get their alerts from the
+// monitor's real rules, so that rewording a summary cannot break the incident page unnoticed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Incidents } from '../../dashboard/src/server/alerts/incidents.ts'
 import { BrokerProber } from '../src/collect/kafka/broker-prober.ts'
 import { broker, type Scene, Story } from './scenes.ts'
 
-/** Plays a scene until the rule fires. Returns the incident, with `logged` as the log entries of its first moment. */
+/**
+ * Plays a scene until the rule fires. Returns the incident, with `logged` as the log entries of its first
+ * moment.
+ */
 function incidentOf(rule: string, scene: Scene, logged: readonly object[] = [], story = new Story()) {
   story.play(60, scene, 5)
   const alert = story.engine.firing.find(firing => firing.rule === rule)

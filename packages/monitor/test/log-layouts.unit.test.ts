@@ -44,7 +44,10 @@ for (const [name, line] of Object.entries(layouts))
     )
   })
 
-/** A watcher of a file that was last changed at `writtenMs`. `read` returns the times and ages of the new entries. */
+/**
+ * A watcher of a file that was last changed at `writtenMs`. `read` returns the times and ages of the new
+ * entries.
+ */
 function watch(
   text: string | null,
   { wallMs = writtenMs, timeZone }: { wallMs?: number; timeZone?: string } = {},

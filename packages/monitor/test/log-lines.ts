@@ -8,8 +8,8 @@ import type { LogLine } from '../src/parse/log-line.ts'
 import type { LogRecord } from '../src/records.ts'
 
 /**
- * Entries that Apache ZooKeeper 3.9.3 logged when a test provoked them, by the name of the pattern. `tools/interop` records
- * them.
+ * Entries that Apache ZooKeeper 3.9.3 logged when a test provoked them, by the name of the pattern.
+ * `tools/interop` records them.
  */
 export const recordedFile = fileURLToPath(new URL('./apache-zookeeper-lines.json', import.meta.url))
 

@@ -24,7 +24,10 @@ const clock: Clock = {
   after: (ms, task) => nodeClock.after(ms < 10_000 ? ms / speedup : ms, task),
 }
 
-/** A service like PagerDuty. It responds with `status`, and records the integration key and the source of each alert. */
+/**
+ * A service like PagerDuty. It responds with `status`, and records the integration key and the source of each
+ * alert.
+ */
 async function service(t: TestContext) {
   const taken: string[] = []
   const state = { status: 202 }

@@ -7,8 +7,9 @@ import { broker, type Scene, Story } from './scenes.ts'
 const servers = ['server-1', 'server-2', 'server-3']
 
 /**
- * Plays an ensemble of Vivarium's servers second by second. `roles` of the three servers: L leader, F follower, D down, K
- * looking, l a leader that has answered `srvr` but not `mntr`. The monitor reads their logs, so a server that stops without logging it has crashed.
+ * Plays an ensemble of Vivarium's servers second by second. `roles` of the three servers: L leader, F
+ * follower, D down, K looking, l a leader that has answered `srvr` but not `mntr`. The monitor reads their
+ * logs, so a server that stops without logging it has crashed.
  */
 function play(
   seconds: string[],

@@ -190,7 +190,9 @@ const traces = [0, 1, 2, 3, 4].map(n => [
 ])
 const errors = traces.flatMap((trace, n) => [`${head} ${n}`, ...trace])
 
-/** Spreads the lines over three partitions in turn, and delivers one partition after the other, `gapMs` apart. */
+/**
+ * Spreads the lines over three partitions in turn, and delivers one partition after the other, `gapMs` apart.
+ */
 function spread(wrap: (text: string, n: number) => object | string, stepMs: number, gapMs = 0) {
   const lines = new TopicLines('raw', [logOf('zk1')])
   const entries: ShippedEntry[] = []

@@ -3,8 +3,8 @@ import { nodeNetwork } from '@vivarium/platform/node'
 import { MovableClock } from '../../testing/src/movable-clock.ts'
 import { type ReadPage, readPage } from '../src/collect/read-page.ts'
 
-// Scrapes time out after two or three seconds. With this clock, network and HTTP client, a stall of the test's process does not
-// count towards those timeouts.
+// Scrapes time out after two or three seconds. With this clock, network and HTTP client, a stall of the
+// test's process does not count towards those timeouts.
 
 const timeoutMs = 60_000
 

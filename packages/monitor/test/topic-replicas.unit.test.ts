@@ -9,7 +9,9 @@ async function factorsOf({ admin }: ThreeBrokers): Promise<Record<string, number
   return Object.fromEntries(all.map(({ name, partitions }) => [name, partitions[0]!.isr.length]))
 }
 
-/** Checks as the monitor does, for long enough that every reassignment completes. Returns the last problem. */
+/**
+ * Checks as the monitor does, for long enough that every reassignment completes. Returns the last problem.
+ */
 async function settle(scene: ThreeBrokers, own: MonitorTopics): Promise<string | null> {
   await own.limit()
   for (let check = 0; check < 2; check++) {

@@ -4,7 +4,9 @@ import { type Scraped, TopicTraffic } from '../src/collect/kafka/topic-traffic.t
 
 const minuteMs = 60_000
 
-/** `ends` by `topic-partition`; null for a partition whose leader does not answer. Each record has 10 bytes. */
+/**
+ * `ends` by `topic-partition`; null for a partition whose leader does not answer. Each record has 10 bytes.
+ */
 function scraped(ends: Record<string, number | null>, bytesIn: Record<number, number> = {}): Scraped {
   const known = Object.entries(ends).flatMap(([name, end]) => (end === null ? [] : [[name, end] as const]))
   const page = (bytes: number) =>

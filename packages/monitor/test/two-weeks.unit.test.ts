@@ -8,7 +8,10 @@ const minuteMs = 60_000
 const day = 24 * 60
 const mondayMs = Date.UTC(2027, 0, 4)
 
-/** Requests per minute of a shop: busy by day and on working days, with jobs each hour, each night and on Sundays. */
+/**
+ * Requests per minute of a shop: busy by day and on working days, with jobs each hour, each night and on
+ * Sundays.
+ */
 function requestsAt(minute: number, random: () => number): number {
   const [hour, weekday] = [(minute % day) / 60, Math.floor(minute / day) % 7]
   const isWorking = weekday < 5
@@ -20,14 +23,20 @@ function requestsAt(minute: number, random: () => number): number {
   return Math.round((300 + people + hourly + nightly + weekly) * (0.7 + 0.6 * random()))
 }
 
-/** Warnings per minute: some always, and many while the nightly job runs or an instance of an application is deployed. */
+/**
+ * Warnings per minute: some always, and many while the nightly job runs or an instance of an application is
+ * deployed.
+ */
 function warningsAt(minute: number, random: () => number): number {
   const hour = (minute % day) / 60
   const deploys = hour > 14 && hour < 14.1 ? 150 : 0
   return Math.round((2 + deploys + (hour >= 2 && hour < 2.5 ? 90 : 0)) * 2 * random())
 }
 
-/** Plays days of ordinary operation with incidents: minutes, and how many requests and warnings each adds. Returns what is reported. */
+/**
+ * Plays days of ordinary operation with incidents: minutes, and how many requests and warnings each adds.
+ * Returns what is reported.
+ */
 function reported(days: number, incidents: Record<number, { requests?: number; warnings?: number }> = {}) {
   const habits: EventRates = {}
   const random = noise()

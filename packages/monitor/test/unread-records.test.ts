@@ -11,7 +11,10 @@ import { Story, startMs } from './scenes.ts'
 
 const minuteMs = 60_000
 
-/** Samples a group every five seconds. Returns for how many seconds the oldest unread record had waited at the end. */
+/**
+ * Samples a group every five seconds. Returns for how many seconds the oldest unread record had waited at the
+ * end.
+ */
 function waited(seconds: number, at: (second: number) => { committed: number; end: number }): number {
   const history = new GroupHistory()
   let oldestMs = 0

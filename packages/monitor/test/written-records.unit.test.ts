@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { WrittenRecords } from '../src/collect/kafka/written-records.ts'
 
 /**
- * Samples the end offsets of partitions `a` and `b`; those without a number do not respond. Returns how many records each
- * sample adds.
+ * Samples the end offsets of partitions `a` and `b`; those without a number do not respond. Returns how many
+ * records each sample adds.
  */
 function growth(samples: readonly { a?: number; b?: number }[], partitions = ['a', 'b']): number[] {
   const written = new WrittenRecords()

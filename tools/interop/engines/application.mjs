@@ -1,5 +1,5 @@
-// An application that runs in a pod of the image. It writes numbered records to Kafka and updates a znode until
-// it gets SIGTERM. Then it consumes the topic, and prints a report as JSON.
+// An application that runs in a pod of the image. It writes numbered records to Kafka and updates a znode
+// until it gets SIGTERM. Then it consumes the topic, and prints a report as JSON.
 import { setTimeout as delay } from 'node:timers/promises'
 import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'

@@ -11,7 +11,9 @@ export const deadProxy = 'http://127.0.0.1:9'
 
 const git = `git -C ${quote(root)}`
 
-/** Starts a sandbox with Docker and the image `vivarium`. The directories deploy/ and config/ are in its root. */
+/**
+ * Starts a sandbox with Docker and the image `vivarium`. The directories deploy/ and config/ are in its root.
+ */
 export async function startDocker(): Promise<Sandbox> {
   const archive = await imageArchive()
   const sandbox = await startEngine()
@@ -35,9 +37,9 @@ async function startEngine(): Promise<Sandbox> {
 }
 
 /**
- * Returns the path of a file from `docker save` with the image `vivarium` of the working tree, or with the image
- * `vivarium:COMMIT`. An image is built only if its sources have changed. The variable IMAGE_ARCHIVE names a file to
- * use instead of building the working tree.
+ * Returns the path of a file from `docker save` with the image `vivarium` of the working tree, or with the
+ * image `vivarium:COMMIT`. An image is built only if its sources have changed. The variable IMAGE_ARCHIVE
+ * names a file to use instead of building the working tree.
  */
 export async function imageArchive(commit?: string): Promise<string> {
   if (commit === undefined && process.env.IMAGE_ARCHIVE) return process.env.IMAGE_ARCHIVE
@@ -58,7 +60,9 @@ export async function imageArchive(commit?: string): Promise<string> {
   return archive
 }
 
-/** Returns a command that prints a reproducible tar file. Git also lists deleted files, which tar must skip. */
+/**
+ * Returns a command that prints a reproducible tar file. Git also lists deleted files, which tar must skip.
+ */
 function packWorkingTree(pathspecs: string): string {
   return `${git} ls-files -z --cached --others --exclude-standard ${pathspecs} | sort -z |
     tar -c -C ${quote(root)} --mtime=2020-01-01 --ignore-failed-read --null --files-from=-`
@@ -70,7 +74,10 @@ async function hashOfSources(): Promise<string> {
   return (await onMachine(`${packWorkingTree(sources)} | sha256sum`)).slice(0, 16)
 }
 
-/** Makes a stand-in for Docker's `node:slim`: Debian, Node, npm and the user `node`. It reaches npm's registry as this machine does. */
+/**
+ * Makes a stand-in for Docker's `node:slim`: Debian, Node, npm and the user `node`. It reaches npm's registry
+ * as this machine does.
+ */
 async function importBaseImage(sandbox: Sandbox): Promise<void> {
   await sandbox.run('mkdir /base')
   await onMachine(`${sandbox.enter} tar -x -C /base <${quote(program('docker', 'base.tar'))}`)

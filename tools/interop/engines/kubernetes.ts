@@ -14,7 +14,10 @@ const state = '/var/lib/kubernetes'
 const kubeconfig = '/root/.kube/config'
 const volumeCount = 60
 
-/** Starts a sandbox with a cluster, `kubectl`, `helm` and the image `vivarium`. The directory deploy/ is in its root. */
+/**
+ * Starts a sandbox with a cluster, `kubectl`, `helm` and the image `vivarium`. The directory deploy/ is in
+ * its root.
+ */
 export async function startKubernetes(): Promise<Sandbox> {
   const archive = await imageArchive()
   const sandbox = await Sandbox.start()
@@ -119,7 +122,10 @@ async function startContainerd(sandbox: Sandbox, archive: string): Promise<void>
   await loadImage(sandbox, archive)
 }
 
-/** Every pod has a container that only holds the pod's namespaces. Its image here consists of one static program. */
+/**
+ * Every pod has a container that only holds the pod's namespaces. Its image here consists of one static
+ * program.
+ */
 async function importPauseImage(sandbox: Sandbox): Promise<void> {
   const checksum = await sandbox.run(
     'mkdir /pause; tar -c --dereference -C /usr/bin catatonit | tee /pause/layer.tar | sha256sum',
@@ -174,7 +180,10 @@ async function startNode(sandbox: Sandbox): Promise<void> {
   ])
 }
 
-/** Answers are cached for 30 s, so a restarted pod is unreachable for that long. No name outside the cluster exists. */
+/**
+ * Answers are cached for 30 s, so a restarted pod is unreachable for that long. No name outside the cluster
+ * exists.
+ */
 async function startDns(sandbox: Sandbox): Promise<void> {
   await sandbox.write(
     `${state}/Corefile`,

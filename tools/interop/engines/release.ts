@@ -20,7 +20,10 @@ export class Release {
     this.#prefix = prefix
   }
 
-  /** Creates the release's namespace under the Pod Security level `restricted`, and makes it the default of kubectl. */
+  /**
+   * Creates the release's namespace under the Pod Security level `restricted`, and makes it the default of
+   * kubectl.
+   */
   async createNamespace(): Promise<void> {
     await this.#sandbox.run(`
       kubectl create namespace ${this.#namespace}
@@ -63,8 +66,8 @@ export class Release {
   }
 
   /**
-   * Runs `task` while an application writes to a new topic. Asserts that no write fails and that every record can
-   * be consumed afterwards. Returns the application's report.
+   * Runs `task` while an application writes to a new topic. Asserts that no write fails and that every record
+   * can be consumed afterwards. Returns the application's report.
    */
   async underLoad(
     topic: string,

@@ -26,7 +26,9 @@ const firstUserId = 1_000_000
 /** This timeout only ends a command that hangs. */
 const timeoutMs = 1_800_000
 
-/** Downloads what a scenario needs. Returns the value for its `skip` option: false, or why it cannot run here. */
+/**
+ * Downloads what a scenario needs. Returns the value for its `skip` option: false, or why it cannot run here.
+ */
 export async function prepareEngines(...peers: PeerName[]): Promise<string | false> {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'the real engines need root on Linux'
   const probe = await runProgram('unshare', [
@@ -46,7 +48,9 @@ export async function prepareEngines(...peers: PeerName[]): Promise<string | fal
   return false
 }
 
-/** Runs a line of Bash on the machine itself, and returns its output. Fails if any command of the line fails. */
+/**
+ * Runs a line of Bash on the machine itself, and returns its output. Fails if any command of the line fails.
+ */
 export async function onMachine(line: string): Promise<string> {
   return linesOf(await runProgram('bash', ['-eo', 'pipefail', '-c', line], { timeoutMs })).join('\n')
 }
@@ -135,7 +139,10 @@ export class Sandbox implements AsyncDisposable {
     await this.run(`mkdir -p ${quote(dirname(path))}; cat >${quote(path)}`, text)
   }
 
-  /** Copies files from a directory of the machine; by default all files. Links are replaced with their targets. */
+  /**
+   * Copies files from a directory of the machine; by default all files. Links are replaced with their
+   * targets.
+   */
   async copyIn(from: string, to: string, names: readonly string[] = ['.']): Promise<void> {
     await this.run(`mkdir -p ${quote(to)}`)
     await onMachine(
@@ -143,7 +150,10 @@ export class Sandbox implements AsyncDisposable {
     )
   }
 
-  /** Lets the sandbox reach the package registries while `task` runs. The machine's loopback stays unreachable. */
+  /**
+   * Lets the sandbox reach the package registries while `task` runs. The machine's loopback stays
+   * unreachable.
+   */
   async withNetwork<T>(task: () => Promise<T>): Promise<T> {
     const options = [
       '--configure',

@@ -1,4 +1,5 @@
-// Starts Docker or Kubernetes in a sandbox for experiments by hand, and runs until it is stopped. See README.md.
+// Starts Docker or Kubernetes in a sandbox for experiments by hand, and runs until it is stopped. See
+// README.md.
 import { once } from 'node:events'
 import { startDocker } from './docker.ts'
 import { startKubernetes } from './kubernetes.ts'

@@ -1,5 +1,6 @@
-// A Debian machine with its own kernel and systemd as its first process. It runs in QEMU's software emulation, so
-// it needs neither KVM nor the machine's cgroups. It has no network, and takes commands over a serial line.
+// A Debian machine with its own kernel and systemd as its first process. It runs in QEMU's software
+// emulation, so it needs neither KVM nor the machine's cgroups. It has no network, and takes commands over a
+// serial line.
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
-// A NestJS microservice and its client. The decorators are called as functions, so that no compiler is needed.
+// A NestJS microservice and its client. The decorators are called as functions, so that no compiler is
+// needed.
 import 'reflect-metadata'
 import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'

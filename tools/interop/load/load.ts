@@ -35,7 +35,10 @@ class Writes {
   }
 }
 
-/** Producers of three libraries with their default settings. Each writes `rate` keyed records/s, and measures their latency. */
+/**
+ * Producers of three libraries with their default settings. Each writes `rate` keyed records/s, and measures
+ * their latency.
+ */
 export class Load implements AsyncDisposable {
   readonly #workers: Readonly<Record<Client, Worker>>
   readonly #writes = new Map<Client, Writes>()
@@ -61,7 +64,10 @@ export class Load implements AsyncDisposable {
     }
   }
 
-  /** Waits until each client has new results of at least `seconds`, and describes them. Fails if a write has failed. */
+  /**
+   * Waits until each client has new results of at least `seconds`, and describes them. Fails if a write has
+   * failed.
+   */
   async take(seconds = 0): Promise<string> {
     await until(
       () => clients.every(client => this.#writesOf(client).untaken.length > seconds * this.#rate),

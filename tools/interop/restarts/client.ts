@@ -1,4 +1,5 @@
-// Writes numbers to a topic and reads them as a group, with the default settings of kafka-client. Prints the same lines as client.py.
+// Writes numbers to a topic and reads them as a group, with the default settings of kafka-client. Prints the
+// same lines as client.py.
 //
 //     client.ts bootstrap topic
 import { createInterface } from 'node:readline'

@@ -28,12 +28,17 @@ export interface Deployment {
   all(role: Role): Service[]
   readonly bootstrapServers: string
   readonly zookeeperConnect: string
-  /** Options for a `Cluster` of the Kafka client, with the admin's credentials if the deployment is secure. */
+  /**
+   * Options for a `Cluster` of the Kafka client, with the admin's credentials if the deployment is secure.
+   */
   readonly client: { bootstrapServers: string } & Partial<ReturnType<typeof adminSecurity>>
   /** The same credentials as a file for `--command-config` on the operator's machine; null unless secure. */
   readonly clientProperties: string | null
   readonly protection: ClusterProtection | null
-  /** Requests a page of a service, with the cluster's certificate if the deployment is secure. Status 0: no response. */
+  /**
+   * Requests a page of a service, with the cluster's certificate if the deployment is secure. Status 0: no
+   * response.
+   */
   get(service: Service, port: number, path: string): Promise<{ status: number; body: string }>
 }
 

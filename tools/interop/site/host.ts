@@ -97,7 +97,9 @@ export class Host {
     return this.#add({ ...all, command: [...enter(this.#pid), ...command] })
   }
 
-  /** Defines a service from a unit of `deploy/systemd/`, such as `vivarium-monitor` or `vivarium-broker@2`. */
+  /**
+   * Defines a service from a unit of `deploy/systemd/`, such as `vivarium-monitor` or `vivarium-broker@2`.
+   */
   unit(unit: string, spec: Partial<ServiceSpec> = {}): Service {
     const [, file, instance = ''] = /^([^@]+@?)(.+)?$/.exec(unit)!
     const text = readFileSync(join(root, 'deploy', 'systemd', `${file}.service`), 'utf8')
@@ -178,7 +180,10 @@ export class Host {
     await Promise.all(this.#services.map(service => service.exitCode))
   }
 
-  /** Stops every process with SIGSTOP. The kernel still accepts connections. Returns the function that resumes them. */
+  /**
+   * Stops every process with SIGSTOP. The kernel still accepts connections. Returns the function that resumes
+   * them.
+   */
   freeze(): () => void {
     this.#signal('SIGSTOP')
     return () => this.#signal('SIGCONT')
@@ -216,8 +221,8 @@ export class Host {
   }
 
   /**
-   * Moves the host and its pods to new addresses while DNS keeps the old ones, at which nothing responds. Each
-   * still reaches itself under its name, as a pod does. Returns the function that updates DNS.
+   * Moves the host and its pods to new addresses while DNS keeps the old ones, at which nothing responds.
+   * Each still reaches itself under its name, as a pod does. Returns the function that updates DNS.
    */
   readdressWithStaleDns(): () => void {
     const oldSubnet = this.#subnet
@@ -253,8 +258,9 @@ export class Host {
   }
 
   /**
-   * Drops the traffic between this host and `peers`, by default all other machines. With `ports`, only connections to these TCP ports
-   * are affected, in either direction. Returns the function that removes the rules.
+   * Drops the traffic between this host and `peers`, by default all other machines. With `ports`, only
+   * connections to these TCP ports are affected, in either direction. Returns the function that removes the
+   * rules.
    */
   firewall({
     peers,

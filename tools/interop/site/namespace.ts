@@ -3,8 +3,9 @@ import { once } from 'node:events'
 import { readdirSync, readlinkSync } from 'node:fs'
 
 /**
- * Network, mount and host name namespaces. They have no name, so those of two sites cannot clash. A shell holds them open until its
- * input ends, which also happens if the test crashes. It then kills whatever runs in them, and the kernel frees links and mounts.
+ * Network, mount and host name namespaces. They have no name, so those of two sites cannot clash. A shell
+ * holds them open until its input ends, which also happens if the test crashes. It then kills whatever runs
+ * in them, and the kernel frees links and mounts.
  */
 export class Namespace {
   readonly #holder: ChildProcess
@@ -15,7 +16,10 @@ export class Namespace {
     this.#exit = once(holder, 'exit')
   }
 
-  /** `setUp` and `tearDown` are scripts that run inside. `prefix` enters the namespaces whose mounts the new ones inherit. */
+  /**
+   * `setUp` and `tearDown` are scripts that run inside. `prefix` enters the namespaces whose mounts the new
+   * ones inherit.
+   */
   static async create(setUp: string, tearDown = '', prefix: readonly string[] = []): Promise<Namespace> {
     const script = `set -e
       ip link set lo up

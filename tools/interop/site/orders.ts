@@ -15,7 +15,10 @@ import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { BrokerChannels } from '../../../packages/broker/src/cluster/broker-channels.ts'
 import { until } from '../../../packages/test-support/src/until.ts'
 
-/** Sends single requests about the topic `orders` to a systemd deployment, so that no client's timeout or backoff is measured. */
+/**
+ * Sends single requests about the topic `orders` to a systemd deployment, so that no client's timeout or
+ * backoff is measured.
+ */
 export class Orders implements Disposable {
   readonly #channels = new BrokerChannels({ clock: nodeClock, network: nodeNetwork }, 'test', id => ({
     host: `host${id}`,

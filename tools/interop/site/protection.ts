@@ -20,7 +20,10 @@ export const tlsFolder = '/etc/vivarium-tls'
 export const monitorSecret = randomBytes(32).toString('hex')
 export const files = { server: `${tlsFolder}/server.pem`, authority: `${tlsFolder}/authority.pem` }
 
-/** Creates a CA and one certificate for all `names`, and puts them on every host. Returns the path of the admin's properties, too. */
+/**
+ * Creates a CA and one certificate for all `names`, and puts them on every host. Returns the path of the
+ * admin's properties, too.
+ */
 export async function protect(site: Site, names: readonly string[]) {
   const protection = await protectCluster([...names, 'localhost', '127.0.0.1'], {
     wallMs: Date.now(),
@@ -81,7 +84,10 @@ export function protectedSettings(
   }
 }
 
-/** Rewrites the addresses in a variable or file: URLs get TLS, and ZooKeeper's members lose their port without it. */
+/**
+ * Rewrites the addresses in a variable or file: URLs get TLS, and ZooKeeper's members lose their port without
+ * it.
+ */
 export function withProtectedAddresses(text: string, { adminPassword }: ClusterProtection): string {
   return text
     .replace(/http:\/\/([\w.-]+:8081)/g, `https://admin:${adminPassword}@$1`)

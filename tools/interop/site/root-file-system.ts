@@ -1,4 +1,5 @@
-// The files of a host: a private copy-on-write view of this machine, in which the checkout takes the place of the installed package.
+// The files of a host: a private copy-on-write view of this machine, in which the checkout takes the place of
+// the installed package.
 import { existsSync, mkdirSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { root } from '../../release/published.ts'

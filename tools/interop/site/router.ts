@@ -4,7 +4,10 @@ import { quote, shell } from './shell.ts'
 
 const operatorAddress = '10.77.0.1'
 
-/** Connects the hosts, each on a subnet of its own, and resolves their names. It runs on the operator's machine. */
+/**
+ * Connects the hosts, each on a subnet of its own, and resolves their names. It runs on the operator's
+ * machine.
+ */
 export class Router implements Disposable {
   /** `/etc/hosts` of all machines. It stands in for DNS. */
   readonly hostsFile: string
@@ -36,7 +39,9 @@ export class Router implements Disposable {
     writeFileSync(this.hostsFile, text, { flag: this.#entries.size === 1 ? 'w' : 'r+' })
   }
 
-  /** Silently drops the packets for a subnet that a link no longer has. Returns the function that ends that. */
+  /**
+   * Silently drops the packets for a subnet that a link no longer has. Returns the function that ends that.
+   */
   swallow(link: string, subnet: string): () => void {
     const apply = (route: string, rule: string) =>
       shell(`ip route ${route} ${subnet}.0/24 dev ${link}

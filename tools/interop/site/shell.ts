@@ -1,6 +1,9 @@
 import { execFileSync } from 'node:child_process'
 
-/** Runs a script that sets something up, and throws if one of its commands fails. With `pid`, it runs in that process's namespaces. */
+/**
+ * Runs a script that sets something up, and throws if one of its commands fails. With `pid`, it runs in that
+ * process's namespaces.
+ */
 export function shell(script: string, pid: number | null = null): string {
   const command = [...(pid === null ? [] : enter(pid)), 'sh', '-ec', script]
   return execFileSync(command[0]!, command.slice(1), { encoding: 'utf8', stdio: 'pipe' })

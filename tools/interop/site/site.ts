@@ -1,4 +1,5 @@
-// The test site: hosts that share no data files, on a network that a test can break. README.md shows how to use it.
+// The test site: hosts that share no data files, on a network that a test can break. README.md shows how to
+// use it.
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readlinkSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -16,9 +17,9 @@ function isOperator(): boolean {
 }
 
 /**
- * Makes this process the operator's machine, by running its program again, from the start, in new namespaces. So call it before
- * anything else. The process then reaches the hosts by name, and no longer this machine's network. Returns false, or the reason why
- * no site can run here, for the option `skip` of a test.
+ * Makes this process the operator's machine, by running its program again, from the start, in new namespaces.
+ * So call it before anything else. The process then reaches the hosts by name, and no longer this machine's
+ * network. Returns false, or the reason why no site can run here, for the option `skip` of a test.
  */
 export function becomeOperator(): string | false {
   if (process.platform !== 'linux' || process.getuid!() !== 0) return 'needs root on Linux'

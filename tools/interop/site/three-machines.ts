@@ -99,7 +99,9 @@ export class ThreeMachines {
     })
   }
 
-  /** Deletes the registration of a broker that is down, so that its next start need not wait for the expiry. */
+  /**
+   * Deletes the registration of a broker that is down, so that its next start need not wait for the expiry.
+   */
   async unregister(down: Machine): Promise<void> {
     const { host } = this.machines.find(machine => machine !== down)!
     await using zookeeper = new ZooKeeper({ connect: `${host.name}:2181` })

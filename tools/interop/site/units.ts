@@ -7,8 +7,9 @@ import type { Host } from './host.ts'
 import { diskPath } from './root-file-system.ts'
 
 /**
- * Defines a ZooKeeper server and a broker on each of the first three hosts, with the files of docs/guides/deployment.md, monitors on the first two, and the other
- * servers on the first. Every host gets all files, so `host.unit` can run a broker on a fourth host.
+ * Defines a ZooKeeper server and a broker on each of the first three hosts, with the files of
+ * docs/guides/deployment.md, monitors on the first two, and the other servers on the first. Every host gets
+ * all files, so `host.unit` can run a broker on a fourth host.
  */
 export function defineUnits(definitions: Definitions): Defined[] {
   const { hosts } = definitions.site

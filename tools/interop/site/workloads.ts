@@ -94,7 +94,10 @@ export function kubernetesWorkloads(hosts: number, replicas: Readonly<Record<str
   })
 }
 
-/** Resolves field references and `$(NAME)`. A variable from a Secret stays unset, as if that were optional and missing. */
+/**
+ * Resolves field references and `$(NAME)`. A variable from a Secret stays unset, as if that were optional and
+ * missing.
+ */
 function podVariables(entries: Yaml[], fields: Readonly<Record<string, string>>): Record<string, string> {
   const env: Record<string, string> = { KUBERNETES_SERVICE_HOST: 'kubernetes.invalid' }
   for (const { name, value, valueFrom } of entries) {

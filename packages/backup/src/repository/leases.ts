@@ -2,8 +2,8 @@
  * Leases keep a backup from being pruned while someone reads it.
  *
  * A reader may be connected to another cluster or to none, so the lock in ZooKeeper cannot protect it. It
- * writes the object `lease.BACKUP.HOLDER.EXPIRY` instead. The expiry is part of the name, so one listing tells
- * the pruner everything, and a reader that was killed does not hold its backup indefinitely.
+ * writes the object `lease.BACKUP.HOLDER.EXPIRY` instead. The expiry is part of the name, so one listing
+ * tells the pruner everything, and a reader that was killed does not hold its backup indefinitely.
  *
  * A reader writes its lease and then reads the manifest. The pruner removes a manifest and then lists the
  * leases again. At least one of the two therefore sees the other: either the reader fails before it has
@@ -96,7 +96,9 @@ export async function withLeasedBackup<T>(
   }
 }
 
-/** Reads a manifest. If a pruner has removed it, and has put it back on seeing the lease, it is read again. */
+/**
+ * Reads a manifest. If a pruner has removed it, and has put it back on seeing the lease, it is read again.
+ */
 async function readLeased(repository: Repository, id: string): Promise<Backup> {
   try {
     return await repository.read(id)

@@ -33,7 +33,9 @@ export interface Pruning extends RepositoryAccess {
 
 const removalsPerLockCheck = 256
 
-/** Returns the ids that a rule expires. `earlierIds` lists all backups except the newest, which never expires. */
+/**
+ * Returns the ids that a rule expires. `earlierIds` lists all backups except the newest, which never expires.
+ */
 export function expiredAmong(earlierIds: readonly string[], isExpired: PruningRule): string[] {
   return earlierIds.filter((id, index) =>
     isExpired({ id, timeMs: timeOfBackup(id) }, earlierIds.length - index),

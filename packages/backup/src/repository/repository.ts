@@ -72,7 +72,10 @@ export class Repository {
     }
   }
 
-  /** If the repository has backups but no valid marker file, rejects with instructions for recreating that file. */
+  /**
+   * If the repository has backups but no valid marker file, rejects with instructions for recreating that
+   * file.
+   */
   async #adviseOnMarker(problem: string): Promise<void> {
     const newestId = (await this.#manifestIds()).findLast(id => /^\d{8}T\d{9}Z$/.test(id))
     if (newestId === undefined) return

@@ -1,9 +1,9 @@
 /**
  * Keeps the cluster-wide defaults of a backup from deleting records that the restore does not own.
  *
- * A default applies to every topic of the target cluster. If the old cluster kept records for an hour, restoring
- * that default would empty the topics that the target already has. The restored topics do not need the default,
- * because a restore gives each of them the retention that it had.
+ * A default applies to every topic of the target cluster. If the old cluster kept records for an hour,
+ * restoring that default would empty the topics that the target already has. The restored topics do not need
+ * the default, because a restore gives each of them the retention that it had.
  */
 import { defaultEntity } from '@vivarium/broker/internal'
 import { paths, readConfig, writeConfig } from '@vivarium/broker/metadata'
@@ -20,7 +20,9 @@ const retentionDefaults = [
   'log.cleaner.delete.retention.ms',
 ]
 
-/** Returns the saved configurations, without the defaults that would change the retention of `otherTopics`. */
+/**
+ * Returns the saved configurations, without the defaults that would change the retention of `otherTopics`.
+ */
 export async function withoutRetentionDefaults(
   { zk, chroot, reporter }: Connections,
   configs: SavedZnode[],

@@ -1,9 +1,10 @@
 /**
  * Notices when retention has deleted restored records before their restore is complete.
  *
- * Retention counts from the records' timestamps, so brokers may delete the records of an old backup within minutes.
- * An operator who reads the warning about this will interrupt the restore, and repeat it with a longer retention.
- * A repetition only appends to the logs, however, and cannot bring back the records that were deleted in between.
+ * Retention counts from the records' timestamps, so brokers may delete the records of an old backup within
+ * minutes. An operator who reads the warning about this will interrupt the restore, and repeat it with a
+ * longer retention. A repetition only appends to the logs, however, and cannot bring back the records that
+ * were deleted in between.
  */
 import { Admin, type Cluster } from '@vivarium/kafka-client'
 import type { Connections } from '../connections.ts'

@@ -1,12 +1,13 @@
 /**
  * Takes a cut: an end offset for every partition, such that the records before these offsets are consistent.
  *
- * - Each transaction has all its commit markers before the cut, or none. For this, the coordinators hold back new
- *   commits while the end offsets are read. The pause has a timeout, so that a backup that dies does no harm.
- * - No committed offset lies beyond the records, and no record lacks its schema. For this, the end offsets are
- *   read in stages: first `__consumer_offsets` and `__share_group_state`, then the ordinary topics, and last the
- *   schema registry's `_schemas`. A schema is written before its records, and a record before the commit of its
- *   offset, so each stage includes everything that the previous stage refers to.
+ * - Each transaction has all its commit markers before the cut, or none. For this, the coordinators hold back
+ *   new commits while the end offsets are read. The pause has a timeout, so that a backup that dies does no
+ *   harm.
+ * - No committed offset lies beyond the records, and no record lacks its schema. For this, the end offsets
+ *   are read in stages: first `__consumer_offsets` and `__share_group_state`, then the ordinary topics, and
+ *   last the schema registry's `_schemas`. A schema is written before its records, and a record before the
+ *   commit of its offset, so each stage includes everything that the previous stage refers to.
  * - No answer comes from a deposed leader or coordinator. For this, the leader epochs are compared with
  *   ZooKeeper afterwards.
  *
@@ -204,7 +205,10 @@ async function readOffsets(
   return offsets
 }
 
-/** Runs a task while no transaction is committing. Rejects unless every coordinator was paused for the whole task. */
+/**
+ * Runs a task while no transaction is committing. Rejects unless every coordinator was paused for the whole
+ * task.
+ */
 async function withoutCommits(
   cluster: Cluster,
   { partitions }: TopicInfo,

@@ -1,4 +1,5 @@
-// Applies a pruning rule, after a backup or alone. This file decides which backups may go, and prune.ts removes them.
+// Applies a pruning rule, after a backup or alone. This file decides which backups may go, and prune.ts
+// removes them.
 import { Admin } from '@vivarium/kafka-client'
 import { BackupError } from '../backup-error.ts'
 import {
@@ -23,7 +24,8 @@ export async function pruneBackups(connections: Connections, isExpired: PruningR
   const clusterId = await clusterIdOf(connections)
   await using lock = await lockCluster(connections)
   const newest = await repository.read(await repository.resolveId(null))
-  // Pruning needs the lock of the cluster that was backed up, because only that lock excludes a running backup.
+  // Pruning needs the lock of the cluster that was backed up, because only that lock excludes a running
+  // backup.
   if (newest.clusterId !== clusterId)
     throw new BackupError(
       `${repository.address} has the backups of cluster ${newest.clusterId}, and this is ${clusterId}. Fix: connect to the cluster that was backed up`,

@@ -12,7 +12,8 @@
  *     a gap                                 have the broker verify its segments, and read them again
  *     no records                            have the broker confirm that the range is intact and empty
  *
- * The topic's current cleanup policy cannot replace these checks: it does not tell whether the log was ever compacted.
+ * The topic's current cleanup policy cannot replace these checks: it does not tell whether the log was ever
+ * compacted.
  */
 import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { checked } from '@vivarium/kafka-client/internal'

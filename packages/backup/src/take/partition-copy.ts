@@ -6,7 +6,8 @@
  * 1. The missing record may have been replaced by a record after the cut. The copy would then lack a key that
  *    existed at the cut. A round that meets a gap is therefore incomplete, and the backup takes a later cut.
  *
- * 2. The missing record may have been a tombstone, or a transaction marker, for a record that was copied earlier:
+ * 2. The missing record may have been a tombstone, or a transaction marker, for a record that was copied
+ *    earlier:
  *
  *        log, earlier    a=1  b=1
  *        log, later           b=1  (a=null has expired)  c=1
@@ -17,8 +18,8 @@
  *    oldest, all from one replica, every record that is still there has its tombstone in a segment that was
  *    read before. Only the segments that have changed are stored again.
  *
- * Invariant: after a complete round, a consumer of the copy reaches the same state as a consumer of the log up
- * to the cut.
+ * Invariant: after a complete round, a consumer of the copy reaches the same state as a consumer of the log
+ * up to the cut.
  */
 import type { RemotePartition } from '@vivarium/log-storage'
 import { assert, type Semaphore } from '@vivarium/platform'

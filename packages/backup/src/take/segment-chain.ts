@@ -59,7 +59,9 @@ export class SegmentChain implements SegmentList {
     )
   }
 
-  /** Drops the segments that end before the log start offset. Returns false if a page is missing or damaged. */
+  /**
+   * Drops the segments that end before the log start offset. Returns false if a page is missing or damaged.
+   */
   async dropBefore(startOffset: number): Promise<boolean> {
     const isNeeded = (segment: SavedSegment) => segment.endOffset > startOffset
     while (this.pages[0] !== undefined && this.pages[0].firstEndOffset <= startOffset) {

@@ -27,7 +27,9 @@ import { ClusterCopy } from './cluster-copy.ts'
 import { selectExpired } from './expire-backups.ts'
 
 const maxRounds = 40
-/** A few rounds are normal. Each round can take long, so the operator is told well before the backup gives up. */
+/**
+ * A few rounds are normal. Each round can take long, so the operator is told well before the backup gives up.
+ */
 const roundsBeforeWarning = 10
 const adviceIfOvertaken =
   "Fix: raise --throttle, raise the topic's retention or min.compaction.lag.ms, or use --exclude-topic"
@@ -196,7 +198,10 @@ function checkClock(previous: Backup | null, nowMs: number): void {
     )
 }
 
-/** Listing all objects is the only step whose cost grows with the repository, so a large repository is listed once a day. */
+/**
+ * Listing all objects is the only step whose cost grows with the repository, so a large repository is listed
+ * once a day.
+ */
 function isObjectCheckDue(previous: Backup, nowMs: number): boolean {
   if (nowMs - previous.objectsCheckedMs >= objectCheckIntervalMs) return true
   const partitions = partitionsOf(previous.topics)

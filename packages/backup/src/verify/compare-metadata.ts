@@ -1,8 +1,9 @@
 /**
  * Compares the groups' offsets and the znodes of a backup with a running cluster.
  *
- * Unlike a record, an offset or a znode may be overwritten at any time, so a difference does not prove a fault. It
- * shows what has changed since the backup, or what a restored cluster lacks. Only the saved items are looked up.
+ * Unlike a record, an offset or a znode may be overwritten at any time, so a difference does not prove a
+ * fault. It shows what has changed since the backup, or what a restored cluster lacks. Only the saved items
+ * are looked up.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { Admin, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
@@ -20,7 +21,10 @@ import { hasHiddenHashes, savedOf } from '../znodes/znode-snapshot.ts'
 
 export interface ItemComparison {
   equalCount: number
-  /** One line for each saved item that the cluster does not have in the same state. No line shows a znode's data. */
+  /**
+   * One line for each saved item that the cluster does not have in the same state. No line shows a znode's
+   * data.
+   */
   differences: string[]
 }
 
@@ -132,7 +136,9 @@ async function compareZnodes(connections: Connections, backup: Backup): Promise<
   return items
 }
 
-/** A restore encodes an entity again and gives it the ACL of the new brokers, so only its content is compared. */
+/**
+ * A restore encodes an entity again and gives it the ACL of the new brokers, so only its content is compared.
+ */
 function entityDifference(saved: SavedZnode, live: SavedZnode): Difference {
   const contentOf = (znode: SavedZnode) => contentOfEntity(saved.path, dataOf(znode))
   return isDeepStrictEqual(contentOf(saved), contentOf(live)) ? null : 'the data differs'

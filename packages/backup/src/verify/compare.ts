@@ -1,8 +1,9 @@
 /**
- * Compares the records of a backup with a running cluster: the cluster that was backed up, or a restored cluster.
+ * Compares the records of a backup with a running cluster: the cluster that was backed up, or a restored
+ * cluster.
  *
- * A cluster moves on after a backup, so most differences are only changes: records are appended, and retention
- * and compaction remove others. Two findings cannot be explained that way, and count as mismatches:
+ * A cluster moves on after a backup, so most differences are only changes: records are appended, and
+ * retention and compaction remove others. Two findings cannot be explained that way, and count as mismatches:
  *
  * - The cluster has a record before the cut that the backup lacks, or that differs from the saved record.
  * - The cluster's log ends before the cut.

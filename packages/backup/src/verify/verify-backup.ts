@@ -1,9 +1,10 @@
 /**
  * Proves that a backup can be restored, without a cluster.
  *
- * A digest shows only that an object is what the backup wrote. The verification therefore also does everything
- * with the data that a restore does: it checks each batch as a broker would before appending it, replays the
- * groups' positions, and parses the users, quotas and ACLs. A restore calls the same functions before it writes.
+ * A digest shows only that an object is what the backup wrote. The verification therefore also does
+ * everything with the data that a restore does: it checks each batch as a broker would before appending it,
+ * replays the groups' positions, and parses the users, quotas and ACLs. A restore calls the same functions
+ * before it writes.
  */
 import { ZnodeError } from '@vivarium/broker/internal'
 import { pathProblem } from '@vivarium/zookeeper-protocol'

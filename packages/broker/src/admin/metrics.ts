@@ -33,8 +33,8 @@ const quantiles = { '0.50': 0.5, '0.75': 0.75, '0.95': 0.95, '0.98': 0.98, '0.99
 const shares = Object.values(quantiles)
 
 /**
- * Every metric of a broker, under the names that the JMX exporter gives Apache's. Dashboards use two sets of names for
- * meters: `…_total` and `…persec`.
+ * Every metric of a broker, under the names that the JMX exporter gives Apache's. Dashboards use two sets of
+ * names for meters: `…_total` and `…persec`.
  */
 // biome-ignore format: one line for each metric
 export const brokerMetrics: readonly BrokerMetric[] = [
@@ -165,7 +165,7 @@ export const brokerMetrics: readonly BrokerMetric[] = [
   counter('kafka_server_kafkaserver_linux_disk_write_bytes', 'Bytes that the broker has written to disks.', m => m.diskBytes('write')),
 ]
 
-// ---- Helpers that declare metrics ------------------------------------------------------------------------------------------
+// ---- Helpers that declare metrics -------------------------------------------------------------------------
 
 type Read = BrokerMetric['read']
 
@@ -264,7 +264,7 @@ function loads(name: string, topic: string, of: (metrics: Broker['metrics']) => 
   ]
 }
 
-// ---- Values that are computed on each scrape ----------------------------------------------------------------------------
+// ---- Values that are computed on each scrape --------------------------------------------------------------
 
 function isUnderMinIsr({ isLeader, isr, effectiveMinIsr }: Partition): boolean {
   return isLeader && isr.length < effectiveMinIsr

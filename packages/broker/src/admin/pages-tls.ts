@@ -2,8 +2,8 @@ import { ConfigError, type Disk, readTlsIdentity, type TlsServer } from '@vivari
 import type { BrokerSettings } from '../settings.ts'
 
 /**
- * TLS for the HTTP endpoints, with the broker's own key store; null without `vivarium.http.tls`. Rejects with a ConfigError if the
- * key store cannot be used.
+ * TLS for the HTTP endpoints, with the broker's own key store; null without `vivarium.http.tls`. Rejects with
+ * a ConfigError if the key store cannot be used.
  */
 export async function pagesTls(
   { file, values, given }: BrokerSettings,

@@ -2,8 +2,8 @@ import type { Broker } from '../broker.ts'
 import { leadersToMove } from '../cluster/hand-over.ts'
 
 /**
- * Describes the progress of a graceful shutdown. As long as the text changes, the broker is making progress and is worth waiting
- * for.
+ * Describes the progress of a graceful shutdown. As long as the text changes, the broker is making progress
+ * and is worth waiting for.
  */
 export function stoppingProgress(broker: Broker): string {
   let logs = 0

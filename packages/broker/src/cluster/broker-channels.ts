@@ -97,8 +97,8 @@ class Channel {
   }
 
   /**
-   * The other broker closes connections whose SASL session has expired, so reconnect before that, while no response is pending
-   * (KIP-368).
+   * The other broker closes connections whose SASL session has expired, so reconnect before that, while no
+   * response is pending (KIP-368).
    */
   #leaveBeforeLoginEnds(): void {
     const connection = this.#current
@@ -108,7 +108,10 @@ class Channel {
       this.#broke(connection, new Error('its SASL session is about to expire'))
   }
 
-  /** Closes the connection when nothing has arrived for `timeoutMs`. A long response on a slow network may take longer. */
+  /**
+   * Closes the connection when nothing has arrived for `timeoutMs`. A long response on a slow network may
+   * take longer.
+   */
   #watch(connection: Connection, waiting: Waiting, timeoutMs: number, leftMs: number): void {
     const { clock } = this.#world
     waiting.timer = clock.after(leftMs, () => {
@@ -241,8 +244,8 @@ export interface RequestOptions {
   /** Requests with different purposes use separate connections. */
   purpose?: string
   /**
-   * Leaves the bytes of the response where they were received, in memory that is reused. Gets the function that releases it, before
-   * the request resolves.
+   * Leaves the bytes of the response where they were received, in memory that is reused. Gets the function
+   * that releases it, before the request resolves.
    */
   onMemory?: ((release: Release) => void) | null
   /** @internal Encodes the request, for a caller that sends nearly the same bytes to many brokers. */
@@ -279,8 +282,8 @@ export class BrokerChannels {
   }
 
   /**
-   * Sends a request to an address. Each `purpose` has its own connection, so that a fetch that waits for new records does not
-   * delay other requests.
+   * Sends a request to an address. Each `purpose` has its own connection, so that a fetch that waits for new
+   * records does not delay other requests.
    */
   async requestTo<Q extends Fields, R extends Fields>(
     address: Address,
@@ -301,8 +304,8 @@ export class BrokerChannels {
   }
 
   /**
-   * Closes the connections to brokers that are no longer alive. A machine that loses power does not close its connections, and its
-   * broker may come back on another machine under the same name.
+   * Closes the connections to brokers that are no longer alive. A machine that loses power does not close its
+   * connections, and its broker may come back on another machine under the same name.
    */
   keepOnly(live: readonly Address[]): void {
     const addresses = new Set(live.map(formatAddress))

@@ -6,24 +6,30 @@ const quietBytes = 4 * 1024
 /** Size of the receive buffer while a client sends a lot, so that one read returns many small frames. */
 const busyBytes = 128 * 1024
 /**
- * A frame of this size or more gets its own block. Reads stop at its end, so that neither it nor the next frame must be copied.
+ * A frame of this size or more gets its own block. Reads stop at its end, so that neither it nor the next
+ * frame must be copied.
  */
 const largeFrameBytes = 48 * 1024
 /** A new block is taken if less than this is free in the current one. */
 const minReadBytes = 1024
-/** Kept free at the end of each block, because a socket needs a buffer to read into even while the connection waits for memory. */
+/**
+ * Kept free at the end of each block, because a socket needs a buffer to read into even while the connection
+ * waits for memory.
+ */
 const spareBytes = 64
 /** Size of the length that precedes each frame. */
 const lengthBytes = 4
 
 /**
- * Called for each frame, which is in `block` from `start` to `end`. To keep it, add a reference to the block and release it later.
+ * Called for each frame, which is in `block` from `start` to `end`. To keep it, add a reference to the block
+ * and release it later.
  */
 export type OnFrame = (block: Block, start: number, end: number) => void
 
 /**
- * Splits the bytes of a connection into frames of `int32 length` + payload. Frames are used where the socket has written them,
- * without a copy. The start of a frame is copied to the next block only if the frame does not fit into the rest of the current one.
+ * Splits the bytes of a connection into frames of `int32 length` + payload. Frames are used where the socket
+ * has written them, without a copy. The start of a frame is copied to the next block only if the frame does
+ * not fit into the rest of the current one.
  */
 export class FrameReceiver implements Receiver {
   readonly #memory: BlockPool
@@ -49,11 +55,14 @@ export class FrameReceiver implements Receiver {
       maxFrameBytes: number
       onFrame: OnFrame
       /**
-       * Called with true when memory is short, and with false when it is not any more. Do not read from the connection in
-       * between.
+       * Called with true when memory is short, and with false when it is not any more. Do not read from the
+       * connection in between.
        */
       onWaiting: (isWaiting: boolean) => void
-      /** Called when a frame has an impossible length. The connection must be closed, because the next frame cannot be found. */
+      /**
+       * Called when a frame has an impossible length. The connection must be closed, because the next frame
+       * cannot be found.
+       */
       onMalformed: (problem: string) => void
     },
   ) {
@@ -153,7 +162,8 @@ export class FrameReceiver implements Receiver {
       const start = this.#start + lengthBytes
       if (this.#filled - start < length) return
       this.#start = start + length
-      // The next frame is probably as large. A short read gets its length first, and then it gets its own block.
+      // The next frame is probably as large. A short read gets its length first, and then it gets its own
+      // block.
       if (length >= largeFrameBytes) this.#hasMore = false
       this.#onFrame(block, start, start + length)
     }

@@ -10,9 +10,10 @@ const reconnectMs = 2000
 const pollMs = 50
 
 /**
- * Controlled shutdown, the first step of a graceful shutdown: asks the controller to move leadership of this broker's partitions to
- * other brokers. Otherwise clients wait until its session expires. A broker that has only just restarted may still be catching up, so
- * this retries as often as the settings allow, or as long as leaders keep moving.
+ * Controlled shutdown, the first step of a graceful shutdown: asks the controller to move leadership of this
+ * broker's partitions to other brokers. Otherwise clients wait until its session expires. A broker that has
+ * only just restarted may still be catching up, so this retries as often as the settings allow, or as long as
+ * leaders keep moving.
  */
 export async function handOver(broker: Broker): Promise<void> {
   const { settings, clock, zookeeper } = broker
@@ -59,7 +60,10 @@ export function leadersToMove(
   return count
 }
 
-/** Sends a controlled shutdown request. Resolves to null if this broker leads no more partitions, otherwise to the reason. */
+/**
+ * Sends a controlled shutdown request. Resolves to null if this broker leads no more partitions, otherwise to
+ * the reason.
+ */
 async function leadersLeft({ id, epoch, metadata, channels }: Broker): Promise<string | null> {
   const { controllerId } = metadata
   if (controllerId === null) return 'the controller is unknown'

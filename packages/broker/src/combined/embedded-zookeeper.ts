@@ -1,5 +1,5 @@
-// The ZooKeeper server of a single node that is configured as both broker and controller. It runs in the broker's process and opens
-// no port, because anyone who reached it could change ACLs and users.
+// The ZooKeeper server of a single node that is configured as both broker and controller. It runs in the
+// broker's process and opens no port, because anyone who reached it could change ACLs and users.
 import { join } from 'node:path'
 import { LogDirectory } from '@vivarium/log-storage'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
@@ -60,7 +60,10 @@ export async function startEmbeddedZooKeeper(
   return { network: world.network, stop: () => server.stop() }
 }
 
-/** Any registered broker was the previous run of this process, so there is no need to wait until its session expires. */
+/**
+ * Any registered broker was the previous run of this process, so there is no need to wait until its session
+ * expires.
+ */
 async function dropRegistration(zookeeper: ZooKeeper): Promise<void> {
   if (await zookeeper.exists(paths.controller)) await zookeeper.delete(paths.controller)
   if (!(await zookeeper.exists(paths.brokerIds))) return

@@ -3,7 +3,9 @@ import { type Address, type Connection, Fifo, formatAddress, type Network } from
 /** From this many unread bytes on, a writer is told to wait. */
 const highWaterBytes = 1024 * 1024
 
-/** Returns a network in which one address exists only inside this process. All others are those of `outer`. */
+/**
+ * Returns a network in which one address exists only inside this process. All others are those of `outer`.
+ */
 export function withPrivateAddress(outer: Network, address: Address): Network {
   let accept: ((connection: Connection) => void) | null = null
   let connections = 0

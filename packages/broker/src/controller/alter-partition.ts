@@ -23,7 +23,8 @@ export interface AlterAnswer {
 type Item = AlterPartitionRequest['topics'][number]['partitions'][number]
 
 /**
- * A partition leader requests an ISR change. It is granted if the leader's epochs are current and all members are alive (KIP-497).
+ * A partition leader requests an ISR change. It is granted if the leader's epochs are current and all members
+ * are alive (KIP-497).
  */
 export function* alterPartitions(
   context: ControllerContext,
@@ -70,7 +71,8 @@ export function* alterPartitions(
   const refused = changes.filter((_, at) => codes[at] === znodeCode.BADVERSION)
   const metadata = new ControlBatch(context)
   if (refused.length > 0) {
-    // Another client has changed the state, or this controller did so before it lost its connection. Use the stored state.
+    // Another client has changed the state, or this controller did so before it lost its connection. Use the
+    // stored state.
     metadata.addMetadata(
       yield* refresh(
         context,
@@ -116,7 +118,8 @@ function judge(
   if (isRecovering && (isr.length > 1 || present.leaderRecoveryState === 0)) {
     return no(errorCode.INVALID_REQUEST)
   }
-  // A leader that is shutting down stays in the ISR: it may need the new member in order to hand over leadership.
+  // A leader that is shutting down stays in the ISR: it may need the new member in order to hand over
+  // leadership.
   const isIneligible = isr.some(
     broker =>
       (!present.isr.includes(broker) && !context.isAlive(broker)) ||
@@ -129,7 +132,10 @@ function judge(
   return { errorCode: errorCode.NONE, next }
 }
 
-/** Whether the replica's broker has restarted since the leader saw it (KIP-903). Epoch −1 means that the leader cannot tell. */
+/**
+ * Whether the replica's broker has restarted since the leader saw it (KIP-903). Epoch −1 means that the
+ * leader cannot tell.
+ */
 function isStale(context: ControllerContext, item: Item, broker: number, apiVersion: number): boolean {
   if (apiVersion < 3) return false
   const named = item.newIsrWithEpochs.find(({ brokerId }) => brokerId === broker)?.brokerEpoch ?? -1

@@ -13,7 +13,10 @@ import { resumeReassignments } from './reassignment.ts'
 import { moveReplicas, noteLosses, type Replica } from './replica-states.ts'
 import { retryDeletions } from './topic-deletion.ts'
 
-/** Handles brokers that have registered, disappeared, been fenced, or restarted so fast that only their epoch has changed. */
+/**
+ * Handles brokers that have registered, disappeared, been fenced, or restarted so fast that only their epoch
+ * has changed.
+ */
 export function* brokersChanged(context: ControllerContext): Deciding<void> {
   const fencedBefore = [...context.fenced.keys()]
   const registered = yield* readBrokers(context)
@@ -28,8 +31,8 @@ export function* brokersChanged(context: ControllerContext): Deciding<void> {
   context.note(
     `Newly added brokers: ${fresh.map(({ id }) => id).join(',')}, deleted brokers: ${gone.join(',')}, bounced brokers: ${bounced.map(({ id }) => id).join(',')}, all live brokers: ${[...registered.keys()].join(',')}`,
   )
-  // The last member stays in the ISR, so the order matters: first brokers that may have lost records, then those that are down, and
-  // last those that are back with all records.
+  // The last member stays in the ISR, so the order matters: first brokers that may have lost records, then
+  // those that are down, and last those that are back with all records.
   const backWith = (isLoss: boolean) =>
     bounced.filter(({ mayLackRecords }) => mayLackRecords === isLoss).map(({ id }) => id)
   const failed = [...backWith(true), ...gone, ...backWith(false)]
@@ -55,7 +58,10 @@ function* electWithout(context: ControllerContext, expired: readonly number[]): 
   yield* batch.flush()
 }
 
-/** Reads and watches the registrations of all brokers. Logs and skips invalid ones, and leaves out fenced ones. */
+/**
+ * Reads and watches the registrations of all brokers. Logs and skips invalid ones, and leaves out fenced
+ * ones.
+ */
 export function* readBrokers(context: ControllerContext): Deciding<Map<number, LiveBroker>> {
   const ids = (yield* children(paths.brokerIds, true))
     .filter(name => /^\d+$/.test(name))
@@ -167,7 +173,9 @@ function replicasOn(context: ControllerContext, ids: readonly number[]): Replica
   return [...byBroker.values()].flat()
 }
 
-/** Elects new leaders for partitions whose leader has failed, and removes the failed replicas from the ISRs. */
+/**
+ * Elects new leaders for partitions whose leader has failed, and removes the failed replicas from the ISRs.
+ */
 export function* replicasFailed(context: ControllerContext, replicas: readonly Replica[]): Deciding<void> {
   const batch = new ControlBatch(context)
   const leaderless = new Set<ControlledPartition>()

@@ -7,8 +7,9 @@ type Metadata = Of<'UpdateMetadata'>
 type Stops = Of<'StopReplica'>
 
 /**
- * Drops requests that later ones supersede, so that a broker that has been unresponsive for hours gets only the latest state of
- * each partition. Keeps at most one role, one state and two stops per partition, and one full list of roles.
+ * Drops requests that later ones supersede, so that a broker that has been unresponsive for hours gets only
+ * the latest state of each partition. Keeps at most one role, one state and two stops per partition, and one
+ * full list of roles.
  */
 export function condensed(requests: readonly ControlRequest[]): ControlRequest[] {
   const kept: ControlRequest[] = []
@@ -25,7 +26,8 @@ export function condensed(requests: readonly ControlRequest[]): ControlRequest[]
           : request
     if (left !== null) kept.unshift(left)
   }
-  // The first request has all metadata, because a broker must know others before it is told to follow one of them.
+  // The first request has all metadata, because a broker must know others before it is told to follow one of
+  // them.
   const whole = metadata.length > 1 ? merged(metadata) : metadata[0]
   return kept.flatMap(request => {
     if (request.api === 'LeaderAndIsr') return roles.withNews(request)
@@ -93,7 +95,10 @@ function stopsLeftOf(request: Stops, seen: Set<string>): Stops | null {
   return topicStates.length > 0 ? { ...request, body: { topicStates } } : null
 }
 
-/** One request with the newest state of each partition and the newest brokers. A topic comes after a deleted one of the same name. */
+/**
+ * One request with the newest state of each partition and the newest brokers. A topic comes after a deleted
+ * one of the same name.
+ */
 function merged(requests: readonly Metadata[]): Metadata {
   type Topic = Metadata['body']['topicStates'][number]
   const topics = new Map<string, { topic: Topic; states: Map<number, Topic['partitionStates'][number]> }>()

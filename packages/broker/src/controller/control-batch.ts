@@ -12,12 +12,15 @@ type StopState = StopReplicaRequest['topicStates'][number]['partitionStates'][nu
 
 export const leaderDuringDelete = -2
 const epochDuringDelete = -2
-/** A new replica costs a broker several syncs of its disk, and it must respond within `controller.socket.timeout.ms`. */
+/**
+ * A new replica costs a broker several syncs of its disk, and it must respond within
+ * `controller.socket.timeout.ms`.
+ */
 const maxRolesPerRequest = 500
 
 /**
- * Collects the requests of one decision and sends them in the order that brokers need: LeaderAndIsr to new leaders and
- * followers, then UpdateMetadata to everyone, then StopReplica.
+ * Collects the requests of one decision and sends them in the order that brokers need: LeaderAndIsr to new
+ * leaders and followers, then UpdateMetadata to everyone, then StopReplica.
  */
 export class ControlBatch {
   readonly #context: ControllerContext
@@ -38,8 +41,8 @@ export class ControlBatch {
   }
 
   /**
-   * Sends the partition's leader and ISR to `brokers`, and its metadata to everyone. Sends no roles for topics that are being
-   * deleted, because a broker that has already deleted its log would create a new one.
+   * Sends the partition's leader and ISR to `brokers`, and its metadata to everyone. Sends no roles for
+   * topics that are being deleted, because a broker that has already deleted its log would create a new one.
    */
   addLeaderAndIsr(brokers: readonly number[], partition: ControlledPartition, isNew: boolean): void {
     for (const broker of this.#context.isDeleting(partition.topic) ? [] : brokers) {
@@ -50,7 +53,10 @@ export class ControlBatch {
     this.addMetadata([partition])
   }
 
-  /** Sends these brokers the full list of their partitions, because they may have missed that some were taken away. */
+  /**
+   * Sends these brokers the full list of their partitions, because they may have missed that some were taken
+   * away.
+   */
   nameAllOf(brokers: Iterable<number>): void {
     for (const broker of brokers) {
       entry(this.#leaders, broker)
@@ -64,7 +70,10 @@ export class ControlBatch {
     states.set(partition, isDelete || states.get(partition) === true)
   }
 
-  /** Sends the metadata of these partitions, and the list of live brokers, to all brokers or only to `brokers`. */
+  /**
+   * Sends the metadata of these partitions, and the list of live brokers, to all brokers or only to
+   * `brokers`.
+   */
   addMetadata(partitions: Iterable<ControlledPartition>, brokers?: Iterable<number>): void {
     if (!this.#informsAllBrokers) {
       for (const broker of brokers ?? this.#context.brokers.keys())
@@ -74,7 +83,10 @@ export class ControlBatch {
     for (const partition of partitions) if (partition.leadership !== null) this.#changed.add(partition)
   }
 
-  /** Sends the metadata of all partitions. The brokers forget others, because they may have missed that a topic was deleted. */
+  /**
+   * Sends the metadata of all partitions. The brokers forget others, because they may have missed that a
+   * topic was deleted.
+   */
   addAllMetadata(brokers?: Iterable<number>): void {
     this.#hasAllMetadata = true
     this.addMetadata(this.#context.partitions(), brokers)
@@ -184,7 +196,10 @@ export class ControlBatch {
     return [...topics.values()]
   }
 
-  /** The leader's address for other brokers. All brokers of a cluster use the same listener name among themselves. */
+  /**
+   * The leader's address for other brokers. All brokers of a cluster use the same listener name among
+   * themselves.
+   */
   #endpointOf(leader: number): Endpoint | null {
     const endpoints = this.#context.brokers.get(leader)?.endpoints ?? []
     const { interBrokerListener } = this.#context.settings

@@ -20,7 +20,9 @@ import { SharedMetadata, updateMetadataVersion } from './shared-metadata.ts'
 const retryMs = 100
 /** From this queue length on, superseded requests are dropped. */
 const manyWaiting = 100
-/** Clients wait at most this long for a broker to learn of their change. Slower brokers are not waited for. */
+/**
+ * Clients wait at most this long for a broker to learn of their change. Slower brokers are not waited for.
+ */
 const maxWaitMs = 2_000
 
 /** Fixed versions, which brokers with inter.broker.protocol.version 3.4 or later understand. */
@@ -43,8 +45,9 @@ export interface QueueHost {
 type StopRequest = Extract<ControlRequest, { api: 'StopReplica' }>
 
 /**
- * The controller's requests to one broker. Each builds on the previous ones, so the queue sends one at a time, and retries it until
- * the broker responds or is gone. However long that takes, the queue's length is bounded by the broker's partition count.
+ * The controller's requests to one broker. Each builds on the previous ones, so the queue sends one at a
+ * time, and retries it until the broker responds or is gone. However long that takes, the queue's length is
+ * bounded by the broker's partition count.
  */
 class ControlQueue {
   readonly broker: LiveBroker
@@ -61,7 +64,10 @@ class ControlQueue {
   #pushed = 0
   /** When the request in flight was first sent; −∞ once it has failed. */
   #sentMs = 0
-  /** Callbacks that run once the broker has responded to the first `upTo` requests, or is no longer expected to. */
+  /**
+   * Callbacks that run once the broker has responded to the first `upTo` requests, or is no longer expected
+   * to.
+   */
   readonly #watchers = new Set<{ readonly upTo: number; readonly call: () => void }>()
 
   constructor(broker: LiveBroker, address: Address, host: QueueHost, shared: SharedMetadata) {

@@ -12,8 +12,8 @@ export interface ShutdownAnswer {
 }
 
 /**
- * Controlled shutdown: moves leadership to other brokers and removes the broker's replicas from the ISRs, so that clients notice no
- * outage.
+ * Controlled shutdown: moves leadership to other brokers and removes the broker's replicas from the ISRs, so
+ * that clients notice no outage.
  */
 export function* shutDownBroker(
   context: ControllerContext,

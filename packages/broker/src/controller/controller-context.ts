@@ -64,7 +64,10 @@ export interface ControlledTopic {
   readonly name: string
   topicId: string
   readonly partitions: Map<number, ControlledPartition>
-  /** @internal The last version of the topic's znode that this controller has written, and whose partitions it knows. */
+  /**
+   * @internal The last version of the topic's znode that this controller has written, and whose partitions it
+   * knows.
+   */
   znodeVersion?: number
 }
 
@@ -102,13 +105,18 @@ export interface ControllerSettings {
   retiredBrokers?: () => readonly number[]
   /** `min.insync.replicas` of topics without an override. */
   minIsr: number
-  /** If more than this percentage of a broker's preferred partitions have another leader, leadership is moved back. */
+  /**
+   * If more than this percentage of a broker's preferred partitions have another leader, leadership is moved
+   * back.
+   */
   imbalancePercentage: number
   /** Name of the listener that brokers use among themselves. */
   interBrokerListener: string
 }
 
-/** The active controller's view of the cluster. Each newly elected controller builds its own from ZooKeeper. */
+/**
+ * The active controller's view of the cluster. Each newly elected controller builds its own from ZooKeeper.
+ */
 export class ControllerContext {
   readonly controllerId: number
   readonly epoch: number
@@ -121,13 +129,14 @@ export class ControllerContext {
   /** All registered brokers that are not fenced, including those that are shutting down. */
   readonly brokers = new Map<number, LiveBroker>()
   /**
-   * Brokers that have re-registered, while the end of their previous run is being handled. They are alive, and clients must see
-   * them.
+   * Brokers that have re-registered, while the end of their previous run is being handled. They are alive,
+   * and clients must see them.
    */
   readonly returning = new Map<number, LiveBroker>()
   readonly shuttingDown = new Set<number>()
   /**
-   * Epochs of registered brokers that are believed to have crashed, by id. They count as gone, but may still be running.
+   * Epochs of registered brokers that are believed to have crashed, by id. They count as gone, but may still
+   * be running.
    * @internal
    */
   readonly fenced = new Map<number, number>()
@@ -140,7 +149,8 @@ export class ControllerContext {
   /** Number of unclean leader elections. */
   uncleanElections = 0
   /**
-   * Whether the states of all partitions have only just been read, so that a change need not read them again first.
+   * Whether the states of all partitions have only just been read, so that a change need not read them again
+   * first.
    * @internal
    */
   hasFreshStates = false

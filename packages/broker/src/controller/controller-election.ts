@@ -2,9 +2,9 @@ import { paths, readControllerEpoch, writeController } from '../metadata/zookeep
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from '../metadata/zookeeper-session.ts'
 
 /**
- * Creates `/controller` and bumps the controller epoch in one transaction. Returns null if another broker won the race. With
- * `fencedSession`, the transaction also deletes the znode of that session. Every election bumps the epoch, so it cannot delete that
- * of a later controller.
+ * Creates `/controller` and bumps the controller epoch in one transaction. Returns null if another broker won
+ * the race. With `fencedSession`, the transaction also deletes the znode of that session. Every election
+ * bumps the epoch, so it cannot delete that of a later controller.
  */
 export async function claimController(
   zookeeper: ZooKeeperSession,

@@ -70,8 +70,8 @@ class ControllerResigned extends Error {
 }
 
 /**
- * A broker's controller. It takes part in the election and, while elected, executes the decisions that the other files in this
- * directory make.
+ * A broker's controller. It takes part in the election and, while elected, executes the decisions that the
+ * other files in this directory make.
  */
 export class Controller {
   readonly #broker: ControllerHost
@@ -154,7 +154,7 @@ export class Controller {
     })
   }
 
-  // ---- for request handlers; these return null if this broker is not the controller ---------------------------------
+  // ---- for request handlers; these return null if this broker is not the controller -----------------------
 
   alterPartitions(request: AlterPartitionRequest, apiVersion: number): Promise<AlterAnswer | null> {
     return this.ask('AlterPartition', context => alterPartitions(context, request, apiVersion))
@@ -173,7 +173,10 @@ export class Controller {
     return this.ask('ControlledShutdown', context => shutDownBroker(context, broker, brokerEpoch))
   }
 
-  /** Elects leaders of the given partitions, or of all if `partitions` is null. Returns an error code for each. */
+  /**
+   * Elects leaders of the given partitions, or of all if `partitions` is null. Returns an error code for
+   * each.
+   */
   electLeaders(
     partitions: readonly { topic: string; index: number }[] | null,
     isUnclean: boolean,
@@ -201,7 +204,10 @@ export class Controller {
     )
   }
 
-  /** Resolves when the brokers have acted on all decisions so far. Waits only a short time for a slow one, and not for a failing one. */
+  /**
+   * Resolves when the brokers have acted on all decisions so far. Waits only a short time for a slow one, and
+   * not for a failing one.
+   */
   async brokersInformed(timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
     await this.#term?.queues.delivered(timeoutMs)
   }
@@ -225,7 +231,7 @@ export class Controller {
     return this.#term === null ? [] : blockingBrokers(this.#term.context)
   }
 
-  // ---- the queue -----------------------------------------------------------------------------------------------------
+  // ---- the queue ------------------------------------------------------------------------------------------
 
   async #handle(name: string, run: () => Promise<void>): Promise<void> {
     const term = this.#term
@@ -295,7 +301,7 @@ export class Controller {
     })
   }
 
-  // ---- effects -------------------------------------------------------------------------------------------------------
+  // ---- effects --------------------------------------------------------------------------------------------
 
   async #carryOut<T>(term: ControllerTerm, deciding: Deciding<T>): Promise<T> {
     let step = deciding.next()
@@ -328,7 +334,7 @@ export class Controller {
     if (broker !== undefined) term.queues.push(request, broker)
   }
 
-  // ---- events from ZooKeeper -----------------------------------------------------------------------------------------
+  // ---- events from ZooKeeper ------------------------------------------------------------------------------
 
   readonly #onWatch = ({ type, path }: WatchEvent): void => {
     if (path === paths.controller) return this.#later('ControllerChange', () => this.#controllerChanged())
@@ -370,7 +376,7 @@ export class Controller {
     })
   }
 
-  // ---- election and resignation --------------------------------------------------------------------------------------
+  // ---- election and resignation ---------------------------------------------------------------------------
 
   async #controllerChanged(): Promise<void> {
     await this.#readActive()
@@ -408,7 +414,8 @@ export class Controller {
     const won = await claimController(zookeeper, { id, wallMs: clock.wallMs(), fencedSession })
     if (won === null) {
       await this.#readActive()
-      // The winner may be gone already. If this broker never saw its znode, no event will report the deletion.
+      // The winner may be gone already. If this broker never saw its znode, no event will report the
+      // deletion.
       if (this.#activeId === null) this.#later('reelect', () => this.#elect())
       return
     }

@@ -6,17 +6,23 @@
  *     const [state] = yield* read([path])          // the host reads the znode
  *     const [result] = yield* write([{ op: 'set', path, data, version: state.version }])
  *
- * They use no clock, socket or file, so that tests and simulators can run them too. If another controller has been elected, the
- * host abandons the decision and resigns.
+ * They use no clock, socket or file, so that tests and simulators can run them too. If another controller has
+ * been elected, the host abandons the decision and resigns.
  */
 import type { LeaderAndIsrRequest, StopReplicaRequest, UpdateMetadataRequest } from '@vivarium/kafka-protocol'
 
 export type Effect =
-  /** Reads znodes. Result: `(Znode | null)[]`, with null for those that do not exist. With `watch`, changes become events. */
+  /**
+   * Reads znodes. Result: `(Znode | null)[]`, with null for those that do not exist. With `watch`, changes
+   * become events.
+   */
   | { kind: 'read'; paths: readonly string[]; watch: boolean }
   /** Lists children. Result: `string[] | null`. */
   | { kind: 'children'; path: string; watch: boolean }
-  /** Writes in this order, in transactions that also check the controller's epoch. Each succeeds or fails by itself. Result: `WriteResult[]`. */
+  /**
+   * Writes in this order, in transactions that also check the controller's epoch. Each succeeds or fails by
+   * itself. Result: `WriteResult[]`.
+   */
   | { kind: 'write'; writes: readonly Write[] }
   /** Adds requests to the queues of their brokers. No result. */
   | { kind: 'send'; requests: readonly ControlRequest[] }

@@ -49,7 +49,10 @@ export function* elect(
   return codes
 }
 
-/** Moves leadership back to preferred replicas on brokers whose leader imbalance exceeds `imbalancePercentage`. */
+/**
+ * Moves leadership back to preferred replicas on brokers whose leader imbalance exceeds
+ * `imbalancePercentage`.
+ */
 export function* rebalanceLeaders(context: ControllerContext): Deciding<void> {
   const byPreferred = new Map<number, ControlledPartition[]>()
   for (const partition of context.partitions()) {

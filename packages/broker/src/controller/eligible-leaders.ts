@@ -3,9 +3,9 @@ import type { ControlledPartition, ControllerContext, Leadership } from './contr
 import { type Deciding, read } from './effects.ts'
 
 /**
- * Eligible leader replicas: those outside the ISR that still have every committed record (KIP-966). While the ISR is smaller than
- * min.insync.replicas nothing more is committed, so a replica that leaves it then stays complete. For example with
- * min.insync.replicas=2:
+ * Eligible leader replicas: those outside the ISR that still have every committed record (KIP-966). While the
+ * ISR is smaller than min.insync.replicas nothing more is committed, so a replica that leaves it then stays
+ * complete. For example with min.insync.replicas=2:
  *
  *     ISR 1,2,3            all have everything
  *     ISR 1,2              3 is down, and falls behind
@@ -41,8 +41,8 @@ export function* minIsrOf(
 }
 
 /**
- * The state of a partition after one of its brokers has come back and may lack records. If it was the last in-sync replica,
- * complete ones replace it. Null if nothing changes.
+ * The state of a partition after one of its brokers has come back and may lack records. If it was the last
+ * in-sync replica, complete ones replace it. Null if nothing changes.
  */
 export function afterLoss(present: Leadership, broker: number): Leadership | null {
   const { isr, eligibleLeaders } = present

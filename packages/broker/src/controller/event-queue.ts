@@ -10,8 +10,9 @@ interface Event {
 }
 
 /**
- * Runs the controller's events one at a time, because each decision builds on the one before. Its length is bounded: ZooKeeper reports a
- * change once until it is read, each broker answers one request at a time, and other requests must ask `isFull` first.
+ * Runs the controller's events one at a time, because each decision builds on the one before. Its length is
+ * bounded: ZooKeeper reports a change once until it is read, each broker answers one request at a time, and
+ * other requests must ask `isFull` first.
  */
 export class EventQueue {
   readonly #waiting = new Fifo<Event>()

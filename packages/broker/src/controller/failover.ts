@@ -17,8 +17,8 @@ import { loadTopics } from './topic-changes.ts'
 import { deletionsRequested, markForDeletion } from './topic-deletion.ts'
 
 /**
- * Controller failover: a newly elected controller reads the cluster from ZooKeeper and updates the brokers, in the same order as
- * Kafka's.
+ * Controller failover: a newly elected controller reads the cluster from ZooKeeper and updates the brokers,
+ * in the same order as Kafka's.
  */
 export function* takeOver(context: ControllerContext): Deciding<void> {
   yield* enableFeatures()
@@ -78,13 +78,16 @@ function* clearNotifications(parent: string): Deciding<void> {
 /** Replicas that are in sync or eligible according to ZooKeeper, but must be removed there. */
 interface DoubtfulReplicas {
   /**
-   * These may have lost records that others still have, or are no longer assigned, because the last controller stopped while it
-   * removed them.
+   * These may have lost records that others still have, or are no longer assigned, because the last
+   * controller stopped while it removed them.
    */
   unfit: Replica[]
   /** Their brokers are down. */
   gone: Replica[]
-  /** Their brokers have registered after the state was written: no controller has seen them restart. They still have every record. */
+  /**
+   * Their brokers have registered after the state was written: no controller has seen them restart. They
+   * still have every record.
+   */
   restarted: Replica[]
 }
 
@@ -111,7 +114,8 @@ function* loadStates(context: ControllerContext): Deciding<DoubtfulReplicas> {
 }
 
 /**
- * Replaces leaders whose brokers are gone before clients are told, because clients that find no leader may back off for seconds.
+ * Replaces leaders whose brokers are gone before clients are told, because clients that find no leader may
+ * back off for seconds.
  */
 function* replaceLeaders(context: ControllerContext): Deciding<void> {
   const leaderless = [...context.partitions()]
@@ -197,8 +201,8 @@ export function* isrsChanged(context: ControllerContext): Deciding<void> {
 }
 
 /**
- * Handles log directory failure notifications. Sends such a broker LeaderAndIsr for all its replicas; its response names the failed
- * ones.
+ * Handles log directory failure notifications. Sends such a broker LeaderAndIsr for all its replicas; its
+ * response names the failed ones.
  */
 export function* logDirsFailed(context: ControllerContext): Deciding<void> {
   const names = yield* children(paths.logDirEvents, true)

@@ -17,8 +17,8 @@ interface Host {
 /** Maximum wait for the metadata of a broker that has just registered. */
 const newBrokerMs = 2_000
 /**
- * With a timeout at least this long, a slow change is confirmed early. With a shorter one, the client wants to know whether the
- * change is quick.
+ * With a timeout at least this long, a slow change is confirmed early. With a shorter one, the client wants
+ * to know whether the change is quick.
  */
 const longTimeoutMs = 10_000
 /** By default, clients time out a request after 30 seconds, whatever timeout it specifies. */
@@ -30,8 +30,9 @@ const tooFewBrokers: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Waits until this broker's metadata satisfies `isReached`, and resolves to false if that takes longer than `timeoutMs`. Then it
- * waits for the other brokers, so that a client sees its own change whichever broker it asks next.
+ * Waits until this broker's metadata satisfies `isReached`, and resolves to false if that takes longer than
+ * `timeoutMs`. Then it waits for the other brokers, so that a client sees its own change whichever broker it
+ * asks next.
  */
 export async function changeKnown(
   broker: Host,
@@ -45,9 +46,9 @@ export async function changeKnown(
 }
 
 /**
- * Waits like `changeKnown` for a change that ZooKeeper has stored, until `timeoutMs` after `startMs`. Such a change completes in
- * any case, so it is confirmed before the client times out. Otherwise the client would retry, and learn that its own topic already
- * exists.
+ * Waits like `changeKnown` for a change that ZooKeeper has stored, until `timeoutMs` after `startMs`. Such a
+ * change completes in any case, so it is confirmed before the client times out. Otherwise the client would
+ * retry, and learn that its own topic already exists.
  */
 export async function storedChangeKnown(
   broker: Host,
@@ -68,8 +69,8 @@ export async function storedChangeKnown(
 }
 
 /**
- * Assigns replicas, and retries once if brokers that have just registered were missing. Scripts create topics as soon as the last
- * broker has started.
+ * Assigns replicas, and retries once if brokers that have just registered were missing. Scripts create topics
+ * as soon as the last broker has started.
  */
 export async function withNewBrokers<T extends object | null>(
   broker: Host,

@@ -85,7 +85,10 @@ export function elect(
   }
 }
 
-/** Whether a broker that counts as gone may be running with all its records. An unclean election would discard them. */
+/**
+ * Whether a broker that counts as gone may be running with all its records. An unclean election would discard
+ * them.
+ */
 function mayReturnComplete({ fenced, returning }: ControllerContext, broker: number): boolean {
   return fenced.has(broker) || returning.get(broker)?.mayLackRecords === false
 }

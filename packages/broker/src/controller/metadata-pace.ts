@@ -1,15 +1,16 @@
 /**
  * Limits the rate of UpdateMetadata requests to one broker while many partitions change one after another.
  *
- * Every change of a partition is sent to every broker, and every such request lists all brokers. A reassignment makes
- * about six changes, so its cost would grow with the square of the number of brokers. Instead, each broker has a token
- * bucket. When the bucket is empty, updates are held back briefly, and are then merged into a single request.
+ * Every change of a partition is sent to every broker, and every such request lists all brokers. A
+ * reassignment makes about six changes, so its cost would grow with the square of the number of brokers.
+ * Instead, each broker has a token bucket. When the bucket is empty, updates are held back briefly, and are
+ * then merged into a single request.
  *
  * Invariants:
- * - Only changes of partitions are held. A change of the brokers, a deletion or a full update is sent at once, and
- *   refills the bucket, so that the elections after a failure are not delayed.
- * - No request overtakes another. Any other request to the broker, or a client that waits for the broker to learn of a
- *   change, ends the wait (`control-queues.ts`).
+ * - Only changes of partitions are held. A change of the brokers, a deletion or a full update is sent at
+ *   once, and refills the bucket, so that the elections after a failure are not delayed.
+ * - No request overtakes another. Any other request to the broker, or a client that waits for the broker to
+ *   learn of a change, ends the wait (`control-queues.ts`).
  */
 import { updateMetadataType } from '@vivarium/kafka-protocol'
 import { leaderDuringDelete } from './control-batch.ts'

@@ -13,7 +13,10 @@ export type ElectionOutcome =
   /** Another controller has taken over, or ZooKeeper returned an error. */
   | { kind: 'failed'; reason: string }
 
-/** Maximum attempts to write a state that keeps changing concurrently. More than a few mean that something is badly wrong. */
+/**
+ * Maximum attempts to write a state that keeps changing concurrently. More than a few mean that something is
+ * badly wrong.
+ */
 const maxRounds = 10
 
 /** Elects leaders: the first one for new partitions, by `strategy` for all others. */
@@ -31,7 +34,10 @@ export function* bringOnline(
   return outcomes
 }
 
-/** Elects the first leader of new partitions. Returns those that turn out to have a state in ZooKeeper already. */
+/**
+ * Elects the first leader of new partitions. Returns those that turn out to have a state in ZooKeeper
+ * already.
+ */
 function* initialize(
   context: ControllerContext,
   batch: ControlBatch,
@@ -152,7 +158,10 @@ function* electLeaders(
   }
 }
 
-/** Whether an attempt to change these states must read them first. A write that relies on an stale one fails, and is retried. */
+/**
+ * Whether an attempt to change these states must read them first. A write that relies on an stale one fails,
+ * and is retried.
+ */
 export function needsRefresh(
   context: ControllerContext,
   partitions: readonly ControlledPartition[],
@@ -190,7 +199,10 @@ export function adopt(
   return null
 }
 
-/** Writes new states, each only if the stored one has not changed since it was read. Returns ZooKeeper's error codes. */
+/**
+ * Writes new states, each only if the stored one has not changed since it was read. Returns ZooKeeper's error
+ * codes.
+ */
 export function* storeLeaderships(
   context: ControllerContext,
   wanted: readonly { partition: ControlledPartition; next: Leadership }[],

@@ -31,7 +31,10 @@ const maxWriteAttempts = 10
 
 const done: ReassignmentAnswer = { errorCode: errorCode.NONE, message: null }
 
-/** Handles AlterPartitionReassignments. It also replaces a reassignment that an old tool has written to ZooKeeper. */
+/**
+ * Handles AlterPartitionReassignments. It also replaces a reassignment that an old tool has written to
+ * ZooKeeper.
+ */
 export function* alterReassignment(
   context: ControllerContext,
   topic: string,
@@ -72,7 +75,8 @@ export function* reassign(
   partition.adding = replicas.filter(broker => !origin.includes(broker))
   partition.removing = replicas.filter(broker => !wanted.includes(broker))
   const batch = new ControlBatch(context)
-  // Before the assignment is stored: if this controller stops then, brokers accept the assignment from the next one.
+  // Before the assignment is stored: if this controller stops then, brokers accept the assignment from the
+  // next one.
   yield* raiseEpochs(context, [partition])
   if (!(yield* storeAssignment(context, partition))) {
     Object.assign(partition, before)
@@ -98,8 +102,8 @@ export function* reassign(
 }
 
 /**
- * Prepares a new controller to send the assignments of ongoing reassignments with the brokers' roles. The last controller may have
- * stored an assignment, and stopped before its brokers knew it.
+ * Prepares a new controller to send the assignments of ongoing reassignments with the brokers' roles. The
+ * last controller may have stored an assignment, and stopped before its brokers knew it.
  */
 export function* renewReassignments(context: ControllerContext): Deciding<void> {
   const moving = [...context.partitions()].filter(
@@ -152,8 +156,8 @@ function targetProblem(
 }
 
 /**
- * Returns the reason why these replicas must stay: without them, no replica could lead, or acknowledged records would be lost.
- * Returns null if they can be removed.
+ * Returns the reason why these replicas must stay: without them, no replica could lead, or acknowledged
+ * records would be lost. Returns null if they can be removed.
  */
 function lossWithout(
   context: ControllerContext,
@@ -248,8 +252,8 @@ function* raiseEpochs(
 }
 
 /**
- * Sends a new assignment. All replicas must get it, including those that an earlier target has added, because a leader fences
- * followers with an old epoch.
+ * Sends a new assignment. All replicas must get it, including those that an earlier target has added, because
+ * a leader fences followers with an old epoch.
  */
 function announce(batch: ControlBatch, partition: ControlledPartition): void {
   if (partition.leadership === null) return
@@ -258,8 +262,9 @@ function announce(batch: ControlBatch, partition: ControlledPartition): void {
 }
 
 /**
- * Writes the assignment of the partition's whole topic. CreatePartitions writes the same znode, and its event may
- * still be in the queue. So the write is conditional, and keeps the partitions that this controller does not know yet.
+ * Writes the assignment of the partition's whole topic. CreatePartitions writes the same znode, and its event
+ * may still be in the queue. So the write is conditional, and keeps the partitions that this controller does
+ * not know yet.
  */
 function* storeAssignment(
   context: ControllerContext,

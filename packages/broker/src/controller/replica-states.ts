@@ -80,8 +80,8 @@ function* takeOffline(
 }
 
 /**
- * Removes replicas from the ISR, and from the leadership. The last member stays in the ISR, because only that one has all records.
- * Returns the replicas that were members.
+ * Removes replicas from the ISR, and from the leadership. The last member stays in the ISR, because only that
+ * one has all records. Returns the replicas that were members.
  */
 export function* removeFromIsr(
   context: ControllerContext,
@@ -109,7 +109,8 @@ function* leaveIsr(
   for (let round = 0; left.length > 0 && round < 10; round++) {
     const readable = needsRefresh(context, left, round) ? yield* refresh(context, left) : left
     const members = readable.filter(({ leadership }) => leadership!.isr.includes(broker))
-    // The first attempt may have succeeded before the connection to ZooKeeper broke. The leader must still be told.
+    // The first attempt may have succeeded before the connection to ZooKeeper broke. The leader must still be
+    // told.
     if (round > 0) changed.push(...readable.filter(({ leadership }) => !leadership!.isr.includes(broker)))
     const changes = members.map(partition => {
       const { leader, isr, leaderEpoch } = partition.leadership!
@@ -131,7 +132,10 @@ function* leaveIsr(
   return changed
 }
 
-/** Records replicas whose machines went down: they may lack records, and must not lead while complete ones exist. */
+/**
+ * Records replicas whose machines went down: they may lack records, and must not lead while complete ones
+ * exist.
+ */
 export function* noteLosses(
   context: ControllerContext,
   batch: ControlBatch,

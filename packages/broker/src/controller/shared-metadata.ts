@@ -1,11 +1,13 @@
 /**
  * Merges and encodes each UpdateMetadata request once for all brokers.
  *
- * Every broker gets every change of a partition. If each broker's queue did this work by itself, the controller's CPU
- * time would grow with the number of changes times the number of brokers. The requests differ only in their first few
- * bytes, which have the correlation id and the broker epoch, so the queues share all other bytes.
+ * Every broker gets every change of a partition. If each broker's queue did this work by itself, the
+ * controller's CPU time would grow with the number of changes times the number of brokers. The requests
+ * differ only in their first few bytes, which have the correlation id and the broker epoch, so the queues
+ * share all other bytes.
  *
- * Invariant: the body of a request never changes once it is queued, so the same object always has the same bytes.
+ * Invariant: the body of a request never changes once it is queued, so the same object always has the same
+ * bytes.
  */
 import { encodeRequest, type UpdateMetadataRequest, updateMetadata } from '@vivarium/kafka-protocol'
 import { condensed } from './condensed-requests.ts'
@@ -15,7 +17,10 @@ type Body = Extract<ControlRequest, { api: 'UpdateMetadata' }>['body']
 type Epochs = Pick<UpdateMetadataRequest, 'controllerId' | 'controllerEpoch' | 'brokerEpoch'>
 
 export const updateMetadataVersion = 8
-/** After the broker epoch, an empty request has one byte each for its topics, its brokers and its tagged fields. */
+/**
+ * After the broker epoch, an empty request has one byte each for its topics, its brokers and its tagged
+ * fields.
+ */
 const emptyBodyBytes = 3
 const lengthPrefixBytes = 4
 

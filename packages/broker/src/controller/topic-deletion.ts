@@ -13,12 +13,12 @@ import { removeFromRequest } from './reassignment.ts'
 import { moveReplicas, type Replica, replicasOf } from './replica-states.ts'
 
 /**
- * Deletes topics. All brokers first delete their replicas, then the controller deletes the topic's znodes. While one of the
- * brokers is unreachable, the topic waits, as in Apache Kafka.
+ * Deletes topics. All brokers first delete their replicas, then the controller deletes the topic's znodes.
+ * While one of the brokers is unreachable, the topic waits, as in Apache Kafka.
  *
- * The exception is a broker that has been drained, because its machine or disk may be lost for good. If that broker does
- * return, it sets its logs aside, and erases them when ZooKeeper has the proof that the topic is gone
- * (`undelete/stray-logs.ts`).
+ * The exception is a broker that has been drained, because its machine or disk may be lost for good. If that
+ * broker does return, it sets its logs aside, and erases them when ZooKeeper has the proof that the topic is
+ * gone (`undelete/stray-logs.ts`).
  */
 
 /** Handles requests to delete topics, which are the children of `/admin/delete_topics`. */
@@ -135,7 +135,9 @@ export function blockingBrokers(
   ]
 }
 
-/** The replicas of a deleted topic that their running brokers cannot delete, because their disks have failed. */
+/**
+ * The replicas of a deleted topic that their running brokers cannot delete, because their disks have failed.
+ */
 function failedReplicas(context: ControllerContext, topic: string): Replica[] {
   if (!context.ineligibleForDeletion.has(topic)) return []
   return replicasOf(context.partitionsOf(topic)).filter(
@@ -247,8 +249,8 @@ function* beginDeletion(context: ControllerContext, topics: readonly string[]): 
 }
 
 /**
- * Deletes the topic's znodes. Topic, configuration and request are deleted in one transaction. So a new topic of that name
- * inherits nothing, and a crash leaves nothing half done.
+ * Deletes the topic's znodes. Topic, configuration and request are deleted in one transaction. So a new topic
+ * of that name inherits nothing, and a crash leaves nothing half done.
  */
 function* completeDeletion(context: ControllerContext, topic: string): Deciding<void> {
   for (let round = 0; round < 5; round++) {

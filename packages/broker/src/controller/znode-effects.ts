@@ -15,7 +15,9 @@ export class ControllerMovedError extends Error {
   override name = 'ControllerMovedError'
 }
 
-/** Reads and writes znodes for the controller. `watch` gets the changes of znodes that were read with a watch. */
+/**
+ * Reads and writes znodes for the controller. `watch` gets the changes of znodes that were read with a watch.
+ */
 export class ZnodeEffects {
   readonly #zookeeper: ZooKeeperSession
   readonly #epochVersion: number

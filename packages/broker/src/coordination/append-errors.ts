@@ -1,6 +1,9 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 
-/** Maps the errors of an append to an internal topic to errors for the client that caused it. Other errors pass through. */
+/**
+ * Maps the errors of an append to an internal topic to errors for the client that caused it. Other errors
+ * pass through.
+ */
 const forEveryone: readonly (readonly [number, number])[] = [
   [errorCode.UNKNOWN_TOPIC_OR_PARTITION, errorCode.COORDINATOR_NOT_AVAILABLE],
   [errorCode.NOT_ENOUGH_REPLICAS, errorCode.COORDINATOR_NOT_AVAILABLE],

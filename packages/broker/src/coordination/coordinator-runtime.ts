@@ -11,9 +11,13 @@ import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { RecentTimes } from '../metrics/recent-times.ts'
 import type { LeaderChange, ReplicaManager } from '../replication/replica-manager.ts'
 
-/** The state in one partition of an internal topic. Pure: rebuilt by replaying its records in offset order. */
+/**
+ * The state in one partition of an internal topic. Pure: rebuilt by replaying its records in offset order.
+ */
 export interface CoordinatorState {
-  /** Applies a record. `producerId` is −1 unless the record belongs to a transaction that has not ended yet. */
+  /**
+   * Applies a record. `producerId` is −1 unless the record belongs to a transaction that has not ended yet.
+   */
   replay(record: DecodedRecord, producerId: number): void
   endTransaction(producerId: number, isCommit: boolean): void
   /** Responds to pending requests, because another broker is now the coordinator. */
@@ -64,8 +68,9 @@ const abort = 0
 const commit = 1
 
 /**
- * Keeps a coordinator's state in an internal topic. The leader of a partition coordinates every key that maps to it: it loads the
- * partition on becoming leader, appends each change before it takes effect, and unloads the state when another broker takes over.
+ * Keeps a coordinator's state in an internal topic. The leader of a partition coordinates every key that maps
+ * to it: it loads the partition on becoming leader, appends each change before it takes effect, and unloads
+ * the state when another broker takes over.
  */
 export class CoordinatorRuntime<S extends CoordinatorState> {
   readonly #broker: RuntimeHost
@@ -92,7 +97,10 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
     return coordinatorPartition(key, this.#broker.metadata.topic(topic)?.partitions.size ?? partitionCount)
   }
 
-  /** The partition that holds `key`, or the error for the client: another broker coordinates it, or this one is still loading. */
+  /**
+   * The partition that holds `key`, or the error for the client: another broker coordinates it, or this one
+   * is still loading.
+   */
   coordinated(key: string): Coordinated<S> | number {
     return this.at(this.partitionFor(key))
   }
@@ -115,8 +123,9 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * Whether a list of this coordinator's groups or transactions may be incomplete. That includes the time in which a dead broker
-   * still leads a partition: clients no longer ask it, and the controller is about to move that partition.
+   * Whether a list of this coordinator's groups or transactions may be incomplete. That includes the time in
+   * which a dead broker still leads a partition: clients no longer ask it, and the controller is about to
+   * move that partition.
    */
   get isLoading(): boolean {
     const { metadata } = this.#broker
@@ -126,8 +135,8 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * Appends a batch synchronously. `settled` resolves to the error code once the batch is replicated as `acks` requires. If the
-   * append is rejected, the base offset is −1.
+   * Appends a batch synchronously. `settled` resolves to the error code once the batch is replicated as
+   * `acks` requires. If the append is rejected, the base offset is −1.
    */
   append(at: Coordinated<S>, records: Buffer): { baseOffset: number; settled: Promise<number> } {
     const { promise, resolve } = Promise.withResolvers<number>()
@@ -148,7 +157,10 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
     return { baseOffset: outcome.baseOffset, settled: promise }
   }
 
-  /** Handles a transaction marker in a partition. If the partition is still loading, the marker is replayed with its records. */
+  /**
+   * Handles a transaction marker in a partition. If the partition is still loading, the marker is replayed
+   * with its records.
+   */
   endTransaction(index: number, producerId: number, isCommit: boolean): void {
     const held = this.#partitions.get(index)
     if (held?.isLoaded) held.state.endTransaction(producerId, isCommit)
@@ -207,7 +219,10 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 }
 
-/** Replays whole batches and returns the next offset. Empty batches, which compaction leaves behind, advance it too. */
+/**
+ * Replays whole batches and returns the next offset. Empty batches, which compaction leaves behind, advance
+ * it too.
+ */
 export function replayAll(batches: Buffer, state: CoordinatorState): number {
   const batch = new BatchCursor(batches)
   let nextOffset = -1

@@ -2,8 +2,8 @@
  * Decides what a broker may still write when a disk fills up.
  *
  * Apache Kafka treats a full disk as a failed disk, and takes the log directory offline. The operator then
- * cannot even delete a topic to make room. Instead, we keep a reserve of free space on each disk, and stop the
- * writers one class after another, the least important class first:
+ * cannot even delete a topic to make room. Instead, we keep a reserve of free space on each disk, and stop
+ * the writers one class after another, the least important class first:
  *
  *     free space below     consequence                                              decided by
  *     the headroom         a rebalance or drain plans no more replicas here         headroomBytes
@@ -19,7 +19,8 @@
  * Invariants:
  * - A lack of space never takes a log directory offline, and writes resume without a restart.
  * - Copying stops before producers are rejected, so no reassignment, whichever tool started it, stops writes.
- * - Followers stop later than leaders. Otherwise, replicas whose disks fill together would drop out of the ISR.
+ * - Followers stop later than leaders. Otherwise, replicas whose disks fill together would drop out of the
+ *   ISR.
  * - Transaction markers and the coordinators' topics may use the whole reserve, so that consumers can go on
  *   reading and committing offsets.
  */

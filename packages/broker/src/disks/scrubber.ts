@@ -10,12 +10,13 @@
  *     repair          replaces damaged batches from another replica or from remote storage (`repairs.ts`)
  *     resignation     hands leadership to an undamaged replica in the meantime (`resignations.ts`)
  *
- * The tasks do not call each other. A log that finds damage adds itself to `disks.damaged`, which the last two
- * tasks poll, so damage that recovery or compaction finds is handled in the same way.
+ * The tasks do not call each other. A log that finds damage adds itself to `disks.damaged`, which the last
+ * two tasks poll, so damage that recovery or compaction finds is handled in the same way.
  *
  * Invariants:
  * - Scrubs and spot checks share one throttle, so that together they cannot starve clients of disk bandwidth.
- * - A segment that cannot be read does not end the pass. Otherwise it would hide the damage in later segments.
+ * - A segment that cannot be read does not end the pass. Otherwise it would hide the damage in later
+ *   segments.
  * - Spot checks and repairs also run if scrubbing is disabled.
  */
 

@@ -16,20 +16,24 @@
  *     suspected   refuted     the suspect   it is running, and its disks work
  *     refuted     cleared     the suspect   its immunity (see below) ends
  *
- * A broker that refutes a suspicion becomes immune: while its znode says `refuted`, no observer can suspect it,
- * so a crash is noticed only when its session expires. The first immunity lasts `zookeeper.session.timeout.ms`.
- * Each further immunity lasts twice as long, up to 10 minutes (`maxImmunityMs`), so that a persistent network
- * fault cannot make leadership flap. The doubling starts over after 10 minutes without immunity.
+ * A broker that refutes a suspicion becomes immune: while its znode says `refuted`, no observer can suspect
+ * it, so a crash is noticed only when its session expires. The first immunity lasts
+ * `zookeeper.session.timeout.ms`. Each further immunity lasts twice as long, up to 10 minutes
+ * (`maxImmunityMs`), so that a persistent network fault cannot make leadership flap. The doubling starts over
+ * after 10 minutes without immunity.
  *
  * `fenced` is final for a broker epoch. It ends when the broker registers with a new epoch, because a znode
- * that names an older epoch counts as `cleared`. A crashed broker registers when it restarts. A running broker
- * that finds itself fenced stops leading, registers again as soon as its disks work, and becomes immune too.
+ * that names an older epoch counts as `cleared`. A crashed broker registers when it restarts. A running
+ * broker that finds itself fenced stops leading, registers again as soon as its disks work, and becomes
+ * immune too.
  *
  * Invariants:
  * - Every write is conditional on the znode's version, so a refutation and a fencing cannot both succeed.
  * - A suspicion names a broker epoch, so it never applies to a later registration of the same broker.
- * - A single observer cannot fence another broker, and an observer that was paused counts no missed heartbeat.
- * - A wrong verdict costs availability, but no `acks=all` record: new leaders are elected by the ordinary rules.
+ * - A single observer cannot fence another broker, and an observer that was paused counts no missed
+ *   heartbeat.
+ * - A wrong verdict costs availability, but no `acks=all` record: new leaders are elected by the ordinary
+ *   rules.
  *
  * This file does no I/O. `peer-watch.ts` acts for an observer, and `refutation.ts` for a suspect.
  */
@@ -42,7 +46,9 @@ export const minObservers = 2
 /** How long a suspected broker has to refute. */
 export const gracePeriodMs = 200
 
-/** The longest immunity, and the time without a suspicion after which the next immunity is the shortest again. */
+/**
+ * The longest immunity, and the time without a suspicion after which the next immunity is the shortest again.
+ */
 export const maxImmunityMs = 600_000
 
 /** A broker that misses this many consecutive heartbeats is suspected of having failed. */
@@ -123,7 +129,10 @@ export function answerTo(
   }
 }
 
-/** How long a broker cannot be suspected after a wrong suspicion. It doubles with each repeat, so that nothing flaps. */
+/**
+ * How long a broker cannot be suspected after a wrong suspicion. It doubles with each repeat, so that nothing
+ * flaps.
+ */
 export function immunityMs(sessionTimeoutMs: number, repeats: number): number {
   return backoff({ initialMs: sessionTimeoutMs, maxMs: maxImmunityMs }, repeats)
 }

@@ -13,8 +13,8 @@ export interface CommittedOffset {
 type ByGroup = Map<string, Map<string, CommittedOffset>>
 
 /**
- * The committed offsets of groups, by `topic partition`. Offsets that a transactional producer commits take effect at the end of
- * its transaction (KIP-98). Pure.
+ * The committed offsets of groups, by `topic partition`. Offsets that a transactional producer commits take
+ * effect at the end of its transaction (KIP-98). Pure.
  */
 export class CommittedOffsets {
   readonly #groups: ByGroup = new Map()

@@ -76,8 +76,8 @@ export interface TransactionalSender {
 }
 
 /**
- * Coordinates the groups whose partition of `__consumer_offsets` this broker leads. It writes every change to that partition
- * before it tells the members, so that another broker can take over at any time.
+ * Coordinates the groups whose partition of `__consumer_offsets` this broker leads. It writes every change to
+ * that partition before it tells the members, so that another broker can take over at any time.
  */
 export class GroupCoordinator {
   /** @internal */
@@ -211,7 +211,10 @@ export class GroupCoordinator {
     return groupValue(settings.values, configs.groupTexts(groupId), key)
   }
 
-  /** Returns the group, or an error: another broker coordinates it, it is still loading, or it does not exist (`ifAbsent`). */
+  /**
+   * Returns the group, or an error: another broker coordinates it, it is still loading, or it does not exist
+   * (`ifAbsent`).
+   */
   group(groupId: string, ifAbsent: number): AnyGroup | number {
     const coordinated = this.#runtime.coordinated(groupId)
     if (typeof coordinated === 'number') return coordinated
@@ -240,8 +243,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Transactional offsets always have sequence number 0. Logs do not check the sequence numbers of coordinator writes, because
-   * duplicates are harmless.
+   * Transactional offsets always have sequence number 0. Logs do not check the sequence numbers of
+   * coordinator writes, because duplicates are harmless.
    */
   #write(
     coordinated: Coordinated<GroupsOfPartition>,
@@ -321,11 +324,11 @@ export class GroupCoordinator {
     return groupErrors.get(error) ?? error
   }
 
-  // ---- offsets --------------------------------------------------------------------------------------------------------------
+  // ---- offsets --------------------------------------------------------------------------------------------
 
   /**
-   * Commits offsets of one group and returns the error code. They can be fetched once all in-sync replicas have them, and once
-   * the transaction of `sender`, if there is one, has been committed.
+   * Commits offsets of one group and returns the error code. They can be fetched once all in-sync replicas
+   * have them, and once the transaction of `sender`, if there is one, has been committed.
    */
   async commit(
     groupId: string,
@@ -367,17 +370,18 @@ export class GroupCoordinator {
   }
 
   /**
-   * Call when a transaction marker has been written to a partition of `__consumer_offsets`. The transaction's offsets then take
-   * effect, or are discarded.
+   * Call when a transaction marker has been written to a partition of `__consumer_offsets`. The transaction's
+   * offsets then take effect, or are discarded.
    */
   transactionEnded(index: number, producerId: number, isCommit: boolean): void {
     this.#runtime.endTransaction(index, producerId, isCommit)
   }
 
   /**
-   * Returns the committed offsets in a group's partition of `__consumer_offsets`, or the error code. While this broker is
-   * disconnected from ZooKeeper, another one may have become the coordinator and have newer offsets. Stale offsets would make a
-   * consumer process records twice. So this broker first writes a record, which only the leader can do.
+   * Returns the committed offsets in a group's partition of `__consumer_offsets`, or the error code. While
+   * this broker is disconnected from ZooKeeper, another one may have become the coordinator and have newer
+   * offsets. Stale offsets would make a consumer process records twice. So this broker first writes a record,
+   * which only the leader can do.
    */
   async offsets(groupId: string): Promise<CommittedOffsets | number> {
     const coordinated = this.#runtime.coordinated(groupId)
@@ -423,7 +427,9 @@ export class GroupCoordinator {
     return keys.map(key => ({ key, value: null, timestampMs }))
   }
 
-  /** Deletes all offsets of deleted partitions, so that a new topic of the same name is read from its start. */
+  /**
+   * Deletes all offsets of deleted partitions, so that a new topic of the same name is read from its start.
+   */
   partitionsDeleted(partitions: readonly TopicPartition[]): void {
     for (const coordinated of this.#runtime.all()) {
       for (const partition of partitions) coordinated.state.deleted.add(partitionKey(partition))
@@ -480,7 +486,8 @@ export class GroupCoordinator {
     const { clock, metrics, settings } = this.#broker
     const retentionMs = settings.values['offsets.retention.minutes'] * 60_000
     const nowMs = clock.wallMs()
-    // A concurrent pass would delete and count the same offsets again, as their tombstones are not yet committed.
+    // A concurrent pass would delete and count the same offsets again, as their tombstones are not yet
+    // committed.
     if (this.#isExpiring) return
     this.#isExpiring = true
     try {

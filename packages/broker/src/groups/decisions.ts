@@ -12,20 +12,28 @@ interface DecisionsOptions<S> {
   /** The records that turn one state into the next. */
   changesBetween(before: S, after: S): Change[]
   /**
-   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves to the member's error code
-   * once all in-sync replicas have them.
+   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves to the
+   * member's error code once all in-sync replicas have them.
    */
   append(changes: readonly Change[]): { isWritten: boolean; settled: Promise<number> }
 }
 
-/** A group's state, which members see only after it has been persisted. Each decision replaces the whole state. */
+/**
+ * A group's state, which members see only after it has been persisted. Each decision replaces the whole
+ * state.
+ */
 export class Decisions<S> {
   readonly #options: DecisionsOptions<S>
   /** The newest decision that is in this broker's log. */
   current: S
-  /** The outcome of the latest write. Responses that need no write wait for it too, because they expose its data. */
+  /**
+   * The outcome of the latest write. Responses that need no write wait for it too, because they expose its
+   * data.
+   */
   #latest: Promise<number> = Promise.resolve(errorCode.NONE)
-  /** Whether a failed write may be missing from the replicas. If so, the next write contains the whole state. */
+  /**
+   * Whether a failed write may be missing from the replicas. If so, the next write contains the whole state.
+   */
   #isUncertain = false
 
   constructor(current: S, options: DecisionsOptions<S>) {
@@ -33,7 +41,10 @@ export class Decisions<S> {
     this.#options = options
   }
 
-  /** Applies a decision as soon as it is in the local log. Resolves to the member's error code once it is replicated. */
+  /**
+   * Applies a decision as soon as it is in the local log. Resolves to the member's error code once it is
+   * replicated.
+   */
   put(next: S): Promise<number> {
     if (next === this.current && !this.#isUncertain) return this.#latest
     const { empty, changesBetween, append } = this.#options

@@ -13,7 +13,10 @@ import type { AnyGroup, GroupsOfPartition } from './groups-of-partition.ts'
 import { allowsSession } from './membership.ts'
 import { LiveShareGroup } from './share/membership/live-share-group.ts'
 
-/** Values of `group.consumer.migration.policy`: which protocol migrations are allowed while a group has members. */
+/**
+ * Values of `group.consumer.migration.policy`: which protocol migrations are allowed while a group has
+ * members.
+ */
 type Policy = 'disabled' | 'upgrade' | 'downgrade' | 'bidirectional'
 
 /** The parts of the coordinator that `GroupKinds` uses. */
@@ -28,8 +31,9 @@ interface KindsHost extends ClassicHost {
 }
 
 /**
- * Looks up groups for the classic protocol and the consumer protocol (KIP-848). An empty group takes the type of the first member
- * that joins. A non-empty group is upgraded when the first consumer-protocol member joins, and downgraded when the last one leaves.
+ * Looks up groups for the classic protocol and the consumer protocol (KIP-848). An empty group takes the type
+ * of the first member that joins. A non-empty group is upgraded when the first consumer-protocol member
+ * joins, and downgraded when the last one leaves.
  */
 export class GroupKinds {
   readonly #host: KindsHost
@@ -122,7 +126,7 @@ export class GroupKinds {
     return isWritten
   }
 
-  // ---- groups with members ----------------------------------------------------------------------------------------------------
+  // ---- groups with members --------------------------------------------------------------------------------
 
   #upgrade(group: Group, nowMs: number): LiveGroup | number {
     const catalogue: TopicCatalogue = { hasChanged: true, find: this.#host.findTopic, matching: () => [] }
@@ -132,7 +136,8 @@ export class GroupKinds {
     const changes = [...group.deletion(), ...changesBetween(group.id, emptyGroup, next)]
     if (!this.#write(group.id, changes)) return errorCode.COORDINATOR_NOT_AVAILABLE
     this.#host.log.info(`Upgraded group ${group.id} to the consumer protocol, because a member uses it`)
-    // Members that are waiting in JoinGroup rejoin immediately, and get their assignment from the coordinator.
+    // Members that are waiting in JoinGroup rejoin immediately, and get their assignment from the
+    // coordinator.
     group.end(errorCode.REBALANCE_IN_PROGRESS)
     const made = this.#make(group.id, state => state.createConsumer(group.id, next))
     if (made instanceof LiveGroup) made.resume(nowMs)

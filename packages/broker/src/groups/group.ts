@@ -28,14 +28,15 @@ export interface GroupEffects {
 const firstJoinMs = 300_000
 
 /**
- * A consumer group in the classic protocol: its members, and the partitions assigned to each in the current generation.
+ * A consumer group in the classic protocol: its members, and the partitions assigned to each in the current
+ * generation.
  *
  *     Empty ── first join ──► PreparingRebalance ── all have joined ──► CompletingRebalance ── leader's assignment ──► Stable
  *                                   ▲                                                                                 │
  *                                   └──────────────────── a member joins, leaves or expires ──────────────────────────┘
  *
- * Pure: requests and time are inputs; results go to the callback that came with each request. Behaves as GroupMetadata and
- * GroupCoordinator of Kafka 3.9.
+ * Pure: requests and time are inputs; results go to the callback that came with each request. Behaves as
+ * GroupMetadata and GroupCoordinator of Kafka 3.9.
  */
 export class Group {
   readonly type = 'classic'
@@ -52,7 +53,9 @@ export class Group {
   readonly members = new Members()
   #subscribedTopics: ReadonlySet<string> | null = null
   #rebalanceEndsAtMs = Number.POSITIVE_INFINITY
-  /** An empty group's first rebalance waits this long for more members (`group.initial.rebalance.delay.ms`). */
+  /**
+   * An empty group's first rebalance waits this long for more members (`group.initial.rebalance.delay.ms`).
+   */
   #mayCompleteAtMs = 0
   #latestDelayMs = 0
   /** Whether this is the first rebalance of an empty group, which waits only for its delay. */
@@ -66,7 +69,7 @@ export class Group {
     this.stateSinceMs = wallMs
   }
 
-  // ---- joining ----------------------------------------------------------------------------------------------------------
+  // ---- joining --------------------------------------------------------------------------------------------
 
   join(request: JoinRequest, nowMs: number, answer: (result: JoinResult) => void): void {
     const refuse = (code: number, memberId = request.memberId) => answer(failedJoin(code, memberId))
@@ -130,7 +133,10 @@ export class Group {
     this.#prepareRebalance(nowMs)
   }
 
-  /** A restarted static member replaces its previous entry, without a rebalance if the protocol is unchanged (KIP-345). */
+  /**
+   * A restarted static member replaces its previous entry, without a rebalance if the protocol is unchanged
+   * (KIP-345).
+   */
   #replaceStatic(
     former: Member,
     id: string,
@@ -156,7 +162,8 @@ export class Group {
     if (this.state === 'Stable' && electProtocol([...this.members]) === this.protocol) {
       const { canSkipAssignment } = request
       const joined = this.#joined(member)
-      // Older clients would compute an assignment that nobody gets, so they must not be told that they are the leader.
+      // Older clients would compute an assignment that nobody gets, so they must not be told that they are
+      // the leader.
       const answered = canSkipAssignment
         ? { ...joined, skipAssignment: wasLeader }
         : { ...joined, leader: wasLeader ? former.id : joined.leader, members: [] }
@@ -269,7 +276,7 @@ export class Group {
     return member.protocols.find(p => p.name === this.protocol)?.metadata ?? nothing
   }
 
-  // ---- the assignment ---------------------------------------------------------------------------------------------------------
+  // ---- the assignment -------------------------------------------------------------------------------------
 
   sync(request: SyncRequest, nowMs: number, answer: (result: SyncResult) => void): void {
     if (this.state === 'Dead') return answer(failedSync(errorCode.COORDINATOR_NOT_AVAILABLE))
@@ -326,7 +333,7 @@ export class Group {
     })
   }
 
-  // ---- heartbeats and leaving ----------------------------------------------------------------------------------------
+  // ---- heartbeats and leaving -----------------------------------------------------------------------------
 
   heartbeat(memberId: string, groupInstanceId: string | null, generationId: number, nowMs: number): number {
     if (this.state === 'Dead') return errorCode.COORDINATOR_NOT_AVAILABLE
@@ -368,8 +375,8 @@ export class Group {
   }
 
   /**
-   * Validates a transactional offset commit. Old producers do not identify the member they commit for, and a new generation fences
-   * only those that do (KIP-447).
+   * Validates a transactional offset commit. Old producers do not identify the member they commit for, and a
+   * new generation fences only those that do (KIP-447).
    */
   checkTransactionalCommit(memberId: string, groupInstanceId: string | null, generationId: number): number {
     if (this.state === 'Dead') return errorCode.COORDINATOR_NOT_AVAILABLE
@@ -414,7 +421,10 @@ export class Group {
     }
   }
 
-  /** Fails all pending requests with `code`, because the group was deleted or has moved to another coordinator. */
+  /**
+   * Fails all pending requests with `code`, because the group was deleted or has moved to another
+   * coordinator.
+   */
   end(code: number): void {
     for (const member of this.members) {
       member.joining?.(failedJoin(code, member.id))
@@ -450,7 +460,10 @@ export class Group {
     if (saved.stateSinceMs >= 0) this.stateSinceMs = saved.stateSinceMs
   }
 
-  /** Call when this coordinator takes over the group. Each member then has one session timeout to send a heartbeat. */
+  /**
+   * Call when this coordinator takes over the group. Each member then has one session timeout to send a
+   * heartbeat.
+   */
   resume(nowMs: number): void {
     for (const member of this.members) this.#heard(member, nowMs)
   }
@@ -461,8 +474,8 @@ export class Group {
   }
 
   /**
-   * The subscribed topics of this generation, even if members have changed their subscriptions since; null if the protocol type is
-   * not `consumer`, because the metadata is then opaque.
+   * The subscribed topics of this generation, even if members have changed their subscriptions since; null if
+   * the protocol type is not `consumer`, because the metadata is then opaque.
    */
   subscribedTopics(): ReadonlySet<string> | null {
     return this.#subscribedTopics

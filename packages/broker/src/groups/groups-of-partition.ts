@@ -140,8 +140,8 @@ export class GroupsOfPartition implements CoordinatorState {
   }
 
   /**
-   * Returns each group's expired offsets, and the groups that are empty without them. Lazy: deleting takes time, and other groups
-   * may commit in the meantime.
+   * Returns each group's expired offsets, and the groups that are empty without them. Lazy: deleting takes
+   * time, and other groups may commit in the meantime.
    */
   *expired(
     nowMs: number,

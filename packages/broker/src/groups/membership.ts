@@ -17,9 +17,15 @@ export interface JoinRequest {
   rebalanceTimeoutMs: number
   protocolType: string
   protocols: readonly MemberProtocol[]
-  /** Whether the client understands MEMBER_ID_REQUIRED: it rejoins with the id from the response (KIP-394; JoinGroup v4). */
+  /**
+   * Whether the client understands MEMBER_ID_REQUIRED: it rejoins with the id from the response (KIP-394;
+   * JoinGroup v4).
+   */
   canLearnId: boolean
-  /** Whether the client can be told that it is the leader but must skip the assignment (KIP-814; JoinGroup v9). */
+  /**
+   * Whether the client can be told that it is the leader but must skip the assignment (KIP-814; JoinGroup
+   * v9).
+   */
   canSkipAssignment: boolean
 }
 
@@ -78,7 +84,10 @@ export function allowsSession(options: GroupOptions, sessionTimeoutMs: number): 
   return sessionTimeoutMs >= options.minSessionTimeoutMs && sessionTimeoutMs <= options.maxSessionTimeoutMs
 }
 
-/** Each member votes for the first of its protocols that all members support. The protocol with most votes wins. */
+/**
+ * Each member votes for the first of its protocols that all members support. The protocol with most votes
+ * wins.
+ */
 export function electProtocol(members: readonly Pick<Member, 'protocols'>[]): string {
   const candidates = members[0]!.protocols
     .map(({ name }) => name)

@@ -6,7 +6,9 @@ import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from '../m
 /** Names that are valid as one segment of a znode path. Clients may send others. */
 const pathStep = /^(?!\.{1,2}$)[^/\0]+$/
 
-/** Stores an offset in ZooKeeper, as consumers before Kafka 0.9 did (OffsetCommit v0). Returns the error code. */
+/**
+ * Stores an offset in ZooKeeper, as consumers before Kafka 0.9 did (OffsetCommit v0). Returns the error code.
+ */
 export async function storeOffset(
   { zookeeper, log }: { zookeeper: ZooKeeperSession; log: Log },
   group: string,

@@ -44,8 +44,8 @@ const transactional = 0x10
 const recordCountAt = 57
 
 /**
- * Appends one batch to each partition. Responds once they are replicated as `acks` requires; the client's next request is processed
- * in the meantime.
+ * Appends one batch to each partition. Responds once they are replicated as `acks` requires; the client's
+ * next request is processed in the meantime.
  *
  *  v0–2   records come as message sets and are stored as record batches
  *  v3     record batches, idempotent producers (KIP-98)
@@ -87,8 +87,8 @@ class ProducedRequest {
   readonly #acks: number
   readonly #reply: Reply<{ responses: ProducedRequest['responses'] }>
   /**
-   * Counts of batches whose memory the log still uses, and of unacknowledged batches. Each is one higher until all appends have
-   * started.
+   * Counts of batches whose memory the log still uses, and of unacknowledged batches. Each is one higher
+   * until all appends have started.
    */
   #unwritten = 1
   #unsettled = 1
@@ -231,7 +231,8 @@ function append(
   const verdict = transactionalId === null ? null : verified(batch, batches, { transactionalId, protocol })
   request.begin()
   const refuseOrAppend = (code: number) => {
-    // The client may have connected before the feature was enabled, and expect this broker to add the partition.
+    // The client may have connected before the feature was enabled, and expect this broker to add the
+    // partition.
     const isOutdated = protocol < 2 && broker.features.level('transaction.version') >= 2
     if (code === errorCode.INVALID_TXN_STATE && isOutdated) reconnect()
     if (code === errorCode.NONE) {
@@ -288,8 +289,8 @@ function isOneBatch(records: Buffer): boolean {
 }
 
 /**
- * Verifies that the partition is part of the producer's transaction before it accepts the transaction's first batch (KIP-890).
- * Returns null if there is nothing to wait for.
+ * Verifies that the partition is part of the producer's transaction before it accepts the transaction's first
+ * batch (KIP-890). Returns null if there is nothing to wait for.
  */
 function verified(
   { request, topic, index }: ProducedBatch,
@@ -307,8 +308,9 @@ function verified(
 }
 
 /**
- * Converts a message set from a producer older than Kafka 0.11 into a record batch. Returns an error code if it is corrupt. New
- * librdkafka needs these versions too: unless ApiVersions lists them, it does not compress (KAFKA-18659).
+ * Converts a message set from a producer older than Kafka 0.11 into a record batch. Returns an error code if
+ * it is corrupt. New librdkafka needs these versions too: unless ApiVersions lists them, it does not compress
+ * (KAFKA-18659).
  */
 function fromMessages(broker: Broker, messages: Buffer): Buffer | number {
   try {

@@ -135,7 +135,8 @@ async function readAll(
     // A partition that is skipped here does not starve, because the fetch session serves it first in the next
     // fetch.
     const isLeftOut = isCatchingUp && session !== null && catchUpBytes >= session.catchUp.bytes
-    // A batch larger than the limits is sent if it is the only one. Otherwise its reader would be stuck (KIP-74).
+    // A batch larger than the limits is sent if it is the only one. Otherwise its reader would be stuck
+    // (KIP-74).
     const reading = entry.read(isLeftOut ? 0 : leftBytes, leftBytes === budgetBytes, memory)
     if (reading !== undefined) await reading
     leftBytes -= entry.sizeBytes
@@ -161,7 +162,9 @@ function mustWait(
 interface Waiting {
   clock: Clock
   leftMs: number
-  /** Calls the listener when the reader should ask for further partitions. Returns a function that removes it. */
+  /**
+   * Calls the listener when the reader should ask for further partitions. Returns a function that removes it.
+   */
   onExpected: (listener: () => void) => () => void
 }
 

@@ -9,7 +9,8 @@ import type { Permission } from '../requests/permissions.ts'
 export const permission: Permission = { inHandler: ['Describe Topic', 'Create Topic', 'Create Cluster'] }
 
 /**
- * Lists brokers, topics, and the leader of each partition. Creates missing topics if `auto.create.topics.enable` is set.
+ * Lists brokers, topics, and the leader of each partition. Creates missing topics if
+ * `auto.create.topics.enable` is set.
  *
  *  v0    an empty list of topics asks for all; from v1 on for none, and null asks for all
  *  v0    omits dead brokers from replicas and ISR; from v1 on they are listed
@@ -56,8 +57,8 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
 })
 
 /**
- * Waits for the new leaders, and returns the brokers that were alive before. The response still lists them: librdkafka forgets a new
- * leader for up to a second if the same response removes the old one.
+ * Waits for the new leaders, and returns the brokers that were alive before. The response still lists them:
+ * librdkafka forgets a new leader for up to a second if the same response removes the old one.
  */
 async function afterFailover({ metadata: cache, failovers }: Broker, listenerName: string) {
   const before = cache.brokers(listenerName)

@@ -70,7 +70,10 @@ function checkMember(
   return isNew ? group.checkFetch(memberId, memberEpoch) : errorCode.NONE
 }
 
-/** Omits topics that the client may not describe. Those that it named explicitly get an authorization error instead. */
+/**
+ * Omits topics that the client may not describe. Those that it named explicitly get an authorization error
+ * instead.
+ */
 async function allowedOffsetsOf(
   broker: Broker,
   client: Client,

@@ -61,8 +61,8 @@ const kinds: Readonly<Record<number, Kind>> = {
 }
 
 /**
- * Returns the broker that coordinates a group: the leader of the group's partition of `__consumer_offsets`. Creates that topic when
- * it is first needed.
+ * Returns the broker that coordinates a group: the leader of the group's partition of `__consumer_offsets`.
+ * Creates that topic when it is first needed.
  *
  *  v1   also asks for coordinators of transactional ids, whose partitions are those of `__transaction_state`
  *  v4   asks for several groups at once (KIP-699)

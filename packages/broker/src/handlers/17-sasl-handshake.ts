@@ -5,8 +5,8 @@ import { everybody } from '../requests/permissions.ts'
 export const permission = everybody
 
 /**
- * Starts re-authentication, before the client's SASL session expires (KIP-368). A connection's initial authentication never comes
- * here: see security/sasl-authenticator.ts.
+ * Starts re-authentication, before the client's SASL session expires (KIP-368). A connection's initial
+ * authentication never comes here: see security/sasl-authenticator.ts.
  */
 export default handler(saslHandshake, [0, 1], ({ mechanism }, { apiVersion, client }) => {
   const isPossible = client.login !== null && apiVersion >= 1

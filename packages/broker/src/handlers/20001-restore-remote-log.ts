@@ -10,7 +10,9 @@ const maxTimeoutMs = 60_000
 /** A restore can make the records of any topic readable under another name. */
 export { permission } from './own-tool-requests.ts'
 
-/** Fills an empty partition from remote storage. It succeeds when all in-sync replicas have the restored log. */
+/**
+ * Fills an empty partition from remote storage. It succeeds when all in-sync replicas have the restored log.
+ */
 export default withTieredStorage(
   handler(restoreRemoteLog, [0, 0], async (request, _context, { tiered, replicas, clock }) => {
     const { sourceTopic: topic, sourceTopicId: topicId, leaderEpoch, endOffset } = request

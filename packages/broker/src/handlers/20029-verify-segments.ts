@@ -5,7 +5,9 @@ import { forOwnTools } from './own-tool-requests.ts'
 
 export { permission } from './own-tool-requests.ts'
 
-/** Scrubs some segments now. Damage that this request finds is repaired like damage that the scrubber finds. */
+/**
+ * Scrubs some segments now. Damage that this request finds is repaired like damage that the scrubber finds.
+ */
 export default forOwnTools(
   handler(verifySegments, [0, 0], async (request, _context, { replicas, metadata }) => {
     const log = replicas.partition(metadata.topicName(request.topicId) ?? '', request.partition)?.log

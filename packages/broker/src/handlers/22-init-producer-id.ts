@@ -9,8 +9,8 @@ export const permission: Permission = {
 }
 
 /**
- * Gives an idempotent or transactional producer its id and epoch. A transactional producer that starts aborts the open transaction
- * of an earlier one with the same transactional id, and fences it.
+ * Gives an idempotent or transactional producer its id and epoch. A transactional producer that starts aborts
+ * the open transaction of an earlier one with the same transactional id, and fences it.
  *
  *  v3   a producer may request an epoch bump to recover from an error (KIP-360)
  *  v4   PRODUCER_FENCED tells producers that another one has taken over (KIP-588)

@@ -6,7 +6,8 @@ import { oldError } from './24-add-partitions-to-txn.ts'
 export const permission: Permission = { needs: ['Write TransactionalId'] }
 
 /**
- * Commits or aborts a transaction. The outcome is durable when the response arrives; readers see it a moment later.
+ * Commits or aborts a transaction. The outcome is durable when the response arrives; readers see it a moment
+ * later.
  *
  *  v2   PRODUCER_FENCED replaces INVALID_PRODUCER_EPOCH
  *  v5   the response gives the producer a new epoch for its next transaction (KIP-890)

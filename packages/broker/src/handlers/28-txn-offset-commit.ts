@@ -52,7 +52,10 @@ export default handler(
   { feature: 'transaction.version', otherwise: [0, 4] },
 )
 
-/** Verifies that the group's partition of `__consumer_offsets` belongs to the transaction (KIP-890), or adds it. */
+/**
+ * Verifies that the group's partition of `__consumer_offsets` belongs to the transaction (KIP-890), or adds
+ * it.
+ */
 async function verify(broker: Broker, groupId: string, producer: TransactionalProducer): Promise<number> {
   const partition = broker.replicas.partition(offsetsTopic, broker.groups.partitionFor(groupId))
   if (partition === null || !partition.isSureLeader) return errorCode.NOT_COORDINATOR

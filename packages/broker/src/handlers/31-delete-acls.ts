@@ -11,7 +11,10 @@ export const permission: Permission = {
   }),
 }
 
-/** Deletes the ACLs that match filters, and returns them. Any broker accepts it and writes to ZooKeeper itself. */
+/**
+ * Deletes the ACLs that match filters, and returns them. Any broker accepts it and writes to ZooKeeper
+ * itself.
+ */
 export default handler(deleteAcls, [0, 3], async (request, _context, { security: { authorizer } }) => {
   await authorizer?.catchUp()
   const filterResults = []

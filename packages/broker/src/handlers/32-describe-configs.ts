@@ -176,7 +176,10 @@ function brokerEntries({ settings }: Broker, isShared: boolean): Entry[] {
   })
 }
 
-/** An unknown setting may belong to a plugin, such as the authorizer with its `super.users`, and may be secret. */
+/**
+ * An unknown setting may belong to a plugin, such as the authorizer with its `super.users`, and may be
+ * secret.
+ */
 const unknownKey = config.password({ default: null, about: 'Not a known broker setting.' })
 const loggerKey = config.string({ default: 'INFO', about: 'Events of this level and above are logged.' })
 

@@ -13,8 +13,8 @@ export const permission: Permission = {
 }
 
 /**
- * Moves replicas to other log directories of this broker (KIP-113). Responds as soon as the moves have started; DescribeLogDirs
- * shows their progress.
+ * Moves replicas to other log directories of this broker (KIP-113). Responds as soon as the moves have
+ * started; DescribeLogDirs shows their progress.
  */
 export default handler(alterReplicaLogDirs, [0, 2], (request, _context, { replicas }) => {
   const moves = request.dirs.flatMap(({ path, topics }) =>

@@ -132,7 +132,8 @@ async function grow(
     return null
   } catch (error) {
     if (!isCode(error, znode.BADVERSION) && !isCode(error, znode.NONODE)) throw error
-    // The topic has changed since it was read, perhaps by an earlier attempt of this request whose connection was lost.
+    // The topic has changed since it was read, perhaps by an earlier attempt of this request whose connection
+    // was lost.
     const now = await broker.zookeeper.read(paths.topic(name))
     if (now !== null && readTopic(name, now.data).partitions.size === count) return null
     return {

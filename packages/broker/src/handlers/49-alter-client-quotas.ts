@@ -19,7 +19,10 @@ export const permission: Permission = {
 
 type Change = AlterClientQuotasRequest['entries'][number]
 
-/** Sets and removes quotas of users, client ids and addresses. Any broker accepts it and writes to ZooKeeper itself (KIP-546). */
+/**
+ * Sets and removes quotas of users, client ids and addresses. Any broker accepts it and writes to ZooKeeper
+ * itself (KIP-546).
+ */
 export default handler(alterClientQuotas, [0, 1], async ({ entries, validateOnly }, _context, broker) => {
   const results = []
   for (const change of entries) {

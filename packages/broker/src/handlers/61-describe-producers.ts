@@ -8,8 +8,8 @@ import { withFewRepeats } from '../requests/repeated-items.ts'
 export const permission: Permission = { listed: eachTopic('Read') }
 
 /**
- * Lists the idempotent producers that write to partitions, and where their open transactions began (KIP-664). Followers answer, too,
- * so that tools can compare replicas.
+ * Lists the idempotent producers that write to partitions, and where their open transactions began (KIP-664).
+ * Followers answer, too, so that tools can compare replicas.
  */
 export default handler(describeProducers, [0, 0], (request, _context, broker) => ({
   topics: withFewRepeats(request.topics, ({ name }) => name).map(({ name, partitionIndexes }) => ({

@@ -90,7 +90,10 @@ async function beat(
   }
 }
 
-/** Whether this is a full heartbeat. Clients resend all fields after a lost response, which may have carried a new assignment. */
+/**
+ * Whether this is a full heartbeat. Clients resend all fields after a lost response, which may have carried a
+ * new assignment.
+ */
 function isWhole(request: ConsumerGroupHeartbeatRequest): boolean {
   const { memberEpoch, rebalanceTimeoutMs, subscribedTopicNames, subscribedTopicRegex, topicPartitions } =
     request

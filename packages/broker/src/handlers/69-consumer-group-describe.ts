@@ -19,7 +19,8 @@ const classicMember = 0
 const newMember = 1
 
 /**
- * Describes groups with the consumer protocol: epochs, members, and the current and target partitions of each (KIP-848).
+ * Describes groups with the consumer protocol: epochs, members, and the current and target partitions of each
+ * (KIP-848).
  *
  *  v1   tells which members use the classic protocol
  */

@@ -16,8 +16,8 @@ const namesOf: Readonly<Record<number, (broker: Broker) => Iterable<string>>> = 
 }
 
 /**
- * Lists the resources that can have a configuration, but only groups that have one. Kafka 4.1's tools send it before they describe
- * a group.
+ * Lists the resources that can have a configuration, but only groups that have one. Kafka 4.1's tools send it
+ * before they describe a group.
  *
  *  v0   only lists which metrics clients should send (KIP-714): none
  *  v1   lists any type (KIP-1142)

@@ -10,7 +10,10 @@ export const permission: Permission = { needs: ['Read Group'], inHandler: ['Desc
 
 const maxMemberIdLength = 36
 
-/** A member of a share group joins, stays or leaves, and gets its partitions (KIP-932). The client chooses the member's id. */
+/**
+ * A member of a share group joins, stays or leaves, and gets its partitions (KIP-932). The client chooses the
+ * member's id.
+ */
 export default handler(shareGroupHeartbeat, [1, 1], async (request, context, broker) => {
   const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request
   // Existing members may stay when an Apache Kafka broker joins the cluster.

@@ -26,8 +26,8 @@ interface Fetched {
 }
 
 /**
- * A member of a share group acquires records, and may acknowledge earlier ones (KIP-932). The request lists only changes to the
- * partitions in its share session.
+ * A member of a share group acquires records, and may acknowledge earlier ones (KIP-932). The request lists
+ * only changes to the partitions in its share session.
  *
  *  v2   can limit the number of records exactly (KIP-1206), and renew acquisition locks (KIP-1222)
  */

@@ -48,7 +48,10 @@ export default handler(describeShareGroupOffsets, [0, 1], async ({ groups }, { c
 
 type Topics = NonNullable<PartitionRequest['topics']>
 
-/** Without a list, the request covers all topics of the group that the client may describe. A nonexistent group has none. */
+/**
+ * Without a list, the request covers all topics of the group that the client may describe. A nonexistent
+ * group has none.
+ */
 function topicsOf({ groupId, topics }: PartitionRequest, client: Client, broker: Broker): Topics | number {
   const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
   if (typeof group === 'number' && group !== errorCode.GROUP_ID_NOT_FOUND) return group

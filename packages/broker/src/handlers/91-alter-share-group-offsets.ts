@@ -5,8 +5,8 @@ import type { Permission } from '../requests/permissions.ts'
 export const permission: Permission = { needs: ['Read Group'], inHandler: ['Read Topic'] }
 
 /**
- * Resets the offsets of an empty share group. Records from the new offset on are delivered, even if they were acknowledged before
- * (KIP-932).
+ * Resets the offsets of an empty share group. Records from the new offset on are delivered, even if they were
+ * acknowledged before (KIP-932).
  */
 export default handler(alterShareGroupOffsets, [0, 0], async ({ groupId, topics }, { client }, broker) => {
   const group = broker.groups.kinds.share(groupId, true)

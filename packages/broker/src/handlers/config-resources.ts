@@ -37,7 +37,10 @@ export function configResource(broker: Broker, type: number, name: string): Conf
   return unsupported(type)
 }
 
-/** Returns the reason why `config` is invalid for a resource, or null. `changed` are the entries that the client gave. */
+/**
+ * Returns the reason why `config` is invalid for a resource, or null. `changed` are the entries that the
+ * client gave.
+ */
 export async function problemOf(
   resource: ConfigResource,
   config: Config,
@@ -100,7 +103,10 @@ function brokerResource(broker: Broker, name: string): ConfigResource | Refusal 
   }
 }
 
-/** A group can be configured before it exists. Group configs exist only in the consumer protocol (KIP-848), so they require it. */
+/**
+ * A group can be configured before it exists. Group configs exist only in the consumer protocol (KIP-848), so
+ * they require it.
+ */
 export function groupResource(broker: Broker, name: string): ConfigResource | Refusal {
   if (broker.features.level('group.version') === 0) return unsupported(resourceType.group)
   if (name === '')

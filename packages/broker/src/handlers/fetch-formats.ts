@@ -2,8 +2,8 @@ import { BatchCursor, errorCode, messageSetFromBatches } from '@vivarium/kafka-p
 import type { Broker } from '../broker.ts'
 import type { Partition } from '../replication/partition.ts'
 
-// First versions of Fetch whose consumers understand timestamps (message format 1), record batches (format 2), and zstd
-// (KIP-110).
+// First versions of Fetch whose consumers understand timestamps (message format 1), record batches (format
+// 2), and zstd (KIP-110).
 const firstVersionWithTimestamps = 2
 const firstVersionWithBatches = 4
 export const firstVersionOfAnyFormat = 10
@@ -25,7 +25,10 @@ interface Converted {
   sizeBytes: number
 }
 
-/** Returns the records in a format that a consumer of this Fetch version understands, or an error if there is none. */
+/**
+ * Returns the records in a format that a consumer of this Fetch version understands, or an error if there is
+ * none.
+ */
 export async function downConvert(broker: Broker, partition: Partition, stored: Stored): Promise<Converted> {
   const own = broker.configs.topicTexts(partition.topic)
   const { values } = broker.settings
@@ -37,7 +40,10 @@ export async function downConvert(broker: Broker, partition: Partition, stored: 
   return mayConvert === 'true' ? convert(broker, partition, stored) : refused(errorCode.UNSUPPORTED_VERSION)
 }
 
-/** Converts batches to message sets, for consumers older than Kafka 0.11. Only here does a broker decode records. */
+/**
+ * Converts batches to message sets, for consumers older than Kafka 0.11. Only here does a broker decode
+ * records.
+ */
 async function convert(
   { tiered }: Broker,
   { log }: Partition,
@@ -49,7 +55,8 @@ async function convert(
     if (last === 'zstd') return refused(errorCode.UNSUPPORTED_COMPRESSION_TYPE)
     const messages = messageSetFromBatches(left, { format, fromOffset: from, maxBytes })
     if (messages.length > 0 || last === null) return answered([messages])
-    // There were only control batches, which message sets cannot hold. Keep reading, or the consumer would be stuck before them.
+    // There were only control batches, which message sets cannot hold. Keep reading, or the consumer would be
+    // stuck before them.
     from = last + 1
     if (from < log.localLogStartOffset) {
       const remote = await tiered?.reads.tryToRead(log, from, { maxBytes, wantsAborted: false })

@@ -144,7 +144,9 @@ export class FetchedPartition {
     this.#preferredReplica = preferredFollower(rackId, ownRack, followers) ?? -1
   }
 
-  /** Checks role, epoch and range of offsets again, because they may have changed while the request waited. */
+  /**
+   * Checks role, epoch and range of offsets again, because they may have changed while the request waited.
+   */
   recheck(): void {
     const { partition, from } = this
     if (partition === null || this.#errorCode !== errorCode.NONE) return
@@ -238,8 +240,8 @@ export class FetchedPartition {
   }
 
   /**
-   * Reads records into `memory`. A batch larger than `maxBytes` is taken only if `mayExceed`. Returns a promise only if it must read
-   * the log, which most partitions of a request need not.
+   * Reads records into `memory`. A batch larger than `maxBytes` is taken only if `mayExceed`. Returns a
+   * promise only if it must read the log, which most partitions of a request need not.
    */
   read(maxBytes: number, mayExceed: boolean, memory: ResponseMemory): Promise<void> | void {
     this.#records = []
@@ -289,7 +291,8 @@ export class FetchedPartition {
     }
     if (slice.length > maxBytes && !mayExceed) return slice.release()
     this.#endOffset = slice.endOffset
-    // The socket refers to the file until the reader has the records. Those that may still be truncated must be copied.
+    // The socket refers to the file until the reader has the records. Those that may still be truncated must
+    // be copied.
     const staysInFile = slice.endOffset <= partition.highWatermark && !this.#reader.needsConversion
     // Use sendfile only for large slices. Small slices are cheaper to copy into memory and send together.
     const records =
@@ -317,8 +320,8 @@ export class FetchedPartition {
   }
 
   /**
-   * Finds the aborted transactions among the records, so that the consumer can skip them. The records lie before the last stable offset,
-   * so the consumer sees only committed ones then.
+   * Finds the aborted transactions among the records, so that the consumer can skip them. The records lie
+   * before the last stable offset, so the consumer sees only committed ones then.
    */
   async findAborted(): Promise<void> {
     if (this.partition === null || this.isSettled) return
@@ -386,7 +389,9 @@ async function copyOf(slice: LogSlice, memory: ResponseMemory): Promise<Buffer |
   }
 }
 
-/** Where the reader's log diverges from this one; null if the reader's last batch is in this log (KIP-595). */
+/**
+ * Where the reader's log diverges from this one; null if the reader's last batch is in this log (KIP-595).
+ */
 function divergence(
   partition: Partition,
   { lastFetchedEpoch, fetchOffset }: FetchedFrom,

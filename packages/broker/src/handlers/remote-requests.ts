@@ -3,12 +3,18 @@ import { topicNameProblem } from '../metadata/topic-names.ts'
 import type { Service } from '../requests/handler.ts'
 import type { TieredStorage } from '../tiering/tiered-storage.ts'
 
-/** Advertises a request only on brokers with tiered storage, so that other clusters list no API key unknown to Apache's clients. */
+/**
+ * Advertises a request only on brokers with tiered storage, so that other clusters list no API key unknown to
+ * Apache's clients.
+ */
 export function withTieredStorage(service: Service): Service {
   return { ...service, isAnnounced: ({ settings }) => settings.remoteStore !== null }
 }
 
-/** Returns the error response if a request about this topic in remote storage cannot be served. The name becomes part of a path. */
+/**
+ * Returns the error response if a request about this topic in remote storage cannot be served. The name
+ * becomes part of a path.
+ */
 export function refusalOfRemoteRequest(
   tiered: TieredStorage | null,
   topic: string,

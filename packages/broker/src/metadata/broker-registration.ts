@@ -56,7 +56,10 @@ export async function hasLedTopics(zookeeper: ZooKeeperSession): Promise<boolean
   return false
 }
 
-/** Returns an unused broker id above `reserved.broker.max.id`. Each write to `/brokers/seqid` increments its version. */
+/**
+ * Returns an unused broker id above `reserved.broker.max.id`. Each write to `/brokers/seqid` increments its
+ * version.
+ */
 export async function generateBrokerId(zookeeper: ZooKeeperSession, reservedMaxId: number): Promise<number> {
   await zookeeper.ensure(paths.brokerSequence)
   const { version } = await zookeeper.setData(paths.brokerSequence, '')
@@ -73,7 +76,10 @@ interface RegistrationHost {
   readonly log: Log
 }
 
-/** A broker's znode in `/brokers/ids`. It disappears with the ZooKeeper session, and is re-created in the next one. */
+/**
+ * A broker's znode in `/brokers/ids`. It disappears with the ZooKeeper session, and is re-created in the next
+ * one.
+ */
 export class BrokerRegistration {
   readonly #broker: RegistrationHost
   readonly #log: Log
@@ -120,7 +126,10 @@ export class BrokerRegistration {
     return this.#epoch
   }
 
-  /** Registers now and after every expired session. Resolves to the broker epoch; rejects if another broker has this id. */
+  /**
+   * Registers now and after every expired session. Resolves to the broker epoch; rejects if another broker
+   * has this id.
+   */
   async register(): Promise<number> {
     this.#broker.zookeeper.onSession({
       name: 'the broker registration',
@@ -204,7 +213,10 @@ export class BrokerRegistration {
     )
   }
 
-  /** Resolves when no other session has this broker's id, so that `register` need not wait. Rejects as `register` does. */
+  /**
+   * Resolves when no other session has this broker's id, so that `register` need not wait. Rejects as
+   * `register` does.
+   */
   async waitUntilIdIsFree(): Promise<void> {
     await this.#replaceable(await this.#sessionFile.read())
   }
@@ -247,7 +259,10 @@ export class BrokerRegistration {
     throw new Error(`${path} keeps changing. Is another broker with id ${id} starting?`)
   }
 
-  /** Closes the session of this broker's previous run, which was killed. It may still hold the controller's znode. */
+  /**
+   * Closes the session of this broker's previous run, which was killed. It may still hold the controller's
+   * znode.
+   */
   async #end(former: SessionSecret): Promise<void> {
     this.#log.info('This broker was killed; ending its old session')
     await this.#broker.zookeeper
@@ -256,8 +271,8 @@ export class BrokerRegistration {
   }
 
   /**
-   * Returns the current registration if it is this broker's own; null if there is none. Waits until that of another broker has
-   * disappeared.
+   * Returns the current registration if it is this broker's own; null if there is none. Waits until that of
+   * another broker has disappeared.
    */
   async #replaceable(former: SessionSecret | null): Promise<Stat | null> {
     const { zookeeper, id } = this.#broker
@@ -283,8 +298,8 @@ export class BrokerRegistration {
   }
 
   /**
-   * Waits for another session's znode to disappear. If that broker was killed, its session expires. If it is running, the znode
-   * stays, and this broker must not start.
+   * Waits for another session's znode to disappear. If that broker was killed, its session expires. If it is
+   * running, the znode stays, and this broker must not start.
    */
   async #hasGone(path: string): Promise<boolean> {
     const { zookeeper, clock, settings } = this.#broker

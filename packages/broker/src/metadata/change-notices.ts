@@ -1,7 +1,9 @@
 import { background, type Clock, type Log } from '@vivarium/platform'
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from './zookeeper-session.ts'
 
-/** Notifications older than this are deleted. A broker that missed one reloads everything when it comes back. */
+/**
+ * Notifications older than this are deleted. A broker that missed one reloads everything when it comes back.
+ */
 const lifeMs = 15 * 60_000
 /** If ZooKeeper takes longer than this, clients get the broker's cached state. */
 const catchUpMs = 2_000
@@ -15,8 +17,8 @@ interface NoticesHost {
 type Apply = (path: string, data: Buffer | null) => Promise<void>
 
 /**
- * Watches the change notifications below `root`: sequential znodes by which brokers tell each other what has changed. One that
- * cannot be applied is logged and skipped.
+ * Watches the change notifications below `root`: sequential znodes by which brokers tell each other what has
+ * changed. One that cannot be applied is logged and skipped.
  */
 export class ChangeNotices {
   readonly #broker: NoticesHost
@@ -34,7 +36,10 @@ export class ChangeNotices {
     this.#apply = apply
   }
 
-  /** Applies the notifications that arrive from now on. Call it in each ZooKeeper session, and read everything afterwards. */
+  /**
+   * Applies the notifications that arrive from now on. Call it in each ZooKeeper session, and read everything
+   * afterwards.
+   */
   follow(): Promise<void> {
     return this.#inTurn(async () => {
       const names = await this.#watch()
@@ -43,7 +48,10 @@ export class ChangeNotices {
     })
   }
 
-  /** Resolves when the changes that any broker has confirmed so far are applied here, or when ZooKeeper is too slow. */
+  /**
+   * Resolves when the changes that any broker has confirmed so far are applied here, or when ZooKeeper is too
+   * slow.
+   */
   async catchUp(): Promise<void> {
     const { zookeeper, clock, log } = this.#broker
     if (!zookeeper.isConnected) return

@@ -28,7 +28,8 @@ interface ConfigsHost {
 }
 
 /**
- * The configuration of topics, brokers and other entities in ZooKeeper. Notifications in `/config/changes` say what has changed.
+ * The configuration of topics, brokers and other entities in ZooKeeper. Notifications in `/config/changes`
+ * say what has changed.
  *
  * An unreadable configuration is logged, and the previous one stays in effect.
  */
@@ -168,7 +169,10 @@ export class EntityConfigs {
     this.#notify(this.#synced.update(name, none))
   }
 
-  /** Replaces a configuration and creates a change notification for the other brokers, which apply it a moment later. */
+  /**
+   * Replaces a configuration and creates a change notification for the other brokers, which apply it a moment
+   * later.
+   */
   async write(
     type: ConfigEntityType,
     entity: string,

@@ -5,7 +5,10 @@ import { internalTopics } from './topic-names.ts'
 
 type Config = Readonly<Record<string, string>>
 
-/** Returns why a topic cannot have this configuration for remote storage, or null. `before` is the current one. */
+/**
+ * Returns why a topic cannot have this configuration for remote storage, or null. `before` is the current
+ * one.
+ */
 export function remoteStorageProblem(
   settings: BrokerSettings,
   topic: string,

@@ -8,8 +8,8 @@ export interface AssignableBroker {
 }
 
 /**
- * Identifies a broker's machine by the hosts of its advertised listeners. Brokers on two machines may share one of them, for
- * example a proxy's, but not all.
+ * Identifies a broker's machine by the hosts of its advertised listeners. Brokers on two machines may share
+ * one of them, for example a proxy's, but not all.
  */
 export function machineOf(hosts: Iterable<string>): string {
   return [...new Set(hosts)].sort().join(' ')
@@ -25,7 +25,10 @@ export class AssignmentError extends Error {
   }
 }
 
-/** Where placement starts: at random for a new topic, at the first partition's leader when a topic gets more partitions. */
+/**
+ * Where placement starts: at random for a new topic, at the first partition's leader when a topic gets more
+ * partitions.
+ */
 export interface AssignmentStart {
   firstIndex: number
   shift: number
@@ -34,9 +37,10 @@ export interface AssignmentStart {
 }
 
 /**
- * Spreads replicas over brokers. Leaders go round robin. The followers' distance to the leader grows by one each round, so that
- * the partitions of a failed broker are shared among all others. With racks, replicas go to as many racks as possible (KIP-36). If no
- * broker has a rack, each machine with several brokers counts as one.
+ * Spreads replicas over brokers. Leaders go round robin. The followers' distance to the leader grows by one
+ * each round, so that the partitions of a failed broker are shared among all others. With racks, replicas go
+ * to as many racks as possible (KIP-36). If no broker has a rack, each machine with several brokers counts as
+ * one.
  *
  *     5 brokers, 10 partitions, 3 replicas, start at broker 0, shift 0:
  *

@@ -7,8 +7,8 @@ const fileName = '.zookeeper-session'
 const bootIdFile = '/proc/sys/kernel/random/boot_id'
 
 /**
- * Stores a broker's ZooKeeper session in its first log directory. The session and registration of a killed broker last until they
- * expire. With this file, the restarted broker can close them immediately.
+ * Stores a broker's ZooKeeper session in its first log directory. The session and registration of a killed
+ * broker last until they expire. With this file, the restarted broker can close them immediately.
  */
 export class SessionFile {
   readonly #disk: Disk

@@ -1,14 +1,15 @@
 import { integer, integers, parseObject, ZnodeError } from './zookeeper-layout.ts'
 
 /**
- * The cluster's belief about a broker that refuses connections or is silent. An extension: Apache's brokers never read it.
+ * The cluster's belief about a broker that refuses connections or is silent. An extension: Apache's brokers
+ * never read it.
  *
  *     cleared ──► suspected ──► fenced    final for this broker epoch
  *        ▲            │
  *        └──────── refuted                the broker is alive, and cannot be suspected for a while
  *
- * Every change is conditional on the znode's version, so a suspicion ends either fenced or refuted, never both. The znode is never
- * deleted, so no version occurs twice.
+ * Every change is conditional on the znode's version, so a suspicion ends either fenced or refuted, never
+ * both. The znode is never deleted, so no version occurs twice.
  */
 export interface Suspicion {
   /** The registration that it concerns. It says nothing about any other. */

@@ -16,7 +16,10 @@ import {
 } from '../settings/value-checks.ts'
 import type { BrokerSettings } from '../settings.ts'
 
-/** A broker setting that applies to topics without an override. `scale` converts its unit, for example hours to ms. */
+/**
+ * A broker setting that applies to topics without an override. `scale` converts its unit, for example hours
+ * to ms.
+ */
 interface Synonym {
   key: keyof typeof brokerKeys
   scale: number
@@ -25,7 +28,9 @@ interface Synonym {
 /** A key of topic configurations. */
 export interface TopicKey {
   key: ConfigKey<unknown>
-  /** By descending precedence. The last one also provides the default; without synonyms, the key itself does. */
+  /**
+   * By descending precedence. The last one also provides the default; without synonyms, the key itself does.
+   */
   synonyms: readonly Synonym[]
 }
 
@@ -43,7 +48,10 @@ function topicKey(
   }
 }
 
-/** All keys of topic configurations in Kafka 3.9 (its class LogConfig), with the broker's keys that provide their defaults. */
+/**
+ * All keys of topic configurations in Kafka 3.9 (its class LogConfig), with the broker's keys that provide
+ * their defaults.
+ */
 // biome-ignore format: one line for each key
 export const topicKeys: Readonly<Record<string, TopicKey>> = {
   'cleanup.policy': topicKey(list(['delete'], 'Cleanup policy. delete: delete old records. compact: keep the latest record of each key.', { oneOf: ['delete', 'compact'] }), 'log.cleanup.policy'),

@@ -49,7 +49,10 @@ export interface Refusal {
   message: string
 }
 
-/** Checks the request and chooses brokers for the replicas. Writes nothing. `topicNames` lists the existing topics. */
+/**
+ * Checks the request and chooses brokers for the replicas. Writes nothing. `topicNames` lists the existing
+ * topics.
+ */
 export async function planTopic(
   broker: TopicHost,
   wanted: WantedTopic,
@@ -121,7 +124,9 @@ function contradictionIn(wanted: WantedTopic): Refusal | null {
   }
 }
 
-/** Writes the topic to ZooKeeper, where the controller notices it. Returns null, or why that is impossible. */
+/**
+ * Writes the topic to ZooKeeper, where the controller notices it. Returns null, or why that is impossible.
+ */
 export async function storeTopic(broker: TopicHost, name: string, plan: TopicPlan): Promise<Refusal | null> {
   const { zookeeper } = broker
   const partitions = partitionsOf(plan.assignment)
@@ -164,8 +169,8 @@ export async function storeTopic(broker: TopicHost, name: string, plan: TopicPla
 const beingCreated = new WeakMap<TopicHost, Set<string>>()
 
 /**
- * Creates a missing topic with default settings. Returns the error code for the client: LEADER_NOT_AVAILABLE means that the topic
- * will exist in a moment and the client should retry.
+ * Creates a missing topic with default settings. Returns the error code for the client: LEADER_NOT_AVAILABLE
+ * means that the topic will exist in a moment and the client should retry.
  */
 export async function autoCreateTopic(broker: TopicHost, name: string): Promise<number> {
   let names = beingCreated.get(broker)

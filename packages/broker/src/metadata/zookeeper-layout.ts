@@ -1,8 +1,9 @@
 /**
- * The cluster's layout in ZooKeeper: all paths, and how the data of each znode is written and read. It is exactly Kafka 3.9's,
- * down to the order of JSON fields.
+ * The cluster's layout in ZooKeeper: all paths, and how the data of each znode is written and read. It is
+ * exactly Kafka 3.9's, down to the order of JSON fields.
  *
- * Readers ignore unknown fields and accept older versions. Unusable data causes a ZnodeError that names the path.
+ * Readers ignore unknown fields and accept older versions. Unusable data causes a ZnodeError that names the
+ * path.
  */
 
 import type { TopicPartition } from '@vivarium/kafka-protocol/internal'
@@ -51,7 +52,10 @@ export const paths = {
   config: (type: ConfigEntityType, entity: string) => `/config/${type}/${entity}`,
 } as const
 
-/** Apache's brokers configure groups only in KRaft mode, so `/config/groups` exists only once a group has settings. */
+/**
+ * Apache's brokers configure groups only in KRaft mode, so `/config/groups` exists only once a group has
+ * settings.
+ */
 export type ConfigEntityType = 'topics' | 'clients' | 'users' | 'brokers' | 'ips' | 'groups'
 
 /** Created by every broker at startup, without data. */
@@ -92,7 +96,7 @@ export function sanitized(name: string): string {
   )
 }
 
-// ---- reading JSON ------------------------------------------------------------------------------------------------------
+// ---- reading JSON -----------------------------------------------------------------------------------------
 
 type Json = { readonly [key: string]: unknown }
 
@@ -129,7 +133,7 @@ export function integers(path: string, json: Json, key: string): number[] {
   return value
 }
 
-// ---- /controller, /controller_epoch ------------------------------------------------------------------------------------
+// ---- /controller, /controller_epoch -----------------------------------------------------------------------
 
 export interface ControllerZnode {
   brokerId: number
@@ -160,7 +164,7 @@ export function readControllerEpoch(data: Buffer | null): number {
   return Number(text)
 }
 
-// ---- /brokers/ids/<id> -------------------------------------------------------------------------------------------------
+// ---- /brokers/ids/<id> ------------------------------------------------------------------------------------
 
 export type SecurityProtocol = 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL'
 
@@ -184,7 +188,10 @@ export interface BrokerZnode {
   rack: string | null
   /** Versions of each feature that the broker supports. */
   features: { readonly [name: string]: { min_version: number; max_version: number } }
-  /** Whether its machine went down, so that records may be missing. An extension: Apache's controllers ignore the field. */
+  /**
+   * Whether its machine went down, so that records may be missing. An extension: Apache's controllers ignore
+   * the field.
+   */
   mayLackRecords: boolean
   /**
    * Set during a graceful shutdown, so that other brokers do not wait for this broker's replicas to catch up.
@@ -266,11 +273,12 @@ export function readBroker(id: number, data: Buffer | null): BrokerZnode {
   }
 }
 
-// ---- /brokers/topics/<topic> -------------------------------------------------------------------------------------------
+// ---- /brokers/topics/<topic> ------------------------------------------------------------------------------
 
 export interface PartitionAssignment {
   /**
-   * All replicas; the first is the preferred leader. During a reassignment, the new replicas come first, then those to be removed.
+   * All replicas; the first is the preferred leader. During a reassignment, the new replicas come first, then
+   * those to be removed.
    */
   replicas: readonly number[]
   adding: readonly number[]
@@ -322,7 +330,7 @@ export function readTopic(topic: string, data: Buffer | null): TopicZnode {
   return { topicId: typeof json.topic_id === 'string' ? json.topic_id : null, partitions }
 }
 
-// ---- /brokers/topics/<topic>/partitions/<n>/state ----------------------------------------------------------------------
+// ---- /brokers/topics/<topic>/partitions/<n>/state ---------------------------------------------------------
 
 /** Leader and in-sync replicas of a partition. */
 export interface PartitionStateZnode {
@@ -332,7 +340,10 @@ export interface PartitionStateZnode {
   isr: readonly number[]
   /** 1 if the leader was elected from outside the ISR and has not recovered yet (KIP-704). */
   leaderRecoveryState: number
-  /** Replicas outside the ISR that have every committed record. An extension: Apache's controllers drop the field. */
+  /**
+   * Replicas outside the ISR that have every committed record. An extension: Apache's controllers drop the
+   * field.
+   */
   eligibleLeaders: readonly number[]
   /** Epoch of the controller that wrote this state. */
   controllerEpoch: number
@@ -368,7 +379,7 @@ export function readPartitionState(
   }
 }
 
-// ---- /config -----------------------------------------------------------------------------------------------------------
+// ---- /config ----------------------------------------------------------------------------------------------
 
 export function writeConfig(config: Readonly<Record<string, string>>): string {
   return JSON.stringify({ version: 1, config })
@@ -398,7 +409,7 @@ export function readConfigChange(path: string, data: Buffer | null): string {
   throw new ZnodeError(path, 'does not say whose configuration has changed')
 }
 
-// ---- /cluster/id, /feature, /admin, notifications, /latest_producer_id_block -------------------------------------------
+// ---- /cluster/id, /feature, /admin, notifications, /latest_producer_id_block ------------------------------
 
 export function writeClusterId(id: string): string {
   return JSON.stringify({ version: '1', id })
@@ -424,7 +435,10 @@ export function readFeature(data: Buffer | null): { version: number; status: num
   }
 }
 
-/** Reads a list of partitions: from old tools that want preferred leaders elected, or from leaders whose ISR has changed. */
+/**
+ * Reads a list of partitions: from old tools that want preferred leaders elected, or from leaders whose ISR
+ * has changed.
+ */
 export function readPartitionList(path: string, data: Buffer | null): TopicPartition[] {
   const { partitions } = parseObject(path, data)
   if (!Array.isArray(partitions)) throw new ZnodeError(path, 'has no list in partitions')
@@ -436,7 +450,10 @@ export function readPartitionList(path: string, data: Buffer | null): TopicParti
   })
 }
 
-/** Reads the partitions that an old tool wants reassigned. Invalid data counts as empty, as for Apache's controller. */
+/**
+ * Reads the partitions that an old tool wants reassigned. Invalid data counts as empty, as for Apache's
+ * controller.
+ */
 export function readReassignment(data: Buffer | null): (TopicPartition & { replicas: number[] })[] {
   try {
     const { partitions } = parseObject(paths.reassignPartitions, data)

@@ -60,7 +60,9 @@ interface SizedOperation {
   readonly data?: Uint8Array | string | null
 }
 
-/** Called when a session expires and is replaced. Listeners are called in the order in which they were added. */
+/**
+ * Called when a session expires and is replaced. Listeners are called in the order in which they were added.
+ */
 export interface SessionListener {
   name: string
   /** The session has expired. Its ephemeral znodes and watches are gone. */
@@ -72,9 +74,9 @@ export interface SessionListener {
 /**
  * A broker's connection to ZooKeeper, which replaces expired sessions.
  *
- * A request is retried after a lost connection, as long as its session lives. The first attempt of a write may have succeeded
- * without a response, so the retry can fail with NODEEXISTS or BADVERSION. Callers must handle that. If the session expires, its
- * requests reject with SESSIONEXPIRED.
+ * A request is retried after a lost connection, as long as its session lives. The first attempt of a write
+ * may have succeeded without a response, so the retry can fail with NODEEXISTS or BADVERSION. Callers must
+ * handle that. If the session expires, its requests reject with SESSIONEXPIRED.
  */
 export class ZooKeeperSession {
   readonly #options: ZooKeeperSessionOptions
@@ -113,7 +115,10 @@ export class ZooKeeperSession {
     return this.#client.state === 'connected'
   }
 
-  /** Whether the ensemble must have expired the session, because this broker has been disconnected for too long. */
+  /**
+   * Whether the ensemble must have expired the session, because this broker has been disconnected for too
+   * long.
+   */
   get mustHaveExpired(): boolean {
     const { clock } = this.#options
     return this.#lostMs !== null && clock.monotonicMs() - this.#lostMs > this.#client.sessionTimeoutMs
@@ -136,8 +141,8 @@ export class ZooKeeperSession {
   }
 
   /**
-   * Runs the broker's startup. During it, requests continue in the next session if theirs expires: the broker holds no role that
-   * would end with it, and would otherwise exit.
+   * Runs the broker's startup. During it, requests continue in the next session if theirs expires: the broker
+   * holds no role that would end with it, and would otherwise exit.
    * @internal
    */
   async whileStarting(start: () => Promise<void>): Promise<void> {
@@ -178,7 +183,9 @@ export class ZooKeeperSession {
     this.#listeners.push(listener)
   }
 
-  /** Id and password of the current session, with which another process can end it; null while there is none. */
+  /**
+   * Id and password of the current session, with which another process can end it; null while there is none.
+   */
   get secret(): SessionSecret | null {
     return this.#client.session
   }
@@ -203,7 +210,7 @@ export class ZooKeeperSession {
     await this.#client.close()
   }
 
-  // ---- znodes --------------------------------------------------------------------------------------------------------
+  // ---- znodes ---------------------------------------------------------------------------------------------
 
   /** Returns null if the znode does not exist. */
   async read(path: string, watch?: WatchListener): Promise<{ data: Buffer | null; stat: Stat } | null> {
@@ -289,7 +296,7 @@ export class ZooKeeperSession {
     return Buffer.byteLength(/\/.*/.exec(this.#options.connect)?.[0] ?? '')
   }
 
-  // ---- sessions ------------------------------------------------------------------------------------------------------
+  // ---- sessions -------------------------------------------------------------------------------------------
 
   #open(connect: string, session?: SessionSecret): ZooKeeper {
     const { sessionTimeoutMs, access, network, clock, random, log } = this.#options

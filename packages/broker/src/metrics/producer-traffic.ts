@@ -4,7 +4,10 @@ const maxProducers = 10_000
 const maxClientIdLength = 200
 /** Rates are averages over the last one to two windows. */
 const windowMs = 15_000
-/** A new producer's rate is averaged over at least this time, so that a single batch does not look like a spike. */
+/**
+ * A new producer's rate is averaged over at least this time, so that a single batch does not look like a
+ * spike.
+ */
 const minSpanMs = 5_000
 
 /** The sender of a produce request. */

@@ -6,7 +6,10 @@ export class RequestTimes {
   readonly name: string
   /** Number of requests, by version. */
   readonly byVersion: number[] = []
-  /** Time from the receipt of a request until it is served, including the wait for earlier ones of its connection. */
+  /**
+   * Time from the receipt of a request until it is served, including the wait for earlier ones of its
+   * connection.
+   */
   readonly queued = new Quantiles()
   /** Time from the receipt of a request until its response is written. */
   readonly total = new Quantiles()
@@ -30,7 +33,8 @@ export class RequestTimes {
 }
 
 /**
- * Requests by type. Those of consumers and followers are counted separately, because followers wait for new records all the time.
+ * Requests by type. Those of consumers and followers are counted separately, because followers wait for new
+ * records all the time.
  */
 export class RequestsByKind {
   readonly #byKey: (RequestTimes | undefined)[] = []

@@ -6,8 +6,8 @@ import { listenerProperty } from '../settings/listener-keys.ts'
 import type { BrokerSettings } from '../settings.ts'
 
 /**
- * Maximum number of connections per listener that wait for admission. Further ones are closed, so that they do not use up the
- * broker's file descriptors.
+ * Maximum number of connections per listener that wait for admission. Further ones are closed, so that they
+ * do not use up the broker's file descriptors.
  */
 const maxWaiting = 1000
 
@@ -66,7 +66,10 @@ export class ConnectionLimits {
     })
   }
 
-  /** Counts a connection that has been accepted. Returns false if others took the slot first, and it must be closed. */
+  /**
+   * Counts a connection that has been accepted. Returns false if others took the slot first, and it must be
+   * closed.
+   */
   entered(host: string, listener: string): boolean {
     if (this.#isHostFull(host)) return false
     this.#perHost.set(host, (this.#perHost.get(host) ?? 0) + 1)
@@ -107,8 +110,8 @@ export class ConnectionLimits {
   }
 
   /**
-   * Counts a new connection and returns 0 if it is accepted. Otherwise returns the time to wait; Infinity: until another one
-   * closes.
+   * Counts a new connection and returns 0 if it is accepted. Otherwise returns the time to wait; Infinity:
+   * until another one closes.
    */
   #delayMs(listener: string, entry: Entry): number {
     const { settings, clock, security } = this.#broker

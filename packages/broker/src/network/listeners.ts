@@ -58,8 +58,8 @@ export class Listeners {
   }
 
   /**
-   * Binds the addresses, but closes all connections immediately until `open` is called. Returns the port of each listener by name.
-   * Rejects with a ConfigError if an address cannot be used.
+   * Binds the addresses, but closes all connections immediately until `open` is called. Returns the port of
+   * each listener by name. Rejects with a ConfigError if an address cannot be used.
    */
   async start(): Promise<Map<string, number>> {
     const { network, settings, security, clock, log } = this.#broker

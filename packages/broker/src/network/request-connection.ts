@@ -43,10 +43,10 @@ interface Frame {
 }
 
 /**
- * A client's connection. Consecutive Produce requests are pipelined: they do not wait for each other's writes and replication. Any
- * other request is served after all earlier ones are answered, and before later ones, so that it sees the effects of the former.
- * Responses are sent in the order of the requests. Waiting requests are queued here, and in the client's socket when the queue is
- * full.
+ * A client's connection. Consecutive Produce requests are pipelined: they do not wait for each other's writes
+ * and replication. Any other request is served after all earlier ones are answered, and before later ones, so
+ * that it sees the effects of the former. Responses are sent in the order of the requests. Waiting requests
+ * are queued here, and in the client's socket when the queue is full.
  */
 export class RequestConnection {
   readonly #connection: Connection
@@ -213,7 +213,8 @@ export class RequestConnection {
     const received = block.bytes.subarray(start, end)
     let request: DecodedRequest
     try {
-      // Handlers other than Produce may keep parts of the request, so they get a copy. Such requests are small.
+      // Handlers other than Produce may keep parts of the request, so they get a copy. Such requests are
+      // small.
       request = decodeRequest(isProduce(frame) ? received : Buffer.from(received))
     } catch (error) {
       return this.#refuse(error as Error)
@@ -277,8 +278,8 @@ export class RequestConnection {
   }
 
   /**
-   * Sends all ready responses that are not behind a pending one. Requests often complete together, because the log wrote their
-   * batches together; their responses are then sent together, too.
+   * Sends all ready responses that are not behind a pending one. Requests often complete together, because
+   * the log wrote their batches together; their responses are then sent together, too.
    */
   sendDue(): void {
     if (this.#isSendScheduled) return
@@ -335,7 +336,8 @@ export class RequestConnection {
     this.lastActiveMs = nowMs
     const pieces = writer.pieces()
     const last = pieces.pop()!
-    // A single piece holds copies of the records. Unless it is small, their memory still counts until the client has read it.
+    // A single piece holds copies of the records. Unless it is small, their memory still counts until the
+    // client has read it.
     if (pieces.length === 0 && (parts === null || last.length <= guaranteedBytes)) {
       parts?.release()
       this.#connection.writeNow(last)
@@ -348,8 +350,8 @@ export class RequestConnection {
   }
 
   /**
-   * Closes the connection. Only an unknown version of ApiVersions gets a response: the supported versions, from which a newer
-   * client chooses one (KIP-511).
+   * Closes the connection. Only an unknown version of ApiVersions gets a response: the supported versions,
+   * from which a newer client chooses one (KIP-511).
    */
   #refuse(error: Error): void {
     if (

@@ -1,23 +1,25 @@
 /**
- * Sends a Fetch response whose records are still in segment files, without copying the records through this process.
+ * Sends a Fetch response whose records are still in segment files, without copying the records through this
+ * process.
  *
- * An encoded response is a list of pieces. Some pieces hold the encoded fields. The other pieces are placeholders:
- * memory that is reserved for a slice of a segment, but has not been filled.
+ * An encoded response is a list of pieces. Some pieces hold the encoded fields. The other pieces are
+ * placeholders: memory that is reserved for a slice of a segment, but has not been filled.
  *
  *     pieces    [fields] [placeholder] [fields] [placeholder] [fields]
  *     socket     write    sendfile      write    sendfile      write
  *
- * `sendfile` stops when the socket's buffer is full, and Node has no event for "this socket is writable again". We
- * therefore write a few kilobytes of the slice in the ordinary way, and continue with `sendfile` when that write has
- * completed. If the client reads too slowly, or the connection cannot use `sendfile` (TLS), the rest of the slice is
- * read into its placeholder and written from there.
+ * `sendfile` stops when the socket's buffer is full, and Node has no event for "this socket is writable
+ * again". We therefore write a few kilobytes of the slice in the ordinary way, and continue with `sendfile`
+ * when that write has completed. If the client reads too slowly, or the connection cannot use `sendfile`
+ * (TLS), the rest of the slice is read into its placeholder and written from there.
  *
  * Invariants:
- * - Every byte is written once, and in order. A failure in the middle closes the connection, because the client could
- *   not find the start of the next response.
- * - We wait at most `maxDrainMs` per response for a slow client, so that the client cannot keep segment files open.
- * - The memory of the response is released only when the connection no longer refers to it. Otherwise the next response
- *   could overwrite bytes that are still queued for this client.
+ * - Every byte is written once, and in order. A failure in the middle closes the connection, because the
+ *   client could not find the start of the next response.
+ * - We wait at most `maxDrainMs` per response for a slow client, so that the client cannot keep segment files
+ *   open.
+ * - The memory of the response is released only when the connection no longer refers to it. Otherwise the
+ *   next response could overwrite bytes that are still queued for this client.
  */
 import type { LogSlice } from '@vivarium/log-storage'
 import type { Clock, Connection } from '@vivarium/platform'
@@ -26,14 +28,21 @@ import type { ResponseParts } from '../requests/response-memory.ts'
 
 const nothing = Buffer.alloc(0)
 
-/** When a socket is full, this many bytes go through memory. Their write completes when the socket has room again. */
+/**
+ * When a socket is full, this many bytes go through memory. Their write completes when the socket has room
+ * again.
+ */
 const probeBytes = 4 * 1024
-/** A client that is slow to read must not keep files open, so after this time the rest of its response waits in memory. */
+/**
+ * A client that is slow to read must not keep files open, so after this time the rest of its response waits
+ * in memory.
+ */
 const maxDrainMs = 100
 
 /**
- * Sends a response with records that are still in files, and releases its parts when it is sent. Resolves when the connection has all
- * bytes. If it rejects, part of the response may have been sent, so the connection is closed.
+ * Sends a response with records that are still in files, and releases its parts when it is sent. Resolves
+ * when the connection has all bytes. If it rejects, part of the response may have been sent, so the
+ * connection is closed.
  */
 export async function sendWithStored(
   connection: Connection,
@@ -108,8 +117,8 @@ async function sendRest(
 }
 
 /**
- * Reads the records that the kernel has not accepted into `memory`, and returns them. Writes the part of the head that it has not
- * accepted.
+ * Reads the records that the kernel has not accepted into `memory`, and returns them. Writes the part of the
+ * head that it has not accepted.
  */
 async function readRest(
   connection: Connection,

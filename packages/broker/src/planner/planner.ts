@@ -1,8 +1,9 @@
 /**
  * Plans reassignments, for the controller and for the dashboard. The planner is pure.
  *
- * An optimal placement is a bin-packing problem, and every move costs a copy. So the planner starts from the present
- * placement and improves it greedily, largest partition first. Callers chain the steps that they need:
+ * An optimal placement is a bin-packing problem, and every move costs a copy. So the planner starts from the
+ * present placement and improves it greedily, largest partition first. Callers chain the steps that they
+ * need:
  *
  *     drain             takes all replicas off some brokers
  *     relieve           takes replicas off the disks that are above their limit
@@ -10,10 +11,11 @@
  *     balanceLeaders    reorders replicas, which copies nothing
  *
  * Invariants:
- * - A new replica fits below the limit of one disk, without the space that other moves of the same round will free.
- *   The moves of a round are therefore safe in any order, and never wait for each other. `nextRound` releases that space.
- * - A partition never gives up a rack for the sake of balance or space. A replica that fits nowhere stays where it
- *   is, and `strandedOn` reports it.
+ * - A new replica fits below the limit of one disk, without the space that other moves of the same round will
+ *   free. The moves of a round are therefore safe in any order, and never wait for each other. `nextRound`
+ *   releases that space.
+ * - A partition never gives up a rack for the sake of balance or space. A replica that fits nowhere stays
+ *   where it is, and `strandedOn` reports it.
  * - Balancing keeps only the passes that clearly reduce the imbalance, so repeated planning comes to an end.
  */
 import { assert } from '@vivarium/platform'
@@ -84,8 +86,9 @@ export class Planner {
   }
 
   /**
-   * Moves all replicas away from these brokers, which must not be targets. A replica stays if no target can take it.
-   * `racks` has the racks of these brokers. A broker whose rack is unknown counts as a rack of its own.
+   * Moves all replicas away from these brokers, which must not be targets. A replica stays if no target can
+   * take it. `racks` has the racks of these brokers. A broker whose rack is unknown counts as a rack of its
+   * own.
    */
   drain(brokers: readonly number[], racks: ReadonlyMap<number, string | null> = new Map()): this {
     for (const placement of this.#placements)
@@ -306,7 +309,10 @@ export class Planner {
     return brokers.filter((_, index) => costs[index] === lowest).sort((a, b) => a - b)[0]
   }
 
-  /** Keeps in-sync replicas, then the leader, then the racks, then the preferred leader. Else relieves the busiest broker. */
+  /**
+   * Keeps in-sync replicas, then the leader, then the racks, then the preferred leader. Else relieves the
+   * busiest broker.
+   */
   #replicaToRemove({ of: { leader, isr = [] }, replicas }: Placement): number {
     const isOnlyInRack = (id: number) => this.#rackCount(without(replicas, id)) < this.#rackCount(replicas)
     const worth = (id: number) =>

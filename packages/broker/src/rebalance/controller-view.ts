@@ -54,7 +54,10 @@ export class ControllerView {
   }
 }
 
-/** Starts a move. Returns false, and changes nothing, if the partition was reassigned or deleted after it was planned. */
+/**
+ * Starts a move. Returns false, and changes nothing, if the partition was reassigned or deleted after it was
+ * planned.
+ */
 export async function startIfUnchanged(controller: Controller, move: Move): Promise<boolean> {
   const { topic, partition, from, to } = move
   const answer = await controller.ask('Rebalance', function* (context) {

@@ -93,7 +93,10 @@ export class Measurement {
     return addedBrokers(move).reduce((sum, id) => sum + Math.max(0, bytes - this.#sizeOn(id, key)), 0)
   }
 
-  /** Claims the space for the new replicas of a move. Returns their disks by broker, or null if a replica does not fit. */
+  /**
+   * Claims the space for the new replicas of a move. Returns their disks by broker, or null if a replica does
+   * not fit.
+   */
   claim(move: Move): Map<number, MeasuredDisk> | null {
     const partition = this.partitions.get(partitionKey(move))
     const added = addedBrokers(move)

@@ -1,21 +1,22 @@
 /**
- * Reassigns partitions until the cluster matches the operator's goal: drained brokers are empty, and the others are
- * balanced. It acts only on the active controller, with ordinary reassignments (KIP-455).
+ * Reassigns partitions until the cluster matches the operator's goal: drained brokers are empty, and the
+ * others are balanced. It acts only on the active controller, with ordinary reassignments (KIP-455).
  *
- * A rebalance can take days, during which controllers, brokers, topics and free space all change. So only the goal is
- * stored, and plans are disposable. The rebalancer repeats this loop until a fresh plan is empty:
+ * A rebalance can take days, during which controllers, brokers, topics and free space all change. So only the
+ * goal is stored, and plans are disposable. The rebalancer repeats this loop until a fresh plan is empty:
  *
  *     measure the disks   →   plan a round   →   start a few moves at a time   →   no move can go on
  *     measure.ts              plan.ts            round.ts                          obstacles.ts
  *
  * Invariants:
- * - A rebalance never fills a disk. A goal that does not fit is refused, each move claims its space in a recent
- *   measurement before it starts, and a move whose space has vanished is reverted. Between two measurements, the
- *   receiving broker protects itself (`disk-space/full-disks.ts`).
- * - Each broker receives only a few moves at a time (`maxMovesPerBroker` in `round.ts`). A move that cannot complete
- *   is not started, and stops counting against that limit if it has started. Otherwise blocked moves could use up
- *   the limit, and keep out the moves that would unblock them.
- * - A running rebalance makes progress, or `status.problem` says what it is waiting for (`progress-watch.ts`).
+ * - A rebalance never fills a disk. A goal that does not fit is refused, each move claims its space in a
+ *   recent measurement before it starts, and a move whose space has vanished is reverted. Between two
+ *   measurements, the receiving broker protects itself (`disk-space/full-disks.ts`).
+ * - Each broker receives only a few moves at a time (`maxMovesPerBroker` in `round.ts`). A move that cannot
+ *   complete is not started, and stops counting against that limit if it has started. Otherwise blocked moves
+ *   could use up the limit, and keep out the moves that would unblock them.
+ * - A running rebalance makes progress, or `status.problem` says what it is waiting for
+ *   (`progress-watch.ts`).
  * - A move starts only from the assignment that it was planned for, so it never changes a replication factor.
  * - The throttle is derived from the goal, so it cannot outlive the rebalance.
  * - A bug stops the rebalancer but not the broker, because the same goal would crash the next controller too.
@@ -39,7 +40,9 @@ import { Round } from './round.ts'
 const taskName = 'The rebalancer'
 const stepMs = 500
 const idleStepMs = 3_000
-/** The cost of a measurement grows with the number of partitions, so large clusters are measured less often. */
+/**
+ * The cost of a measurement grows with the number of partitions, so large clusters are measured less often.
+ */
 const measuring = { minIntervalMs: 2_000, maxIntervalMs: 12_000, msPerPartition: 1 }
 /**
  * Balancing stops after this many rounds, because producers and retention can unbalance the cluster as fast
@@ -55,7 +58,10 @@ interface Run {
   round: Round | null
   measurement: Measurement | null
   finishedRounds: number
-  /** Additional bytes to keep free on the disks where a move was reverted, so that the same move is not tried forever. */
+  /**
+   * Additional bytes to keep free on the disks where a move was reverted, so that the same move is not tried
+   * forever.
+   */
   readonly margins: Map<string, number>
   readonly progress: ProgressWatch
 }
@@ -170,8 +176,8 @@ export class Rebalancer {
   }
 
   /**
-   * Ends the rebalance, and reverts the reassignments in progress, which would otherwise continue without a throttle.
-   * Returns a notice if some of them have to continue, and an empty string otherwise.
+   * Ends the rebalance, and reverts the reassignments in progress, which would otherwise continue without a
+   * throttle. Returns a notice if some of them have to continue, and an empty string otherwise.
    */
   cancel(): Promise<string> {
     return this.#exclusively(async () => {

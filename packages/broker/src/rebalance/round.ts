@@ -64,7 +64,10 @@ export class Round {
     return obstacles.includes(null) ? null : (obstacles[0] ?? null)
   }
 
-  /** Starts the next reassignments and leader elections. The result is `idle` if there is nothing to start or wait for. */
+  /**
+   * Starts the next reassignments and leader elections. The result is `idle` if there is nothing to start or
+   * wait for.
+   */
   async advance(measurement: Measurement, drained: readonly number[]): Promise<'acted' | 'copying' | 'idle'> {
     const view = await ControllerView.of(this.#broker.controller)
     const hasElected = await this.#electPreferredLeaders(view, measurement, drained)
@@ -101,7 +104,10 @@ export class Round {
     }))
   }
 
-  /** Tells a broker with several disks where to create a replica, as `kafka-reassign-partitions.sh` does (KIP-113). */
+  /**
+   * Tells a broker with several disks where to create a replica, as `kafka-reassign-partitions.sh` does
+   * (KIP-113).
+   */
   async #chooseDirectory(move: Move, id: number, disk: MeasuredDisk): Promise<void> {
     const { path } = disk.directories.find(({ broker }) => broker === id)!
     const dirs = [{ path, topics: [{ name: move.topic, partitions: [move.partition] }] }]
@@ -113,7 +119,8 @@ export class Round {
       requestOptions,
     )
     const code = results[0]?.partitions[0]?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR
-    // REPLICA_NOT_AVAILABLE means that the broker has noted the directory for a replica that does not exist yet.
+    // REPLICA_NOT_AVAILABLE means that the broker has noted the directory for a replica that does not exist
+    // yet.
     if (code === errorCode.NONE || code === errorCode.REPLICA_NOT_AVAILABLE) return
     this.#log.warn(
       `Broker ${id} will choose the log directory of ${partitionName(move)} itself, because it rejected ${path} with ${errorName(code)}`,

@@ -2,9 +2,15 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { type Clock, Fifo, type Timer } from '@vivarium/platform'
 import type { Partition } from './partition.ts'
 
-/** The sender of an appended batch. Both methods are called once, `written` first, and never before the append has returned. */
+/**
+ * The sender of an appended batch. Both methods are called once, `written` first, and never before the append
+ * has returned.
+ */
 export interface Appender {
-  /** The log has written the batch and does not use its bytes any more. After a failure, the disk may still read them. */
+  /**
+   * The log has written the batch and does not use its bytes any more. After a failure, the disk may still
+   * read them.
+   */
   written(hasFailed: boolean): void
   /** The batch is as durable as `acks` requires, or the error says why it is not. */
   settled(errorCode: number): void
@@ -19,8 +25,9 @@ interface AppendedBatch {
 }
 
 /**
- * Notifies the senders of appended batches when these are as durable as `acks` requires. Each partition has one queue for the disk
- * and one for the in-sync replicas, both in offset order, so that progress costs nothing for batches that still have to wait.
+ * Notifies the senders of appended batches when these are as durable as `acks` requires. Each partition has
+ * one queue for the disk and one for the in-sync replicas, both in offset order, so that progress costs
+ * nothing for batches that still have to wait.
  */
 export class Acknowledgements {
   readonly #partition: Partition
@@ -35,7 +42,9 @@ export class Acknowledgements {
     this.#clock = clock
   }
 
-  /** `acks` is 1 for the log of this broker, -1 for all in-sync replicas, which may take up to `timeoutMs`. */
+  /**
+   * `acks` is 1 for the log of this broker, -1 for all in-sync replicas, which may take up to `timeoutMs`.
+   */
   add(
     lastOffset: number,
     appender: Appender,

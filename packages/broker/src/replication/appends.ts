@@ -69,8 +69,8 @@ export class Appends {
   }
 
   /**
-   * Calls `append` when it is the turn of a client's batch; it must append synchronously. Compressed records are decompressed in
-   * another thread, and batches of one partition keep their order.
+   * Calls `append` when it is the turn of a client's batch; it must append synchronously. Compressed records
+   * are decompressed in another thread, and batches of one partition keep their order.
    */
   whenInspected(
     { topic, partition, records }: Pick<AppendRequest, 'topic' | 'partition' | 'records'>,
@@ -82,8 +82,8 @@ export class Appends {
   }
 
   /**
-   * Appends a batch to a partition that this broker leads. If the outcome has no error, `appender` is notified later when the batch
-   * can be acknowledged. Until then `request.records` must stay as they are.
+   * Appends a batch to a partition that this broker leads. If the outcome has no error, `appender` is
+   * notified later when the batch can be acknowledged. Until then `request.records` must stay as they are.
    */
   begin(request: AppendRequest, appender: Appender): AppendOutcome {
     const { topic, partition: index } = request

@@ -47,11 +47,15 @@ const concurrentRoles = 8
 type States = LeaderAndIsrRequest['ungroupedPartitionStates']
 
 /**
- * Executes the controller's requests sequentially. Rejects those with a stale controller epoch, and those with a stale broker
- * epoch: since its previous run, this broker may have lost records that the controller still counts on.
+ * Executes the controller's requests sequentially. Rejects those with a stale controller epoch, and those
+ * with a stale broker epoch: since its previous run, this broker may have lost records that the controller
+ * still counts on.
  */
 export class ControlRequests {
-  /** A stale request could delete the log of a new topic, or end a role that the controller has assigned since. */
+  /**
+   * A stale request could delete the log of a new topic, or end a role that the controller has assigned
+   * since.
+   */
   readonly lateRequests = new LateRequests()
   readonly #replicas: ControlledReplicas
   readonly #broker: { readonly epoch: number }
@@ -65,7 +69,10 @@ export class ControlRequests {
     this.#broker = broker
   }
 
-  /** Call when the broker has an epoch. Requests wait until then, because it is unknown for which run they are meant. */
+  /**
+   * Call when the broker has an epoch. Requests wait until then, because it is unknown for which run they are
+   * meant.
+   */
   registered(): void {
     this.#registration.resolve()
   }
@@ -111,7 +118,8 @@ export class ControlRequests {
       const topics = statesByTopic(request)
       if (request.type === leaderAndIsrType.full) await this.#replicas.keepOnly(namesOf(topics))
       const answers = await this.#becomeAll(topics)
-      // Old controllers do not send a broker epoch. Others may see a new one before this broker has ZooKeeper's response.
+      // Old controllers do not send a broker epoch. Others may see a new one before this broker has
+      // ZooKeeper's response.
       this.#replicas.isolation.rolesGiven(request.brokerEpoch < 0 ? this.#broker.epoch : request.brokerEpoch)
       return {
         errorCode: errorCode.NONE,
@@ -206,8 +214,8 @@ interface Stop {
 }
 
 /**
- * The request has three formats: single partitions, partitions grouped by topic, and a flag for each partition whether to delete
- * it.
+ * The request has three formats: single partitions, partitions grouped by topic, and a flag for each
+ * partition whether to delete it.
  */
 function stopsOf(request: StopReplicaRequest): Stop[] {
   const { topicStates, topics, ungroupedPartitions, deletePartitions: isDelete } = request

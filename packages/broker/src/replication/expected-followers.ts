@@ -8,8 +8,9 @@ const expectedForMs = 2_000
 const noListener = () => {}
 
 /**
- * Followers that have not asked for a partition since this broker became its leader. They can add it only to their next fetch, and until
- * then no write with acks=all is acknowledged. So their fetches are answered early, instead of after `replica.fetch.wait.max.ms`.
+ * Followers that have not asked for a partition since this broker became its leader. They can add it only to
+ * their next fetch, and until then no write with acks=all is acknowledged. So their fetches are answered
+ * early, instead of after `replica.fetch.wait.max.ms`.
  */
 export class ExpectedFollowers {
   readonly #expected = new Map<number, { partitions: Set<Partition>; untilMs: number }>()

@@ -31,7 +31,10 @@ export interface FollowedPartition {
 export interface PlannedFetch {
   sessionId: number
   sessionEpoch: number
-  /** Partitions to request. In an established session, only those whose position has changed; the leader knows the others. */
+  /**
+   * Partitions to request. In an established session, only those whose position has changed; the leader knows
+   * the others.
+   */
   named: readonly FollowedPartition[]
   /** Partitions that the leader must remove from the session. */
   forgotten: readonly Partition[]
@@ -42,8 +45,8 @@ const busy: FetchState = { kind: 'busy' }
 const failed: FetchState = { kind: 'failed' }
 
 /**
- * Decides which partitions to request from a leader. Keeps the follower's side of an incremental fetch session (KIP-227), so that
- * unchanged partitions cost nothing. Pure: time is an argument.
+ * Decides which partitions to request from a leader. Keeps the follower's side of an incremental fetch
+ * session (KIP-227), so that unchanged partitions cost nothing. Pure: time is an argument.
  */
 export class FetchPlan {
   readonly #followed = new Map<Partition, FollowedPartition>()
@@ -115,7 +118,10 @@ export class FetchPlan {
     if (partition.log.topicId === null) this.#withoutId--
   }
 
-  /** Includes the partition in the next request, because its log end offset has changed, or it is no longer blocked. */
+  /**
+   * Includes the partition in the next request, because its log end offset has changed, or it is no longer
+   * blocked.
+   */
   resume(followed: FollowedPartition): void {
     if (this.#enter(followed, fetching)) this.#changed.add(followed)
   }
@@ -190,7 +196,10 @@ export class FetchPlan {
     else this.#sessionEpoch = this.#sessionEpoch === 2 ** 31 - 1 ? 1 : this.#sessionEpoch + 1
   }
 
-  /** Closes the session and opens a new one with the next request, because the leader's state of it is unknown. */
+  /**
+   * Closes the session and opens a new one with the next request, because the leader's state of it is
+   * unknown.
+   */
   restartSession(): void {
     this.#sessionEpoch = 0
   }

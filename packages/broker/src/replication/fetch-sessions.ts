@@ -19,8 +19,8 @@ export interface FetchedFrom {
 }
 
 /**
- * The partitions of one reader. A request skips idle ones, so that reading from thousands of partitions is cheap if only a few get
- * records.
+ * The partitions of one reader. A request skips idle ones, so that reading from thousands of partitions is
+ * cheap if only a few get records.
  */
 export class FetchSession {
   readonly id: number
@@ -109,18 +109,24 @@ export class FetchSession {
 /** After being idle for this long, a session may be replaced by another. */
 const evictAfterMs = 120_000
 
-/** Each request can add partitions to its session, even nonexistent ones. A larger fetch works without a session. */
+/**
+ * Each request can add partitions to its session, even nonexistent ones. A larger fetch works without a
+ * session.
+ */
 const maxPartitions = 100_000
 
 export type SessionVerdict =
   | { kind: 'error'; error: 'not-found' | 'wrong-epoch' }
-  /** The request names all partitions, and so does the response. `session` is the one that the request opens, if any. */
+  /**
+   * The request names all partitions, and so does the response. `session` is the one that the request opens,
+   * if any.
+   */
   | { kind: 'full'; session: FetchSession | null; partitions: readonly FetchedFrom[] }
   | { kind: 'incremental'; session: FetchSession; partitions: readonly FetchedFrom[] }
 
 /**
- * Incremental fetch sessions (KIP-227). The broker remembers the partitions that a consumer or follower has asked for, so that both
- * sides send only what has changed.
+ * Incremental fetch sessions (KIP-227). The broker remembers the partitions that a consumer or follower has
+ * asked for, so that both sides send only what has changed.
  */
 export class FetchSessions {
   readonly #sessions = new Map<number, FetchSession>()

@@ -14,7 +14,9 @@ export interface LedPartitionsOptions {
   lagLimitMs: number
 }
 
-/** Tracks the followers of partitions that this broker leads, and proposes changes of their in-sync replicas. */
+/**
+ * Tracks the followers of partitions that this broker leads, and proposes changes of their in-sync replicas.
+ */
 export class LedPartitions {
   /** @internal */
   readonly expected = new ExpectedFollowers()
@@ -52,14 +54,17 @@ export class LedPartitions {
     this.#unsettled.add(partition)
   }
 
-  /** Call when a follower fetches, because that reveals its position. The follower may then join the ISR, or must leave it. */
+  /**
+   * Call when a follower fetches, because that reveals its position. The follower may then join the ISR, or
+   * must leave it.
+   */
   followerFetched(partition: Partition, followerId: number, position: FollowerPosition): void {
     const { clock, metadata, isrChanges } = this.#options
     this.expected.arrived(partition, followerId)
     const isr = partition.followerFetched(followerId, position, clock.monotonicMs())
     if (isr === null || (!metadata.isAlive(followerId) && isr.includes(followerId))) return
-    // A follower that must leave may catch up before the controller has responded, and then sends no further requests that could
-    // add it again.
+    // A follower that must leave may catch up before the controller has responded, and then sends no further
+    // requests that could add it again.
     this.#unsettled.add(partition)
     isrChanges.propose(partition, isr)
   }

@@ -18,10 +18,12 @@ interface StartupFacts {
 }
 
 /**
- * The log directories that may lack records which were appended before this run. A killed broker loses none, since its writes are
- * still in the page cache. A machine that goes down loses unsynced records, and a replacement disk is empty.
+ * The log directories that may lack records which were appended before this run. A killed broker loses none,
+ * since its writes are still in the page cache. A machine that goes down loses unsynced records, and a
+ * replacement disk is empty.
  *
- * A file in the directory records the loss until a controller knows of it, because the broker may be killed first.
+ * A file in the directory records the loss until a controller knows of it, because the broker may be killed
+ * first.
  */
 export class LostRecords {
   readonly #disk: Disk
@@ -108,7 +110,10 @@ export class LostRecords {
     for (const folder of folders) this.#folders.add(folder)
   }
 
-  /** Call when a controller has sent roles to this run of the broker, because it has then taken the losses into account. */
+  /**
+   * Call when a controller has sent roles to this run of the broker, because it has then taken the losses
+   * into account.
+   */
   async noted(): Promise<void> {
     if (!this.exist) return
     const folders = [...this.#folders]

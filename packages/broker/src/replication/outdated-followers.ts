@@ -16,12 +16,13 @@
  * alternative is to keep all tombstones while a replica is down, but their keys can be personal data.
  *
  * Invariants:
- * - A follower gets records from before `expiredTombstones.endOffset` only if it has copied its whole log from
- *   this leader, and no tombstone has expired here since it began. Other replicas compact at other times, so
- *   a copy that began with another leader starts again.
- * - While a live follower copies that part, the leader starts no compaction that removes tombstones. Otherwise
- *   a slow copy might never finish.
- * - A follower that copies a compacted range inherits its gaps, and records that first (`fetched-batches.ts`).
+ * - A follower gets records from before `expiredTombstones.endOffset` only if it has copied its whole log
+ *   from this leader, and no tombstone has expired here since it began. Other replicas compact at other
+ *   times, so a copy that began with another leader starts again.
+ * - While a live follower copies that part, the leader starts no compaction that removes tombstones.
+ *   Otherwise a slow copy might never finish.
+ * - A follower that copies a compacted range inherits its gaps, and records that first
+ *   (`fetched-batches.ts`).
  */
 import type { PartitionLog } from '@vivarium/log-storage'
 

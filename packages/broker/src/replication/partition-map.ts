@@ -1,6 +1,9 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
 
-/** Values by topic and partition. Cheaper than a map with keys like `orders-3`, which each lookup would have to build and hash. */
+/**
+ * Values by topic and partition. Cheaper than a map with keys like `orders-3`, which each lookup would have
+ * to build and hash.
+ */
 export class PartitionMap<T> {
   readonly #topics = new Map<string, Map<number, T>>()
   #size = 0

@@ -50,8 +50,8 @@ export interface PartitionOptions {
 }
 
 /**
- * A replica of a partition on this broker: its role, its in-sync replicas and high watermark. Pure: time is an argument, and
- * `onChange` listeners are notified of results.
+ * A replica of a partition on this broker: its role, its in-sync replicas and high watermark. Pure: time is
+ * an argument, and `onChange` listeners are notified of results.
  */
 export class Partition {
   readonly topic: string
@@ -76,13 +76,16 @@ export class Partition {
   /** An ISR that was proposed to the controller and has not been decided yet. */
   #proposedIsr: readonly number[] | null = null
   /**
-   * The maximal ISR: the replicas that must have a record before it is acknowledged: members of the ISR and of the proposed one.
+   * The maximal ISR: the replicas that must have a record before it is acknowledged: members of the ISR and
+   * of the proposed one.
    */
   #maximalIsr: ReadonlySet<number> = new Set()
   #epochStartOffset = 0
   #isStopped = false
   #leaderHighWatermark = 0
-  /** Called when the high watermark, the log end offset or the role changes: waiting requests may be ready. */
+  /**
+   * Called when the high watermark, the log end offset or the role changes: waiting requests may be ready.
+   */
   readonly #waiting = new Set<() => void>()
 
   constructor(log: PartitionLog, options: PartitionOptions) {
@@ -99,7 +102,9 @@ export class Partition {
     return this.outdatedFollowers.copying.some(id => this.followers.has(id) && this.#options.isAlive(id))
   }
 
-  /** @internal Whether a follower outside the ISR has reported a lower log start offset than this leader has. */
+  /**
+   * @internal Whether a follower outside the ISR has reported a lower log start offset than this leader has.
+   */
   get hasFollowerAwaitingLogStart(): boolean {
     return this.followers
       .entries()
@@ -146,7 +151,10 @@ export class Partition {
     return this.#state.isr
   }
 
-  /** Whether this leader's partition is under-replicated. Replicas that are still being added do not count, as in Kafka. */
+  /**
+   * Whether this leader's partition is under-replicated. Replicas that are still being added do not count, as
+   * in Kafka.
+   */
   get isUnderReplicated(): boolean {
     const { isr, replicas, adding } = this.#state
     return this.isLeader && isr.length < replicas.length - adding.length
@@ -158,14 +166,14 @@ export class Partition {
   }
 
   /**
-   * Whether the high watermark has caught up with the start of this leader epoch, so that it is at least as far as consumers had
-   * read.
+   * Whether the high watermark has caught up with the start of this leader epoch, so that it is at least as
+   * far as consumers had read.
    */
   get isHighWatermarkKnown(): boolean {
     return this.highWatermark >= this.#epochStartOffset || this.#state.replicas.length <= 1
   }
 
-  // ---- roles -----------------------------------------------------------------------------------------------------------
+  // ---- roles ----------------------------------------------------------------------------------------------
 
   /** Applies the controller's state. Returns the new role if that or the leader epoch has changed. */
   become(state: PartitionState, nowMs: number): 'unchanged' | 'leader' | 'follower' {
@@ -202,7 +210,10 @@ export class Partition {
     return this.isLeader ? 'leader' : 'follower'
   }
 
-  /** Ends the role of a replica that the controller has stopped. The controller may give it another role in the same epoch. */
+  /**
+   * Ends the role of a replica that the controller has stopped. The controller may give it another role in
+   * the same epoch.
+   */
   stop(): void {
     this.#isStopped = true
     this.#setIsr({ ...this.#state, leader: -1 }, null)
@@ -219,11 +230,11 @@ export class Partition {
       : errorCode.UNKNOWN_LEADER_EPOCH
   }
 
-  // ---- the leader's side -----------------------------------------------------------------------------------------------------
+  // ---- the leader's side ----------------------------------------------------------------------------------
 
   /**
-   * Handles a fetch from a follower, which has all records before `fetchOffset`. Returns the ISR to propose; null to keep the
-   * current one.
+   * Handles a fetch from a follower, which has all records before `fetchOffset`. Returns the ISR to propose;
+   * null to keep the current one.
    */
   followerFetched(
     id: number,
@@ -250,7 +261,8 @@ export class Partition {
   }
 
   /**
-   * Marks in-sync followers that have everything as caught up, because they may send no requests while there are no new records.
+   * Marks in-sync followers that have everything as caught up, because they may send no requests while there
+   * are no new records.
    */
   noteComplete(nowMs: number): void {
     for (const id of this.isr) {
@@ -274,8 +286,9 @@ export class Partition {
   }
 
   /**
-   * A follower that joins the ISR can be elected at once. So it must have all committed records, and must also
-   * have deleted the records that this leader has deleted. Old versions of Fetch report no log start offset.
+   * A follower that joins the ISR can be elected at once. So it must have all committed records, and must
+   * also have deleted the records that this leader has deleted. Old versions of Fetch report no log start
+   * offset.
    */
   #hasCaughtUp({ logStartOffset, logEndOffset: fetchOffset }: FollowerProgress): boolean {
     if (this.#isBeforeLogStart(logStartOffset)) return false
@@ -361,7 +374,7 @@ export class Partition {
     this.advance(nowMs)
   }
 
-  // ---- the follower's side -------------------------------------------------------------------------------------------------------
+  // ---- the follower's side --------------------------------------------------------------------------------
 
   /** Applies the leader's high watermark, up to the end of this log. */
   followHighWatermark(leaderHighWatermark: number): void {
@@ -376,9 +389,11 @@ export class Partition {
     return this.isLeader ? 0 : Math.max(0, this.#leaderHighWatermark - this.log.logEndOffset)
   }
 
-  // ---- waiting ------------------------------------------------------------------------------------------------------------------------
+  // ---- waiting --------------------------------------------------------------------------------------------
 
-  /** Calls `listener` whenever an offset or the role changes. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` whenever an offset or the role changes. Returns a function that removes the listener.
+   */
   onChange(listener: () => void): () => void {
     this.#waiting.add(listener)
     return () => this.#waiting.delete(listener)

@@ -2,8 +2,8 @@ import type { Clock } from '@vivarium/platform'
 import type { Partition } from './partition.ts'
 
 /**
- * The purgatory: holds a request until it can be answered. Checks again only when its partition changes. Resolves to false if that
- * takes longer than `timeoutMs`.
+ * The purgatory: holds a request until it can be answered. Checks again only when its partition changes.
+ * Resolves to false if that takes longer than `timeoutMs`.
  */
 export function waitFor(
   partition: Partition,

@@ -35,7 +35,10 @@ const writeWaitMs = 50
 /** Initial backoff after a partition error. Usually its leader has simply not got its role yet. */
 const initialBackoffMs = 10
 
-/** Finds what a follower needs in order to start after the part of its leader's log that is only in remote storage. */
+/**
+ * Finds what a follower needs in order to start after the part of its leader's log that is only in remote
+ * storage.
+ */
 export type FindRemotePart = (
   partition: Partition,
   from: { leader: number; localStartOffset: number },
@@ -65,8 +68,9 @@ type Fetched = FetchResponse['responses'][number]['partitions'][number]
 type LeaderOffsets = Pick<Fetched, 'logStartOffset' | 'highWatermark'>
 
 /**
- * Replicates the partitions that one broker leads. Sends one request at a time, and appends all records of a response together. A
- * partition whose log is corrupt, busy or being truncated is left out, without effect on the others.
+ * Replicates the partitions that one broker leads. Sends one request at a time, and appends all records of a
+ * response together. A partition whose log is corrupt, busy or being truncated is left out, without effect on
+ * the others.
  */
 export class ReplicaFetcher {
   readonly #leader: number
@@ -112,8 +116,8 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Closes the connection if the response is late. The leader may have restarted on another machine, after its old one lost power
-   * without closing the connection.
+   * Closes the connection if the response is late. The leader may have restarted on another machine, after
+   * its old one lost power without closing the connection.
    */
   #leaveIfLate(): void {
     const { clock, waitMs, channels } = this.#options
@@ -248,7 +252,7 @@ export class ReplicaFetcher {
     }
   }
 
-  // ---- responses -------------------------------------------------------------------------------------------------------------
+  // ---- responses ------------------------------------------------------------------------------------------
 
   /** Releases the memory of the response when the logs have written its records. */
   async #takeAll(response: FetchResponse, release: Release): Promise<void> {
@@ -410,7 +414,7 @@ export class ReplicaFetcher {
     this.#wake?.()
   }
 
-  // ---- truncation -------------------------------------------------------------------------------------------------------------
+  // ---- truncation -----------------------------------------------------------------------------------------
 
   /** Truncates a log. The partition gets no new role until that is complete. */
   #cut(followed: FollowedPartition, task: () => Promise<void>): void {
@@ -478,7 +482,9 @@ export class ReplicaFetcher {
   }
 }
 
-/** Whether a response still applies to the partition: its role or its log may have changed in the meantime. */
+/**
+ * Whether a response still applies to the partition: its role or its log may have changed in the meantime.
+ */
 function isAwaited({ partition, leaderEpoch, fetchOffset, state }: FollowedPartition): boolean {
   const isCurrent = partition.leaderEpoch === leaderEpoch && !partition.isLeader
   return isCurrent && state.kind === 'fetching' && partition.log.logEndOffset === fetchOffset

@@ -3,7 +3,10 @@ import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Partition } from './partition.ts'
 import { type FetcherOptions, ReplicaFetcher } from './replica-fetcher.ts'
 
-/** Follows the leaders of all partitions that this broker replicates, with a few fetchers for each broker that leads some. */
+/**
+ * Follows the leaders of all partitions that this broker replicates, with a few fetchers for each broker that
+ * leads some.
+ */
 export class ReplicaFetchers {
   readonly #options: FetcherOptions
   /** `num.replica.fetchers`. It may change; partitions then change their fetcher with their next leader. */

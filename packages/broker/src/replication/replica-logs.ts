@@ -1,10 +1,10 @@
 /**
  * Decides which log a replica uses, and sets aside the logs that must not be used.
  *
- * A broker that is down during a reassignment or a topic deletion never gets the request to delete its log. That
- * log is out of date: it may have records that have since been deleted. But the broker cannot simply erase a log
- * that the controller does not mention, because ZooKeeper may have lost data, and the log may be the only copy.
- * So the log is closed and set aside, and the replica's next role decides what happens:
+ * A broker that is down during a reassignment or a topic deletion never gets the request to delete its log.
+ * That log is out of date: it may have records that have since been deleted. But the broker cannot simply
+ * erase a log that the controller does not mention, because ZooKeeper may have lost data, and the log may be
+ * the only copy. So the log is closed and set aside, and the replica's next role decides what happens:
  *
  *     next role of the replica                        usual cause                           log
  *     being added, and not in the ISR                 a reassignment back to this broker    starts empty

@@ -159,8 +159,8 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Opens the log directories, except for those that have `failed` already. Partitions have no role before the controller gives them
-   * one.
+   * Opens the log directories, except for those that have `failed` already. Partitions have no role before
+   * the controller gives them one.
    */
   async open(failed: ReadonlyMap<string, Error>): Promise<void> {
     const { settings, clock, disk, log, id, clusterId, configs, compact, inspect, metrics, zookeeper } =
@@ -218,7 +218,10 @@ export class ReplicaManager implements ControlledReplicas {
     this.#stopFailedReplicas()
   }
 
-  /** Ends the roles of replicas whose log has failed, and has the controller move their leadership to other brokers. */
+  /**
+   * Ends the roles of replicas whose log has failed, and has the controller move their leadership to other
+   * brokers.
+   */
   #stopFailedReplicas(): void {
     const { id, zookeeper } = this.#broker
     for (const partition of [...this.#partitions.values()]) {
@@ -234,7 +237,8 @@ export class ReplicaManager implements ControlledReplicas {
       mode: 'persistent-sequential',
     })
     background(notified, reason => {
-      // After a new registration, the controller sends all roles again, and learns of the failure from the response.
+      // After a new registration, the controller sends all roles again, and learns of the failure from the
+      // response.
       if (!isCode(reason, zooKeeperErrorCode.SESSIONEXPIRED)) this.#onFailure(reason)
     })
   }
@@ -325,7 +329,7 @@ export class ReplicaManager implements ControlledReplicas {
     for (const listener of this.#listeners) listener(change)
   }
 
-  // ---- roles ---------------------------------------------------------------------------------------------------------------
+  // ---- roles ----------------------------------------------------------------------------------------------
 
   /** Returns an error code for the controller. */
   async become(replica: ReplicaRole): Promise<number> {
@@ -358,7 +362,10 @@ export class ReplicaManager implements ControlledReplicas {
     }
   }
 
-  /** The controller counts on the last in-sync replica. It cannot know that the disk with the log has been replaced. */
+  /**
+   * The controller counts on the last in-sync replica. It cannot know that the disk with the log has been
+   * replaced.
+   */
   #reportLostLog(name: string): void {
     this.lostLogs++
     this.#log.error(
@@ -383,8 +390,8 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Sets aside the log of an earlier topic of the same name. It is still here if the broker missed the deletion, for example
-   * because its disk had failed.
+   * Sets aside the log of an earlier topic of the same name. It is still here if the broker missed the
+   * deletion, for example because its disk had failed.
    */
   async #makeRoom(topic: string, topicId: string, index: number): Promise<void> {
     const known = this.partition(topic, index)
@@ -436,7 +443,9 @@ export class ReplicaManager implements ControlledReplicas {
     return partition
   }
 
-  /** Ends the role of a replica, and removes its log if it is deleted. Requests that wait for it are answered. */
+  /**
+   * Ends the role of a replica, and removes its log if it is deleted. Requests that wait for it are answered.
+   */
   async stopReplica(topic: string, index: number, isDelete: boolean): Promise<number> {
     const partition = this.partition(topic, index)
     if (!isDelete) {
@@ -481,7 +490,10 @@ export class ReplicaManager implements ControlledReplicas {
     if (!this.#partitions.hasTopic(topic)) this.#broker.metrics.traffic.forget(topic)
   }
 
-  /** Reads whole batches of the local log from `offset` up to the high watermark. Coordinators load their state from these. */
+  /**
+   * Reads whole batches of the local log from `offset` up to the high watermark. Coordinators load their
+   * state from these.
+   */
   async read(topic: string, index: number, offset: number, maxBytes: number): Promise<Buffer[]> {
     const partition = this.partition(topic, index)
     return partition === null ? [] : partition.log.read(offset, maxBytes, partition.highWatermark)

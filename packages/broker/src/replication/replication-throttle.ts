@@ -19,9 +19,10 @@ export interface ThrottleHost {
 const maxWaitMs = 1_000
 
 /**
- * Limits the traffic of replicas that are being reassigned, so that it leaves room for clients (KIP-73). An operator sets the rate
- * of each broker, and per topic which replicas are throttled; `kafka-reassign-partitions --throttle` sets both. Replicas that are
- * in sync are never throttled, but their traffic counts.
+ * Limits the traffic of replicas that are being reassigned, so that it leaves room for clients (KIP-73). An
+ * operator sets the rate of each broker, and per topic which replicas are throttled;
+ * `kafka-reassign-partitions --throttle` sets both. Replicas that are in sync are never throttled, but their
+ * traffic counts.
  */
 export class ReplicationThrottle {
   readonly #side: 'leader' | 'follower'

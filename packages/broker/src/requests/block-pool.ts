@@ -10,14 +10,19 @@ export interface Block {
   isReusable: boolean
 }
 
-/** Releases one reference. False: a failed write may still refer to the memory, so it must never be reused. */
+/**
+ * Releases one reference. False: a failed write may still refer to the memory, so it must never be reused.
+ */
 export type Release = (isReusable: boolean) => void
 
-/** Blocks up to this size are always available, because every connection needs one. They do not count towards the limit. */
+/**
+ * Blocks up to this size are always available, because every connection needs one. They do not count towards
+ * the limit.
+ */
 const uncountedBytes = 5 * 1024
 /**
- * Larger blocks hold the Fetch responses that followers receive, and large requests. Their size changes each time, so a block
- * serves everything that fits, and a new one replaces one that was too small.
+ * Larger blocks hold the Fetch responses that followers receive, and large requests. Their size changes each
+ * time, so a block serves everything that fits, and a new one replaces one that was too small.
  */
 const maxExactBytes = 2 * 1024 * 1024
 /** Larger blocks are not kept for reuse, because they are rare. */
@@ -26,11 +31,11 @@ const maxKeptBlockBytes = 16 * 1024 * 1024
 const maxKeptBytes = 32 * 1024 * 1024
 
 /**
- * A buffer pool for the data that a broker's connections receive or send. Blocks are reused: fresh memory for each read would have
- * to be zeroed by the kernel and collected by V8, which costs more than receiving.
+ * A buffer pool for the data that a broker's connections receive or send. Blocks are reused: fresh memory for
+ * each read would have to be zeroed by the kernel and collected by V8, which costs more than receiving.
  *
- * When requests fill `limitBytes`, connections wait for memory and leave their sockets unread. One block may go past the limit, so
- * that a request larger than the limit gets through.
+ * When requests fill `limitBytes`, connections wait for memory and leave their sockets unread. One block may
+ * go past the limit, so that a request larger than the limit gets through.
  */
 export class BlockPool {
   readonly #limitBytes: number
@@ -91,8 +96,9 @@ export class BlockPool {
   }
 
   /**
-   * Returns a block for a connection that now receives into `current`. At the limit, returns null and passes the block to `onBlock`
-   * later. Until then `current` does not count towards the limit, because connections could otherwise deadlock.
+   * Returns a block for a connection that now receives into `current`. At the limit, returns null and passes
+   * the block to `onBlock` later. Until then `current` does not count towards the limit, because connections
+   * could otherwise deadlock.
    */
   takeOrWait(sizeBytes: number, current: Block, onBlock: (block: Block) => void): Block | null {
     if (sizeBytes <= uncountedBytes || this.#isFree) return this.take(sizeBytes)
@@ -140,7 +146,10 @@ export class BlockPool {
   }
 }
 
-/** Rounds up to one of four sizes between consecutive powers of two, so that blocks fit many requests and waste little. */
+/**
+ * Rounds up to one of four sizes between consecutive powers of two, so that blocks fit many requests and
+ * waste little.
+ */
 function roundedUp(sizeBytes: number): number {
   const step = Math.max(1024, 2 ** (Math.floor(Math.log2(sizeBytes)) - 2))
   return Math.ceil(sizeBytes / step) * step

@@ -23,8 +23,9 @@ export interface EarlyRequestsOptions {
 }
 
 /**
- * Holds client requests that arrive before this broker has the cluster metadata. Clients trust the first response they get: some
- * forget all brokers when the list is empty, and some drop records for a topic that is reported as unknown.
+ * Holds client requests that arrive before this broker has the cluster metadata. Clients trust the first
+ * response they get: some forget all brokers when the list is empty, and some drop records for a topic that
+ * is reported as unknown.
  */
 export class EarlyRequests {
   readonly #options: EarlyRequestsOptions
@@ -49,7 +50,9 @@ export class EarlyRequests {
     return this.#isClusterKnown
   }
 
-  /** Resolves when the cluster metadata has arrived. Rejects on timeout, or if too many requests are waiting. */
+  /**
+   * Resolves when the cluster metadata has arrived. Rejects on timeout, or if too many requests are waiting.
+   */
   wait(sizeBytes: number): Promise<void> {
     if (this.#isStopped) return Promise.reject(new CloseConnection(shuttingDown))
     if (this.#waiting.size >= maxWaiting || this.#waitingBytes + sizeBytes > maxBytes)
@@ -73,8 +76,8 @@ export class EarlyRequests {
   }
 
   /**
-   * Call on each metadata update. A broker that joins gets everything in one request. A new controller first sends only the
-   * brokers, and later all topics together, which can be slow in a large cluster.
+   * Call on each metadata update. A broker that joins gets everything in one request. A new controller first
+   * sends only the brokers, and later all topics together, which can be slow in a large cluster.
    */
   onMetadataUpdate({
     topicStates,

@@ -22,15 +22,17 @@ export interface RequestContext {
   /** Backpressure: while true, further requests of this connection stay in its socket. */
   readonly holdBack: (isHeldBack: boolean) => void
   /**
-   * Closes the connection once its requests are answered, if the features of the cluster have changed since it was opened. Clients
-   * fetch the features only when they connect, so this one's are stale.
+   * Closes the connection once its requests are answered, if the features of the cluster have changed since
+   * it was opened. Clients fetch the features only when they connect, so this one's are stale.
    */
   readonly reconnect: () => void
   /** Calls `listener` when the connection closes. Returns a function that unregisters it. */
   readonly onClosed: (listener: () => void) => () => void
   /** Memory for large parts of the response. */
   readonly memory: ResponseMemory
-  /** How long the request has waited for new records, or for followers. null unless its handler measures that. */
+  /**
+   * How long the request has waited for new records, or for followers. null unless its handler measures that.
+   */
   waitedMs: number | null
 }
 
@@ -48,7 +50,9 @@ export type Handler = Service & Permitted
 
 /** A deferred response. A connection's responses are sent in request order. */
 export interface Reply<R = unknown> {
-  /** Says that the received bytes of the request are no longer needed, and whether they may be overwritten. */
+  /**
+   * Says that the received bytes of the request are no longer needed, and whether they may be overwritten.
+   */
   release(isReusable: boolean): void
   /** Sends the response; null if the client expects none. */
   send(response: R | null): void
@@ -57,8 +61,8 @@ export interface Reply<R = unknown> {
 }
 
 /**
- * A request that is served while earlier ones of the same connection still wait for their responses. `begin` must call `release`
- * once, and either `send` or `close` once.
+ * A request that is served while earlier ones of the same connection still wait for their responses. `begin`
+ * must call `release` once, and either `send` or `close` once.
  */
 export interface PipelinedService extends Supported {
   begin(request: unknown, context: RequestContext, broker: Broker, reply: Reply): void

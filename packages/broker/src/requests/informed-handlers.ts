@@ -9,8 +9,8 @@ import type { Handler, PipelinedHandler, RequestContext } from './handler.ts'
 import { isBetweenBrokers } from './permissions.ts'
 
 /**
- * Requests whose responses do not depend on cluster metadata. A producer learns immediately that this broker leads no partitions
- * yet.
+ * Requests whose responses do not depend on cluster metadata. A producer learns immediately that this broker
+ * leads no partitions yet.
  */
 const independent: ReadonlySet<number> = new Set([
   apiVersions.key,
@@ -28,8 +28,8 @@ interface Replicating {
 }
 
 /**
- * Holds client requests until the broker has the cluster metadata. Other brokers are served immediately: one of them may be the
- * controller.
+ * Holds client requests until the broker has the cluster metadata. Other brokers are served immediately: one
+ * of them may be the controller.
  */
 export function informed(handler: Handler | PipelinedHandler): Handler | PipelinedHandler {
   const { api, permission } = handler
@@ -43,7 +43,8 @@ export function informed(handler: Handler | PipelinedHandler): Handler | Pipelin
       const { earlyRequests } = broker
       if (earlyRequests.isClusterKnown || isOfBroker(request as Replicating, context))
         return handler.handle(request, context, broker)
-      // Further requests stay in the socket, so that they do not use up the memory that the controller's requests need.
+      // Further requests stay in the socket, so that they do not use up the memory that the controller's
+      // requests need.
       context.holdBack(true)
       return earlyRequests
         .wait(context.sizeBytes)

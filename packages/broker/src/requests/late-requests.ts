@@ -1,4 +1,7 @@
-/** Limit on the total length of the senders' names, which clients choose. Enough for some 50,000 group members. */
+/**
+ * Limit on the total length of the senders' names, which clients choose. Enough for some 50,000 group
+ * members.
+ */
 const maxNameChars = 4_000_000
 
 export const staleReason = 'its sender has sent such requests over a newer connection'
@@ -14,8 +17,9 @@ interface Sender {
 }
 
 /**
- * Rejects stale requests, which arrive over a connection that their sender has abandoned. After a network failure, TCP may deliver
- * them long after the sender has retried them over a newer connection, and they would undo its newer requests.
+ * Rejects stale requests, which arrive over a connection that their sender has abandoned. After a network
+ * failure, TCP may deliver them long after the sender has retried them over a newer connection, and they
+ * would undo its newer requests.
  */
 export class LateRequests {
   /**

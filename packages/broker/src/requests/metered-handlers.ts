@@ -10,8 +10,8 @@ interface Response {
 }
 
 /**
- * Enforces client quotas. The response is sent immediately with the throttle time, and the connection is muted for that long
- * (KIP-219).
+ * Enforces client quotas. The response is sent immediately with the throttle time, and the connection is
+ * muted for that long (KIP-219).
  */
 export function metered(handler: Handler | PipelinedHandler): Handler | PipelinedHandler {
   // Inter-broker and authentication requests are never throttled.

@@ -1,12 +1,14 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Operation, ResourceType } from '../security/acls/acl.ts'
 
-/** An operation on a resource type, for example `Read Group`: reading from the group that the request names. */
+/**
+ * An operation on a resource type, for example `Read Group`: reading from the group that the request names.
+ */
 export type Right = `${Operation} ${ResourceType}`
 
 /**
- * The permissions that a request needs, as in Kafka. A handler gets only the authorized part of a request, so that clients cannot
- * find out whether a resource that they may not see exists.
+ * The permissions that a request needs, as in Kafka. A handler gets only the authorized part of a request, so
+ * that clients cannot find out whether a resource that they may not see exists.
  */
 export interface Permission {
   /** All of these are needed for any part of the request. */
@@ -18,7 +20,10 @@ export interface Permission {
   readonly inHandler?: readonly Right[]
 }
 
-/** The resources that a request lists, each of which needs a permission. Unauthorized ones are denied individually. */
+/**
+ * The resources that a request lists, each of which needs a permission. Unauthorized ones are denied
+ * individually.
+ */
 export interface Listed {
   readonly right: Right
   /** The field of the request that lists them, and that of the response. */
@@ -82,7 +87,10 @@ interface Resource {
   readonly resourceName: string
 }
 
-/** The configuration of a topic or a group needs a permission on that resource, and any other one on the cluster. */
+/**
+ * The configuration of a topic or a group needs a permission on that resource, and any other one on the
+ * cluster.
+ */
 export function eachResource(operation: Operation, answered: string): Listed {
   return {
     right: `${operation} Topic`,

@@ -4,7 +4,9 @@ import type { Block, BlockPool } from './block-pool.ts'
 /** Memory that each connection may always use, even if many others read their responses slowly. */
 export const guaranteedBytes = 64 * 1024
 
-/** Memory for the response that a connection is preparing. It is reused as soon as the response has been sent. */
+/**
+ * Memory for the response that a connection is preparing. It is reused as soon as the response has been sent.
+ */
 export class ResponseMemory {
   readonly #pool: BlockPool
   #parts: ResponseParts
@@ -15,8 +17,8 @@ export class ResponseMemory {
   }
 
   /**
-   * The current maximum response size. It shrinks while clients read slowly, so that together they hold at most the pool's limit
-   * plus 64 KB each.
+   * The current maximum response size. It shrinks while clients read slowly, so that together they hold at
+   * most the pool's limit plus 64 KB each.
    */
   get fairBytes(): number {
     return Math.max(guaranteedBytes, Math.floor(this.#pool.unusedBytes / 4))
@@ -29,8 +31,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Reserves memory for records that stay in their file until the response is sent. Only records that the system does not send from
-   * the file are read into it. Releases the slice.
+   * Reserves memory for records that stay in their file until the response is sent. Only records that the
+   * system does not send from the file are read into it. Releases the slice.
    */
   reserve(slice: LogSlice): Buffer {
     const bytes = this.allocate(slice.length)
@@ -38,7 +40,10 @@ export class ResponseMemory {
     return bytes
   }
 
-  /** Call when the response is complete. Returns its memory and files, or null. Release them when the response has been sent. */
+  /**
+   * Call when the response is complete. Returns its memory and files, or null. Release them when the response
+   * has been sent.
+   */
   finish(): ResponseParts | null {
     const parts = this.#parts
     if (parts.blocks.length === 0) return null

@@ -49,7 +49,10 @@ export class Client {
     return isAllowed
   }
 
-  /** Whether a listing shows this resource to the client. Listings silently omit unauthorized resources, so nothing is logged. */
+  /**
+   * Whether a listing shows this resource to the client. Listings silently omit unauthorized resources, so
+   * nothing is logged.
+   */
   sees(operation: Operation, type: ResourceType, name: string = clusterName): boolean {
     return this.#authorizer?.isAllowed(this.#question(operation, type, name)) ?? true
   }

@@ -20,7 +20,10 @@ import type { OwnLogin } from './outgoing.ts'
 const rulesKey = 'sasl.kerberos.principal.to.local.rules'
 type KerberosKey = keyof typeof kafkaKerberosKeys | typeof rulesKey
 
-/** Kerberos on one listener. It looks up its `sasl.kerberos.*` settings at each use, because they can change while the broker runs. */
+/**
+ * Kerberos on one listener. It looks up its `sasl.kerberos.*` settings at each use, because they can change
+ * while the broker runs.
+ */
 export class ListenerKerberos {
   /** The credentials of this broker. */
   readonly options: KerberosOptions

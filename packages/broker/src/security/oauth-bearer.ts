@@ -20,7 +20,10 @@ export interface TokenRules {
   readonly userField: string
 }
 
-/** Reads how a listener validates tokens. Without the provider's keys, anybody could forge tokens, so they are required. */
+/**
+ * Reads how a listener validates tokens. Without the provider's keys, anybody could forge tokens, so they are
+ * required.
+ */
 export function tokenRules(texts: ListenerTexts): TokenRules {
   const key = 'sasl.oauthbearer.jwks.endpoint.url'
   const found = texts.find(key)

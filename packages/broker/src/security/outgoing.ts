@@ -41,7 +41,9 @@ export interface OutgoingSecurity {
   readonly sasl: OwnLogin | null
 }
 
-/** Adds TLS and SASL to outgoing connections. `security` is called for each, because certificates can change. */
+/**
+ * Adds TLS and SASL to outgoing connections. `security` is called for each, because certificates can change.
+ */
 export function securedNetwork(network: Network, clock: Clock, security: () => OutgoingSecurity): Network {
   return {
     listen: (address, onConnection, options) => network.listen(address, onConnection, options),

@@ -7,8 +7,8 @@ const endpoint = 'sasl.oauthbearer.token.endpoint.url'
 const defaultTimeoutMs = 10_000
 
 /**
- * Returns a function that fetches the tokens with which this broker authenticates to other brokers (KIP-768). `options` are those
- * of its login module.
+ * Returns a function that fetches the tokens with which this broker authenticates to other brokers (KIP-768).
+ * `options` are those of its login module.
  */
 export function ownTokens(
   texts: ListenerTexts,

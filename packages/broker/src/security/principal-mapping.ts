@@ -1,14 +1,15 @@
 /**
- * Maps the distinguished name of a client's certificate to a user name. Returns null if no rule matches; the client is then
- * rejected.
+ * Maps the distinguished name of a client's certificate to a user name. Returns null if no rule matches; the
+ * client is then rejected.
  */
 export type PrincipalMapping = (name: string) => string | null
 
 const rule = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^/\\])*)\/((?:\\.|[^/\\])*)\/([LU]?))\s*(?:,|$)/y
 
 /**
- * Reads `ssl.principal.mapping.rules`: a list of `RULE:pattern/replacement/`, with L or U at the end for lower or upper case, and
- * `DEFAULT`, which keeps the name. The first rule whose pattern matches the whole name decides (KIP-371).
+ * Reads `ssl.principal.mapping.rules`: a list of `RULE:pattern/replacement/`, with L or U at the end for
+ * lower or upper case, and `DEFAULT`, which keeps the name. The first rule whose pattern matches the whole
+ * name decides (KIP-371).
  */
 export function parsePrincipalMapping(text: string): PrincipalMapping {
   const rules: PrincipalMapping[] = []

@@ -5,7 +5,10 @@ const dayMs = 86_400_000
 const validDays = 825
 const authorityDays = 3650
 
-/** Everything that secures a cluster on one machine: a certificate authority (CA), a server certificate, and two users. */
+/**
+ * Everything that secures a cluster on one machine: a certificate authority (CA), a server certificate, and
+ * two users.
+ */
 export interface ClusterProtection {
   /** The CA certificate, which clients must trust. */
   readonly authority: string
@@ -42,7 +45,10 @@ export async function protectCluster(
   return certify({ authority: certificate, authorityKey: key, ...passwords }, hosts, wallMs)
 }
 
-/** Issues a new key and certificate for the servers, for example because their host name has changed. Everything else is kept. */
+/**
+ * Issues a new key and certificate for the servers, for example because their host name has changed.
+ * Everything else is kept.
+ */
 export async function certify(
   protection: Omit<ClusterProtection, 'server'> & { authorityKey: string },
   hosts: readonly string[],

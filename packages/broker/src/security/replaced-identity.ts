@@ -6,13 +6,16 @@ export interface AllowedChanges {
   readonly distinguishedName: boolean
   readonly alternativeNames: boolean
   /**
-   * Whether the CA may change. It must not if other brokers connect to the listener, because they still have the old key and trust
-   * stores.
+   * Whether the CA may change. It must not if other brokers connect to the listener, because they still have
+   * the old key and trust stores.
    */
   readonly authority: boolean
 }
 
-/** Explains why clients of a listener could reject its next key store, and names a fix; null if there is no problem. */
+/**
+ * Explains why clients of a listener could reject its next key store, and names a fix; null if there is no
+ * problem.
+ */
 export function replacementProblem(
   now: TlsIdentity,
   next: TlsIdentity,
@@ -53,8 +56,8 @@ function alternativeNames({ subjectAltName }: X509Certificate): string[] {
 }
 
 /**
- * Whether a trusted CA has signed the first certificate, directly or through the chain. Returns true if `trusted` is null, because
- * a system CA may have signed it.
+ * Whether a trusted CA has signed the first certificate, directly or through the chain. Returns true if
+ * `trusted` is null, because a system CA may have signed it.
  */
 function isTrusted({ certificates }: TlsIdentity, trusted: TlsIdentity['trusted']): boolean {
   if (trusted === null) return true

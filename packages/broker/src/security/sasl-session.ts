@@ -11,8 +11,8 @@ export interface SaslAnswer {
 }
 
 /**
- * The SASL session of one connection. A client first selects a mechanism, then exchanges its messages. It may re-authenticate
- * later, because the session expires (KIP-368), but only as the same user.
+ * The SASL session of one connection. A client first selects a mechanism, then exchanges its messages. It may
+ * re-authenticate later, because the session expires (KIP-368), but only as the same user.
  */
 export class SaslSession {
   readonly #mechanisms: ReadonlyMap<string, NewExchange>

@@ -56,7 +56,9 @@ interface SecurityHost {
   readonly log: Log
 }
 
-/** Authentication: TLS certificates and SASL, for clients and for this broker's connections to other brokers. */
+/**
+ * Authentication: TLS certificates and SASL, for clients and for this broker's connections to other brokers.
+ */
 export class Security {
   readonly #broker: SecurityHost
   readonly #log: Log
@@ -133,8 +135,8 @@ export class Security {
   }
 
   /**
-   * Reads the key stores whose settings would change if ZooKeeper held `config` for this broker. Returns why one of them cannot be used,
-   * or null.
+   * Reads the key stores whose settings would change if ZooKeeper held `config` for this broker. Returns why
+   * one of them cannot be used, or null.
    */
   async keyStoreProblem(config: Readonly<Record<string, string>>): Promise<string | null> {
     const { settings } = this.#broker
@@ -173,7 +175,10 @@ export class Security {
     })
   }
 
-  /** Reads the next key store of a running listener. Rejects if clients could reject the listener then (KIP-226). */
+  /**
+   * Reads the next key store of a running listener. Rejects if clients could reject the listener then
+   * (KIP-226).
+   */
   async #readNext(listener: ListenerSettings, texts = this.#texts.get(listener.name)!): Promise<TlsIdentity> {
     const next = await this.#read(listener, texts)
     const found = replacementProblem(this.#identities.get(listener.name)!, next, {
@@ -221,8 +226,8 @@ export class Security {
   }
 
   /**
-   * Identifies who has connected. Returns the client if no SASL exchange is needed. Otherwise returns null, and the handshake that
-   * calls `onAdmitted` after authentication.
+   * Identifies who has connected. Returns the client if no SASL exchange is needed. Otherwise returns null,
+   * and the handshake that calls `onAdmitted` after authentication.
    */
   admit(
     connection: Connection,

@@ -1,6 +1,9 @@
 import { isIP } from 'node:net'
 
-/** Reads `max.connections.per.ip.overrides`, such as `10.0.0.1:200,::1:50`. Errors continue the sentence "key=value …". */
+/**
+ * Reads `max.connections.per.ip.overrides`, such as `10.0.0.1:200,::1:50`. Errors continue the sentence
+ * "key=value …".
+ */
 export function connectionsPerAddress(text: string): ReadonlyMap<string, number> {
   const limits = new Map<string, number>()
   for (const entry of text.split(',').map(part => part.trim())) {

@@ -3,8 +3,9 @@ import { boolean, checked, int, string } from './declare.ts'
 import { type BrokerValues, brokerKeys } from './keys.ts'
 
 /**
- * Numeric group configs of consumer groups (KIP-848) and share groups (KIP-932), with the broker settings that bound them. A group
- * without an override uses the broker's value, whose key starts with `group.`. `min` applies on every broker.
+ * Numeric group configs of consumer groups (KIP-848) and share groups (KIP-932), with the broker settings
+ * that bound them. A group without an override uses the broker's value, whose key starts with `group.`. `min`
+ * applies on every broker.
  */
 const bounds = {
   'consumer.heartbeat.interval.ms': {
@@ -168,8 +169,8 @@ export function groupConfigProblem(
 }
 
 /**
- * The effective value for a group with these configs. If the group's value is invalid, for example because the broker's bounds have
- * changed, the broker's value applies.
+ * The effective value for a group with these configs. If the group's value is invalid, for example because
+ * the broker's bounds have changed, the broker's value applies.
  */
 export function groupValue<K extends keyof GroupValues>(
   values: BrokerValues,
@@ -207,7 +208,9 @@ function offsetResetProblem(text: string): string | null {
     : null
 }
 
-/** Parses an ISO 8601 duration of days, hours, minutes and seconds, such as `P1DT2H`. Null if it is invalid. */
+/**
+ * Parses an ISO 8601 duration of days, hours, minutes and seconds, such as `P1DT2H`. Null if it is invalid.
+ */
 function durationMs(text: string): number | null {
   const match = /^P(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?$/i.exec(
     text,

@@ -1,12 +1,15 @@
-// Reads configurations written for KRaft, such as Kafka 4's. A single node runs unchanged, with an embedded ZooKeeper server
-// instead of its controller. Any other node gets an error that lists what to change.
+// Reads configurations written for KRaft, such as Kafka 4's. A single node runs unchanged, with an embedded
+// ZooKeeper server instead of its controller. Any other node gets an error that lists what to change.
 import { hostname } from 'node:os'
 import { ConfigError, type Property } from '@vivarium/platform'
 import { splitList } from '@vivarium/platform/internal/base'
 
 type Properties = ReadonlyMap<string, Property>
 
-/** The address of the embedded server. It exists only inside the broker's process: no name below `.invalid` resolves (RFC 2606). */
+/**
+ * The address of the embedded server. It exists only inside the broker's process: no name below `.invalid`
+ * resolves (RFC 2606).
+ */
 export const embeddedZooKeeper = { host: 'embedded-zookeeper.invalid', port: 2181 } as const
 export const embeddedConnect = `${embeddedZooKeeper.host}:${embeddedZooKeeper.port}`
 
@@ -20,7 +23,10 @@ const authorizers = {
 /** The default of `reserved.broker.max.id`, a limit that KRaft does not have. */
 const maxBrokerId = 1000
 
-/** Returns the properties of a broker in ZooKeeper mode. Throws a ConfigError for a KRaft configuration of several nodes. */
+/**
+ * Returns the properties of a broker in ZooKeeper mode. Throws a ConfigError for a KRaft configuration of
+ * several nodes.
+ */
 export function withoutKraft(file: string, properties: Properties): Properties {
   const key = ['process.roles', ...quorumKeys].find(candidate => listIn(properties, candidate).length > 0)
   if (key === undefined) return properties

@@ -16,7 +16,10 @@ export interface ListenerSettings {
 
 type Parsed = Pick<ListenerSettings, 'name' | 'host' | 'port'>
 
-/** Reads all listeners. Those without an advertised address get `localhost` until `withOwnName` fills in the host name. */
+/**
+ * Reads all listeners. Those without an advertised address get `localhost` until `withOwnName` fills in the
+ * host name.
+ */
 export function readListeners(
   file: string,
   values: BrokerValues,
@@ -87,8 +90,8 @@ function readAdvertised(
 }
 
 /**
- * Advertises this machine's host name for the listeners without an advertised address. Adds to `warnings` what an operator should
- * know.
+ * Advertises this machine's host name for the listeners without an advertised address. Adds to `warnings`
+ * what an operator should know.
  */
 export async function withOwnName(
   {

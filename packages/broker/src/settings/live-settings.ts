@@ -33,7 +33,8 @@ export function passwordEncryption(values: BrokerValues): PasswordEncryption | n
 }
 
 /**
- * Decrypts the passwords in this broker's dynamic configuration. Those that cannot be decrypted are omitted, and `notes` says why.
+ * Decrypts the passwords in this broker's dynamic configuration. Those that cannot be decrypted are omitted,
+ * and `notes` says why.
  */
 export function decodePasswords(
   texts: ReadonlyMap<string, string>,
@@ -67,8 +68,8 @@ function decodeWithAny(text: string, secrets: readonly (string | null)[]): strin
 }
 
 /**
- * Applies the dynamic broker configuration (KIP-226). Per-broker values take precedence over cluster-wide defaults, and both over
- * `server.properties`. Returns warnings for the operator.
+ * Applies the dynamic broker configuration (KIP-226). Per-broker values take precedence over cluster-wide
+ * defaults, and both over `server.properties`. Returns warnings for the operator.
  */
 export function applyDynamicConfig(settings: BrokerSettings, stored: StoredSettings): string[] {
   const { values, notes } = valuesWith(settings, stored)
@@ -140,8 +141,9 @@ function firstUsable(
 }
 
 /**
- * Returns why a dynamic configuration change is invalid, or null. Unknown keys are kept, as plugins may read them. `changed` has
- * the entries with a new value, `config` all entries. `isShared`: the change is cluster-wide.
+ * Returns why a dynamic configuration change is invalid, or null. Unknown keys are kept, as plugins may read
+ * them. `changed` has the entries with a new value, `config` all entries. `isShared`: the change is
+ * cluster-wide.
  */
 export function liveConfigProblem(
   { config, changed }: Readonly<Record<'config' | 'changed', Readonly<Record<string, string>>>>,

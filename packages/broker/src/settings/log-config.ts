@@ -4,7 +4,10 @@ import { splitList } from '@vivarium/platform/internal/base'
 import type { BrokerValues } from './keys.ts'
 import { withRemoteStorage } from './remote-log-config.ts'
 
-/** The log configuration of a topic: its overrides (`topic`, as strings by key), or else the broker's defaults. */
+/**
+ * The log configuration of a topic: its overrides (`topic`, as strings by key), or else the broker's
+ * defaults.
+ */
 export function topicLogConfig(
   values: BrokerValues,
   topic: ReadonlyMap<string, string> = new Map(),

@@ -25,7 +25,10 @@ export function readLogDirs(file: string, values: BrokerValues, given: Given): r
   throw new ConfigError({ key, value: values[key], where, problem, fix })
 }
 
-/** Checks the log directories before the broker starts. Rejects with a ConfigError if their data is elsewhere. Returns warnings. */
+/**
+ * Checks the log directories before the broker starts. Rejects with a ConfigError if their data is elsewhere.
+ * Returns warnings.
+ */
 export async function examineLogDirs(
   disk: Disk,
   directories: readonly DirectorySetting[],
@@ -40,7 +43,8 @@ export async function examineLogDirs(
 }
 
 /**
- * KRaft writes version 1 of `meta.properties`. Its metadata is in a log that we cannot read, so its topics would be unknown here.
+ * KRaft writes version 1 of `meta.properties`. Its metadata is in a log that we cannot read, so its topics
+ * would be unknown here.
  */
 async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySetting): Promise<void> {
   const content = await disk.readFile(join(path, 'meta.properties')).catch(error => {
@@ -58,7 +62,10 @@ async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySettin
   })
 }
 
-/** Returns the directory of an embedded ZooKeeper server, which `kafka-storage.sh format --standalone` creates; null if there is none. */
+/**
+ * Returns the directory of an embedded ZooKeeper server, which `kafka-storage.sh format --standalone`
+ * creates; null if there is none.
+ */
 export async function findStandaloneFolder(disk: Disk, logDirs: readonly string[]): Promise<string | null> {
   for (const folder of logDirs.map(path => join(path, embeddedFolder))) {
     // A failing disk is reported when the broker opens it.
@@ -68,8 +75,8 @@ export async function findStandaloneFolder(disk: Disk, logDirs: readonly string[
 }
 
 /**
- * Returns the data directory of a single node's embedded ZooKeeper server. Rejects if there are partitions but that data is
- * missing.
+ * Returns the data directory of a single node's embedded ZooKeeper server. Rejects if there are partitions
+ * but that data is missing.
  */
 export async function findEmbeddedZooKeeper(
   disk: Disk,

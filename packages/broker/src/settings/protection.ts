@@ -3,7 +3,10 @@ import { ConfigError, type Property } from '@vivarium/platform'
 const javaClass = 'names a Java class for authentication, but this broker cannot load Java classes'
 const oauth = 'org.apache.kafka.common.security.oauthbearer'
 
-/** Security settings that this broker does not support, each with its harmless values and the problem to report otherwise. */
+/**
+ * Security settings that this broker does not support, each with its harmless values and the problem to
+ * report otherwise.
+ */
 export const protections: Readonly<Record<string, readonly [harmless: readonly string[], problem: string]>> =
   {
     'authorizer.class.name': [

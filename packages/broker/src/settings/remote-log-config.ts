@@ -1,8 +1,9 @@
 import type { LocalRetention, TopicLogConfig } from '@vivarium/log-storage'
 
 /**
- * Returns the configuration of a log with remote storage. A topic's configuration is validated when it changes, but the broker's defaults
- * can contradict it later. No combination may delete records that the total retention keeps.
+ * Returns the configuration of a log with remote storage. A topic's configuration is validated when it
+ * changes, but the broker's defaults can contradict it later. No combination may delete records that the
+ * total retention keeps.
  */
 export function withRemoteStorage(
   config: TopicLogConfig,

@@ -52,7 +52,9 @@ export function readRemoteStore(
 /** Keys of Aiven's plugin that ask the service to encrypt objects. */
 const serverSideEncryption = /^rsm\.config\.storage\..*\b(sse|kms|encryption)\b/
 
-/** Without this check, segments would be uploaded unencrypted although the operator has asked for encryption. */
+/**
+ * Without this check, segments would be uploaded unencrypted although the operator has asked for encryption.
+ */
 function refuseEncryption(values: BrokerValues, given: ReadonlyMap<string, Property>): void {
   for (const [key, { value, where }] of given) {
     const isAsked =

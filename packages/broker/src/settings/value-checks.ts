@@ -1,5 +1,5 @@
-// These functions check single values as Apache's brokers do, beyond type and range. Each returns null or the problem, which continues the
-// sentence "key=value …".
+// These functions check single values as Apache's brokers do, beyond type and range. Each returns null or the
+// problem, which continues the sentence "key=value …".
 
 export const securityProtocols: readonly string[] = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 
@@ -38,7 +38,9 @@ export function throttledReplicasProblem(replicas: readonly string[]): string | 
   return invalid === undefined ? null : `contains "${invalid}" instead of * or [partitionId]:[brokerId]`
 }
 
-/** Kafka's releases with the number of protocol versions that led to each, which end in -IV0, -IV1 and so on. */
+/**
+ * Kafka's releases with the number of protocol versions that led to each, which end in -IV0, -IV1 and so on.
+ */
 const releases: Readonly<Record<string, number>> = {
   '0.8.0': 0,
   '0.8.1': 0,

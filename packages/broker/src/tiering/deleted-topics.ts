@@ -7,8 +7,8 @@ import type { KeptTopics } from '../undelete/kept-topics.ts'
 import type { RemoteLog } from './remote-log.ts'
 
 /**
- * Whether remote storage holds segments of a topic that no longer uses them, because it was deleted or has disabled remote storage.
- * Both this broker's state and ZooKeeper must agree.
+ * Whether remote storage holds segments of a topic that no longer uses them, because it was deleted or has
+ * disabled remote storage. Both this broker's state and ZooKeeper must agree.
  */
 export async function isGivenUp(
   { topic, topicId }: RemoteLog,

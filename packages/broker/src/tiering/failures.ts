@@ -1,6 +1,8 @@
 import type { Clock, Log } from '@vivarium/platform'
 
-/** Maximum number of distinct errors logged per outage. A degraded service alternates between several errors. */
+/**
+ * Maximum number of distinct errors logged per outage. A degraded service alternates between several errors.
+ */
 const maxLogged = 10
 
 export interface Failure {

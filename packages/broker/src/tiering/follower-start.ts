@@ -7,8 +7,9 @@ import type { MetadataTopic } from './metadata-topic.ts'
 const requestVersion = 4
 
 /**
- * Finds what a follower needs in order to start at its leader's local log start offset: where the remote part before it ends, the
- * leader epochs up to there, and the producer state. Rejects if remote storage does not have that yet.
+ * Finds what a follower needs in order to start at its leader's local log start offset: where the remote part
+ * before it ends, the leader epochs up to there, and the producer state. Rejects if remote storage does not
+ * have that yet.
  */
 export async function findRemotePart(
   partition: Partition,

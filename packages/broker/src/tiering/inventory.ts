@@ -19,8 +19,8 @@ const mountHint =
   'Fix: check that all brokers use the same bucket and prefix, or have mounted the same directory'
 
 /**
- * Reconciles three things that can lose data independently: a partition's log, the list in `__remote_log_metadata`, and the store as this
- * broker sees it.
+ * Reconciles three things that can lose data independently: a partition's log, the list in
+ * `__remote_log_metadata`, and the store as this broker sees it.
  */
 export class Inventory {
   readonly #store: ObjectStore
@@ -49,8 +49,9 @@ export class Inventory {
   }
 
   /**
-   * Lets the log drop those local segments that this broker can see in the store. The list alone proves nothing: the leader may have
-   * written to an empty mount point, or to another bucket. Returns the problem if a listed segment is missing.
+   * Lets the log drop those local segments that this broker can see in the store. The list alone proves
+   * nothing: the leader may have written to an empty mount point, or to another bucket. Returns the problem
+   * if a listed segment is missing.
    */
   async confirm(log: PartitionLog, remote: RemoteLog): Promise<string | null> {
     const absent = new Set<RemoteSegment>()
@@ -74,7 +75,10 @@ export class Inventory {
     }
   }
 
-  /** Rejects if the store lacks the older records of the log. Then it is not the store that the other brokers use. */
+  /**
+   * Rejects if the store lacks the older records of the log. Then it is not the store that the other brokers
+   * use.
+   */
   async checkStore(log: PartitionLog, remote: RemoteLog): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - (this.#checkedMs.get(log) ?? Number.NEGATIVE_INFINITY) < storeCheckIntervalMs) return
@@ -96,7 +100,10 @@ export class Inventory {
     return this.#discoveries.get(remote) === 'done'
   }
 
-  /** Runs `discover` until it has succeeded once. Uploads need no list permission, so they continue without it. */
+  /**
+   * Runs `discover` until it has succeeded once. Uploads need no list permission, so they continue without
+   * it.
+   */
   async tryToDiscover(remote: RemoteLog): Promise<void> {
     if (this.hasListed(remote)) return
     try {
@@ -110,7 +117,9 @@ export class Inventory {
     }
   }
 
-  /** Adds segments that exist only in the store to the list, in case `__remote_log_metadata` has lost records. */
+  /**
+   * Adds segments that exist only in the store to the list, in case `__remote_log_metadata` has lost records.
+   */
   discover(remote: RemoteLog): Promise<void> {
     const running =
       this.#running.get(remote) ?? this.#discover(remote).finally(() => this.#running.delete(remote))
@@ -120,7 +129,8 @@ export class Inventory {
 
   async #discover(remote: RemoteLog): Promise<void> {
     const stored = await listSegments(this.#store, folderOf(remote))
-    // A segment is announced before its first object is stored, and leaves the list after its last one is removed.
+    // A segment is announced before its first object is stored, and leaves the list after its last one is
+    // removed.
     if (stored.length > 0)
       await this.#topic.catchUp(this.#topic.partitionFor(remote.topicId, remote.partition))
     const abandoned = new Set(remote.abandoned.map(({ id }) => id))

@@ -50,7 +50,9 @@ export function writeState(
   })
 }
 
-/** Returns null for a record that says nothing about a segment. Throws a MalformedBytesError if it is corrupt. */
+/**
+ * Returns null for a record that says nothing about a segment. Throws a MalformedBytesError if it is corrupt.
+ */
 export function readEvent(bytes: Buffer): MetadataEvent | null {
   const decoded = decodeTyped(schemas, bytes)
   if (decoded === null) return null

@@ -53,8 +53,8 @@ interface Reading {
 }
 
 /**
- * The topic that lists the segments in remote storage. A change takes effect when it is read back from the topic, so all brokers
- * agree on the order of changes. Each broker reads only the partitions that concern it.
+ * The topic that lists the segments in remote storage. A change takes effect when it is read back from the
+ * topic, so all brokers agree on the order of changes. Each broker reads only the partitions that concern it.
  */
 export class MetadataTopic {
   readonly #host: MetadataTopicHost
@@ -127,14 +127,20 @@ export class MetadataTopic {
     })
   }
 
-  // ---- writing -------------------------------------------------------------------------------------------------------------
+  // ---- writing --------------------------------------------------------------------------------------------
 
-  /** Announces segments of one partition. Resolves when all brokers will learn of them, whatever happens to this one. */
+  /**
+   * Announces segments of one partition. Resolves when all brokers will learn of them, whatever happens to
+   * this one.
+   */
   announce(segments: readonly RemoteSegment[]): Promise<void> {
     return this.#writeAll(segments, segment => [writeSegment(segment)])
   }
 
-  /** Stores the next state of segments of one partition. Returns false if another leader has already advanced one of them. */
+  /**
+   * Stores the next state of segments of one partition. Returns false if another leader has already advanced
+   * one of them.
+   */
   async advance(
     segments: readonly RemoteSegment[],
     state: SegmentState,
@@ -144,7 +150,10 @@ export class MetadataTopic {
     return segments.every(segment => (this.logOf(segment)?.stateOf(segment.id) ?? 'deleted') === state)
   }
 
-  /** Lists complete segments of one partition as orphans. Both events of a segment are in one batch, or it might count as unfinished. */
+  /**
+   * Lists complete segments of one partition as orphans. Both events of a segment are in one batch, or it
+   * might count as unfinished.
+   */
   adopt(segments: readonly RemoteSegment[]): Promise<void> {
     return this.#writeAll(segments, segment => [
       writeSegment(segment),
@@ -188,7 +197,7 @@ export class MetadataTopic {
     await this.#reached(index, result.baseOffset + values.length)
   }
 
-  // ---- reading -------------------------------------------------------------------------------------------------------------
+  // ---- reading --------------------------------------------------------------------------------------------
 
   #leaderOf(index: number): number {
     return this.#host.metadata.partition(metadataTopic, index)?.leader ?? -1

@@ -18,7 +18,10 @@ const maxAbandoned = 100
 export interface ListedSegment {
   readonly segment: RemoteSegment
   state: SegmentState
-  /** Whether a leader has recorded that its log lost these records, through a lost disk or an unclean election. */
+  /**
+   * Whether a leader has recorded that its log lost these records, through a lost disk or an unclean
+   * election.
+   */
   isOrphaned: boolean
 }
 
@@ -29,8 +32,8 @@ export class RemoteLog {
   readonly partition: number
   readonly #segments = new Map<string, ListedSegment>()
   /**
-   * The copied segments, by ascending start offset. Computed lazily (null after a change), because startup applies thousands of
-   * changes.
+   * The copied segments, by ascending start offset. Computed lazily (null after a change), because startup
+   * applies thousands of changes.
    */
   #copied: readonly RemoteSegment[] | null = []
   #abandoned: readonly RemoteSegment[] = []
@@ -91,8 +94,8 @@ export class RemoteLog {
   }
 
   /**
-   * Segments that were abandoned before their copy was complete. Their writer may not have noticed, and may have stored more
-   * objects.
+   * Segments that were abandoned before their copy was complete. Their writer may not have noticed, and may
+   * have stored more objects.
    */
   get abandoned(): readonly RemoteSegment[] {
     return this.#abandoned
@@ -117,7 +120,10 @@ export class RemoteLog {
     return null
   }
 
-  /** Like `find`, but for an offset in a gap between two segments, which a restore can leave, it returns the later one. */
+  /**
+   * Like `find`, but for an offset in a gap between two segments, which a restore can leave, it returns the
+   * later one.
+   */
   findOrNext(offset: number, epochs: LeaderEpochs): RemoteSegment | null {
     const found = this.find(offset, epochs)
     if (found !== null) return found
@@ -128,7 +134,10 @@ export class RemoteLog {
     return earlier === 0 ? null : (own[earlier] ?? null)
   }
 
-  /** Returns the end of the part from `offset` on that is in remote storage without a gap; `offset` if it is not there. */
+  /**
+   * Returns the end of the part from `offset` on that is in remote storage without a gap; `offset` if it is
+   * not there.
+   */
   endFrom(
     offset: number,
     epochs: LeaderEpochs,
@@ -150,8 +159,8 @@ export function lastEpochOf({ epochs, endOffset }: RemoteSegment): number {
 }
 
 /**
- * Whether a log with these epochs has the records of the segment. Two logs that have a record of the same leader epoch at the same
- * offset are equal up to there, so the last record decides.
+ * Whether a log with these epochs has the records of the segment. Two logs that have a record of the same
+ * leader epoch at the same offset are equal up to there, so the last record decides.
  */
 export function isPartOf(segment: RemoteSegment, epochs: LeaderEpochs): boolean {
   const epoch = epochs.epochOf(segment.endOffset)

@@ -85,15 +85,18 @@ export class RemoteReads {
     }
   }
 
-  /** Like `read`, but returns null if remote storage fails. The consumer gets no records then, and retries. */
+  /**
+   * Like `read`, but returns null if remote storage fails. The consumer gets no records then, and retries.
+   */
   async tryToRead(log: PartitionLog, offset: number, options: ReadOptions): Promise<RemoteRecords | null> {
     const records = await this.#attempt(log, `Offset ${offset}`, () => this.read(log, offset, options))
     return records === 'unavailable' ? null : records
   }
 
   /**
-   * Reads whole batches, beginning with the first that ends at or after `offset`. After compaction, that may be in a later segment, or on
-   * the disk. Returns null if there is none yet, or if the offset has just expired.
+   * Reads whole batches, beginning with the first that ends at or after `offset`. After compaction, that may
+   * be in a later segment, or on the disk. Returns null if there is none yet, or if the offset has just
+   * expired.
    */
   async read(
     log: PartitionLog,
@@ -180,8 +183,8 @@ export class RemoteReads {
   }
 
   /**
-   * Returns the first record that is only in remote storage and not older than `time`, or the newest one there. 'unavailable':
-   * remote storage is not responding.
+   * Returns the first record that is only in remote storage and not older than `time`, or the newest one
+   * there. 'unavailable': remote storage is not responding.
    */
   tryToFind(log: PartitionLog, time: number | 'newest'): Promise<TimestampedOffset | null | 'unavailable'> {
     return this.#attempt(log, 'The offset for a timestamp', () => this.#find(log, time))

@@ -16,7 +16,10 @@ export interface TotalRetention {
   readonly retentionBytes: number
 }
 
-/** Returns the closed segments to copy, oldest first. Their transactions have ended, so consumers need no later state for them. */
+/**
+ * Returns the closed segments to copy, oldest first. Their transactions have ended, so consumers need no
+ * later state for them.
+ */
 export function segmentsToCopy(
   { segments, lastStableOffset }: TieredLog,
   remoteEndOffset: number,
@@ -29,9 +32,10 @@ export function segmentsToCopy(
 }
 
 /**
- * Returns the segments whose orphan mark must change: those whose records the leader's log has lost, and those that it has
- * regained. A log forgets the epochs before its start, so without a mark, an orphan there would look like a segment whose records
- * were deleted. `epochs` are those that the log had when its leader was elected.
+ * Returns the segments whose orphan mark must change: those whose records the leader's log has lost, and
+ * those that it has regained. A log forgets the epochs before its start, so without a mark, an orphan there
+ * would look like a segment whose records were deleted. `epochs` are those that the log had when its leader
+ * was elected.
  */
 export function orphanChanges(
   remote: RemoteLog,
@@ -49,13 +53,18 @@ export function orphanChanges(
   return changes
 }
 
-/** Returns the copied segments of the log, by ascending start offset. The marks of orphans must be up to date. */
+/**
+ * Returns the copied segments of the log, by ascending start offset. The marks of orphans must be up to date.
+ */
 export function ownSegments(remote: RemoteLog, { leaderEpochs }: TieredLog): readonly RemoteSegment[] {
   const orphans = new Set(remote.orphans)
   return remote.copied.filter(segment => !orphans.has(segment) && isPartOf(segment, leaderEpochs))
 }
 
-/** Returns the first offset that a log can still deliver: it is later than its start if remote storage lacks the oldest records. */
+/**
+ * Returns the first offset that a log can still deliver: it is later than its start if remote storage lacks
+ * the oldest records.
+ */
 export function firstAvailableOffset(log: TieredLog, remote: RemoteLog): number {
   const { logStartOffset, localLogStartOffset } = log
   const first = ownSegments(remote, log).find(({ endOffset }) => endOffset >= logStartOffset)
@@ -107,7 +116,10 @@ function isOld(
   return retentionMs >= 0 && nowMs - (maxTimestampMs >= 0 ? maxTimestampMs : createdMs) > retentionMs
 }
 
-/** Returns the orphans that exceed the retention of their topic. They get the part of `retention.bytes` that the log leaves. */
+/**
+ * Returns the orphans that exceed the retention of their topic. They get the part of `retention.bytes` that
+ * the log leaves.
+ */
 export function expiredOrphans(
   log: TieredLog,
   remote: RemoteLog,
@@ -127,7 +139,9 @@ export function expiredOrphans(
   })
 }
 
-/** Returns the segments before the log start offset, and unfinished ones. `isOurs`: this broker is copying it. */
+/**
+ * Returns the segments before the log start offset, and unfinished ones. `isOurs`: this broker is copying it.
+ */
 export function segmentsToDelete(
   remote: RemoteLog,
   { logStartOffset }: TieredLog,

@@ -58,8 +58,9 @@ interface Parts {
 }
 
 /**
- * Fills an empty partition with segments from remote storage. The leader adds what is missing to the store, and then starts its log
- * after the last segment, in one step. Followers do the same as any new replica. No existing object is changed.
+ * Fills an empty partition with segments from remote storage. The leader adds what is missing to the store,
+ * and then starts its log after the last segment, in one step. Followers do the same as any new replica. No
+ * existing object is changed.
  */
 export class Restorer {
   readonly #host: SegmentMaintenanceHost
@@ -86,7 +87,10 @@ export class Restorer {
     return [...new Map(segments.map(segment => [folderOf(segment), segment])).values()]
   }
 
-  /** Reads the lineages of a partition from the store alone. `unreadable` has an error message for each segment that is left out. */
+  /**
+   * Reads the lineages of a partition from the store alone. `unreadable` has an error message for each
+   * segment that is left out.
+   */
   async lineagesOf(
     source: RemotePartition,
     accepts: (segment: SegmentName) => boolean = () => true,
@@ -227,8 +231,8 @@ export class Restorer {
   }
 
   /**
-   * New segments have the current leader epoch. If they stayed, they would pass for copies of the records that producers write next, so
-   * this retries as long as that epoch lasts.
+   * New segments have the current leader epoch. If they stayed, they would pass for copies of the records
+   * that producers write next, so this retries as long as that epoch lasts.
    */
   async #rollBack(partition: Partition, leaderEpoch: number, added: readonly NewSegment[]): Promise<void> {
     const segments = added.map(({ segment }) => segment)

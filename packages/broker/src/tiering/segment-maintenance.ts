@@ -25,7 +25,9 @@ import {
   startAfterExpiry,
 } from './remote-retention.ts'
 
-/** An earlier leader may still store objects for this many intervals after another one has abandoned its copy. */
+/**
+ * An earlier leader may still store objects for this many intervals after another one has abandoned its copy.
+ */
 const lateIntervals = 20
 
 /** The parts of the broker that `SegmentMaintenance` uses. */
@@ -47,7 +49,10 @@ export interface SegmentMaintenanceCounts {
   failedDeletions: number
 }
 
-/** Copies closed segments of the partitions that this broker leads to remote storage, and deletes old ones there. */
+/**
+ * Copies closed segments of the partitions that this broker leads to remote storage, and deletes old ones
+ * there.
+ */
 export class SegmentMaintenance {
   readonly counts: SegmentMaintenanceCounts = {
     copies: 0,
@@ -64,7 +69,10 @@ export class SegmentMaintenance {
   readonly #throttle: Throttle
   /** The segments that are being copied, by id. */
   readonly #copying = new Map<string, LocalSegment>()
-  /** When this broker first saw each abandoned copy. The segment's own time is from another broker's clock, which may differ. */
+  /**
+   * When this broker first saw each abandoned copy. The segment's own time is from another broker's clock,
+   * which may differ.
+   */
   readonly #abandonedMs = new WeakMap<RemoteSegment, number>()
 
   constructor(host: SegmentMaintenanceHost, store: ObjectStore, topic: MetadataTopic, inventory: Inventory) {
@@ -82,7 +90,10 @@ export class SegmentMaintenance {
     for (const local of this.#copying.values()) local.release()
   }
 
-  /** `remote` and its orphan marks must be up to date. Stops as soon as `isCurrent` returns false: then another broker leads. */
+  /**
+   * `remote` and its orphan marks must be up to date. Stops as soon as `isCurrent` returns false: then
+   * another broker leads.
+   */
   async maintain(
     partition: Partition,
     remote: RemoteLog,
@@ -201,7 +212,8 @@ export class SegmentMaintenance {
       await this.#topic.announce([segment])
       await this.upload(segment, local)
       if (!(await this.#topic.advance([segment], 'copied'))) {
-        // Another leader has abandoned the copy, and may have deleted the objects before this broker stored the last one.
+        // Another leader has abandoned the copy, and may have deleted the objects before this broker stored
+        // the last one.
         await removeSegments(this.#store, [segment])
         return false
       }

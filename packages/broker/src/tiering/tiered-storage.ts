@@ -54,8 +54,8 @@ export interface TieringHost extends SegmentMaintenanceHost {
 }
 
 /**
- * Tiered storage (KIP-405): leaders copy closed segments to a store that all brokers share, and every replica then keeps only the newest
- * on its disk. `__remote_log_metadata` lists what the store has.
+ * Tiered storage (KIP-405): leaders copy closed segments to a store that all brokers share, and every replica
+ * then keeps only the newest on its disk. `__remote_log_metadata` lists what the store has.
  */
 export class TieredStorage {
   readonly reads: RemoteReads
@@ -147,7 +147,10 @@ export class TieredStorage {
       : this.#topic.logOf({ topic, topicId, partition })
   }
 
-  /** The partition that has waited longest for remote storage, and why; null while copies and deletions succeed. */
+  /**
+   * The partition that has waited longest for remote storage, and why; null while copies and deletions
+   * succeed.
+   */
   get stalled(): (Failure & { forMs: number }) | null {
     const names = new Set([allPartitions, ...this.#tasksDue().keys()])
     // The topic may have been deleted, reassigned, or taken out of remote storage.
@@ -208,7 +211,10 @@ export class TieredStorage {
     this.#topic.follow(wanted)
   }
 
-  /** Partitions of the metadata topic that this broker leads. For these, it deletes the segments of topics that no longer exist. */
+  /**
+   * Partitions of the metadata topic that this broker leads. For these, it deletes the segments of topics
+   * that no longer exist.
+   */
   #ledLists(): number[] {
     return [...this.#host.replicas.partitions()]
       .filter(({ topic, isSureLeader }) => topic === metadataTopic && isSureLeader)
@@ -237,7 +243,10 @@ export class TieredStorage {
     for (const [name, task] of this.#tasksDue()) this.#schedule(name, () => this.#copiers.run(task))
   }
 
-  /** Runs the task unless the previous one of this name is still running. Failed tasks are retried in the next interval. */
+  /**
+   * Runs the task unless the previous one of this name is still running. Failed tasks are retried in the next
+   * interval.
+   */
   #schedule(name: string, task: () => Promise<void>): void {
     if (!this.#tasks.has(name) && !this.#host.tasks.bugs.has(backgroundTaskName(name))) this.#run(name, task)
   }
@@ -264,7 +273,10 @@ export class TieredStorage {
     return result
   }
 
-  /** Runs a restore with an up-to-date list. The log then has other epochs, and its segments are no longer orphans. */
+  /**
+   * Runs a restore with an up-to-date list. The log then has other epochs, and its segments are no longer
+   * orphans.
+   */
   #restoreIn(partition: Partition, restore: (remote: RemoteLog) => Promise<void>): Promise<void> {
     return this.#enqueue(partition.log.name, async () => {
       const caughtUp = async () => {

@@ -16,7 +16,9 @@ import { type Entry, recordOf, TransactionsOfPartition } from './transactions-of
 
 export const transactionTopic = '__transaction_state'
 const retryMs = 100
-/** How long a request waits for the producer's previous transaction to complete. It usually completes sooner. */
+/**
+ * How long a request waits for the producer's previous transaction to complete. It usually completes sooner.
+ */
 const maxWaitMs = 50
 
 /** The parts of its broker that the coordinator uses. */
@@ -31,9 +33,9 @@ export interface TransactionHost extends MarkerHost {
 type StatePartition = Coordinated<TransactionsOfPartition>
 
 /**
- * Coordinates the transactional ids that map to the partitions of `__transaction_state` that this broker leads. transaction.ts
- * decides; this class persists each decision before it takes effect, and sends transaction markers once the commit or abort is
- * stored.
+ * Coordinates the transactional ids that map to the partitions of `__transaction_state` that this broker
+ * leads. transaction.ts decides; this class persists each decision before it takes effect, and sends
+ * transaction markers once the commit or abort is stored.
  */
 export class TransactionCoordinator {
   readonly #broker: TransactionHost
@@ -109,7 +111,7 @@ export class TransactionCoordinator {
       )
   }
 
-  // ---- producer requests --- ------------------------------------------------------------------------------------------------
+  // ---- producer requests --- ------------------------------------------------------------------------------
 
   async initialize(
     transactionalId: string,
@@ -149,8 +151,9 @@ export class TransactionCoordinator {
   ): Promise<number> {
     const { clock } = this.#broker
     const endMs = clock.monotonicMs() + maxWaitMs
-    // In transaction protocol 2 this request comes from partition leaders, each on one connection for all producers. Waiting for
-    // the previous transaction to complete would block the others. A pending write completes quickly.
+    // In transaction protocol 2 this request comes from partition leaders, each on one connection for all
+    // producers. Waiting for the previous transaction to complete would block the others. A pending write
+    // completes quickly.
     const isBusy = ({ isChanging, transaction }: Entry) =>
       isChanging || (protocol === 0 && transaction !== null && decide.isEnding(transaction))
     for (;;) {
@@ -222,7 +225,7 @@ export class TransactionCoordinator {
     return decide.isEnding(transaction) ? errorCode.CONCURRENT_TRANSACTIONS : transaction
   }
 
-  // ---- changes ---------------------------------------------------------------------------------------------------------------
+  // ---- changes --------------------------------------------------------------------------------------------
 
   async #changeKnown(
     id: string,
@@ -274,8 +277,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Version 0 if an old broker may become the coordinator: in a mixed cluster, or if inter.broker.protocol.version allows old
-   * brokers.
+   * Version 0 if an old broker may become the coordinator: in a mixed cluster, or if
+   * inter.broker.protocol.version allows old brokers.
    */
   get #valueVersion(): 0 | 1 {
     const { features, settings } = this.#broker
@@ -322,7 +325,7 @@ export class TransactionCoordinator {
     background(complete(), error => this.#log.error(`Could not end the transaction of ${entry.id}`, error))
   }
 
-  // ---- periodic tasks ----------------------------------------------------------------------------------------------------------
+  // ---- periodic tasks -------------------------------------------------------------------------------------
 
   *#idle(): Generator<{ statePartition: StatePartition; entry: Entry; transaction: Transaction }> {
     for (const statePartition of this.#runtime.loaded()) {
@@ -363,7 +366,7 @@ export class TransactionCoordinator {
     return this.#markers.leaderlessCount
   }
 
-  // ---- for tools -------------------------------------------------------------------------------------------------------------
+  // ---- for tools ------------------------------------------------------------------------------------------
 
   /** Returns the state of a transactional id; null if there is none, or the error code. */
   find(id: string): Transaction | null | number {

@@ -1,4 +1,7 @@
-/** Decides whether a transaction that is open in a partition is hanging (KIP-664), and whether a broker may abort it. */
+/**
+ * Decides whether a transaction that is open in a partition is hanging (KIP-664), and whether a broker may
+ * abort it.
+ */
 import type { ProducerIdentity } from './transaction.ts'
 
 /** One broker's response to TraceProducers. */

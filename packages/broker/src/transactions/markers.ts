@@ -43,8 +43,9 @@ const fenced: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Sends transaction markers to partition leaders. Each broker has one request in flight at a time, which batches all markers queued
- * since the last. Retries failures for as long as this broker coordinates the transaction.
+ * Sends transaction markers to partition leaders. Each broker has one request in flight at a time, which
+ * batches all markers queued since the last. Retries failures for as long as this broker coordinates the
+ * transaction.
  */
 export class TransactionMarkers {
   readonly #host: MarkerHost

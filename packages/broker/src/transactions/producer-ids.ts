@@ -9,8 +9,8 @@ import { isCode, type ZooKeeperSession, zooKeeperErrorCode } from '../metadata/z
 const maxAttempts = 20
 
 /**
- * Allocates producer ids that are unique in the cluster. Each broker reserves blocks of a thousand in ZooKeeper, as Apache's
- * brokers do.
+ * Allocates producer ids that are unique in the cluster. Each broker reserves blocks of a thousand in
+ * ZooKeeper, as Apache's brokers do.
  */
 export class ProducerIds {
   readonly #broker: { readonly id: number; readonly zookeeper: ZooKeeperSession }

@@ -12,8 +12,9 @@ export const transactionStatuses = [
 export type TransactionStatus = (typeof transactionStatuses)[number]
 
 /**
- * The transaction protocol that a producer used last. In protocol 2 its epoch is bumped at the end of each transaction, and
- * partitions are added implicitly with their first batch (KIP-890). These numbers are persisted.
+ * The transaction protocol that a producer used last. In protocol 2 its epoch is bumped at the end of each
+ * transaction, and partitions are added implicitly with their first batch (KIP-890). These numbers are
+ * persisted.
  */
 export type TransactionProtocol = 0 | 2
 
@@ -24,9 +25,15 @@ export interface ProducerIdentity {
 
 /** The state of a transactional id, as its coordinator stores it. Immutable. */
 export interface Transaction extends ProducerIdentity {
-  /** The producer id and epoch before the last epoch bump, so that the producer can retry that request (KIP-360). Not stored. */
+  /**
+   * The producer id and epoch before the last epoch bump, so that the producer can retry that request
+   * (KIP-360). Not stored.
+   */
   readonly previous: ProducerIdentity
-  /** The producer id to use after this transaction, because the epochs are exhausted; −1 if the id is unchanged. */
+  /**
+   * The producer id to use after this transaction, because the epochs are exhausted; −1 if the id is
+   * unchanged.
+   */
   readonly nextProducerId: number
   readonly protocol: TransactionProtocol
   readonly timeoutMs: number
@@ -47,7 +54,9 @@ export interface Transaction extends ProducerIdentity {
  */
 export type Decision = Transaction | number
 
-/** The last epoch that a producer gets. Afterwards it gets a new id, so that one epoch is left to fence it. */
+/**
+ * The last epoch that a producer gets. Afterwards it gets a new id, so that one epoch is left to fence it.
+ */
 export const lastEpoch = 32_766
 const noPartitions: ReadonlySet<string> = new Set()
 export const nobody: ProducerIdentity = { producerId: -1, producerEpoch: -1 }
@@ -67,8 +76,8 @@ export function needsProducerId(current: Transaction | null, expected: ProducerI
 }
 
 /**
- * InitProducerId: a producer starts, or recovers from an error. The epoch bump fences earlier producers with the same transactional
- * id. An open transaction is aborted first, and the producer must retry.
+ * InitProducerId: a producer starts, or recovers from an error. The epoch bump fences earlier producers with
+ * the same transactional id. An open transaction is aborted first, and the producer must retry.
  */
 export function initialize(current: Transaction | null, request: InitRequest, nowMs: number): Decision {
   const { timeoutMs, expected, newProducerId } = request
@@ -112,8 +121,8 @@ export function isEnding({ status }: Transaction): boolean {
 }
 
 /**
- * Aborts an open transaction with a bumped epoch that no producer gets, so that late requests of the old producer are fenced
- * everywhere.
+ * Aborts an open transaction with a bumped epoch that no producer gets, so that late requests of the old
+ * producer are fenced everywhere.
  */
 export function fence(current: Transaction, nowMs: number): Transaction {
   const producerEpoch = current.producerEpoch + 1
@@ -191,9 +200,9 @@ export function end(
 }
 
 /**
- * Like `end`, for transaction protocol 2: the producer continues with the next epoch, so that a late batch of this transaction
- * cannot become part of the next one (KIP-890). It may abort without knowing whether the transaction has begun. `newProducerId` is
- * an unused one if `needsSuccessor` asked for it.
+ * Like `end`, for transaction protocol 2: the producer continues with the next epoch, so that a late batch of
+ * this transaction cannot become part of the next one (KIP-890). It may abort without knowing whether the
+ * transaction has begun. `newProducerId` is an unused one if `needsSuccessor` asked for it.
  */
 export function endWithNewEpoch(
   current: Transaction | null,
@@ -230,7 +239,10 @@ export function needsSuccessor(current: Transaction): boolean {
   return !isEnding(current) && current.producerEpoch >= lastEpoch
 }
 
-/** Whether this producer's last transaction has already ended: it missed the response, or the coordinator aborted it. */
+/**
+ * Whether this producer's last transaction has already ended: it missed the response, or the coordinator
+ * aborted it.
+ */
 function hasEnded(current: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
   if (current.status === 'Empty' || current.status === 'Ongoing') return false
   if (current.producerId !== producerId)

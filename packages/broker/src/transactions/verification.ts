@@ -43,9 +43,9 @@ const maxBackoffMs = 50
 const retryTimeoutMs = 1_000
 
 /**
- * Verifies with the coordinator that a partition is part of a producer's open transaction, or has it added, before the partition
- * accepts the transaction's first batch. Otherwise a batch that arrives after its transaction has ended would cause a hanging
- * transaction (KIP-890).
+ * Verifies with the coordinator that a partition is part of a producer's open transaction, or has it added,
+ * before the partition accepts the transaction's first batch. Otherwise a batch that arrives after its
+ * transaction has ended would cause a hanging transaction (KIP-890).
  */
 export class TransactionVerification {
   readonly #host: VerificationHost
@@ -67,8 +67,8 @@ export class TransactionVerification {
   }
 
   /**
-   * Returns null if the partition already accepts the producer's transactional batches. Otherwise asks the coordinator; the promise
-   * resolves to the error code. Concurrent callers get their results in order.
+   * Returns null if the partition already accepts the producer's transactional batches. Otherwise asks the
+   * coordinator; the promise resolves to the error code. Concurrent callers get their results in order.
    */
   verify(
     partition: Partition,
@@ -97,8 +97,8 @@ export class TransactionVerification {
   }
 
   /**
-   * In protocol 2 a producer starts its next transaction while the markers of the previous one are still being written. Retrying
-   * here is faster than leaving it to the producer.
+   * In protocol 2 a producer starts its next transaction while the markers of the previous one are still
+   * being written. Retrying here is faster than leaving it to the producer.
    */
   async #verifyWithRetries(producer: TransactionalProducer, key: string): Promise<number> {
     const { clock, metrics } = this.#host
@@ -111,8 +111,8 @@ export class TransactionVerification {
         metrics.transactionVerifications.record(nowMs - startMs, nowMs)
         return code
       }
-      // Transactions usually complete within milliseconds. The backoff grows with the time already waited, which keeps the
-      // overshoot small.
+      // Transactions usually complete within milliseconds. The backoff grows with the time already waited,
+      // which keeps the overshoot small.
       const backoffMs = Math.min(Math.max((nowMs - startMs) / 4, minBackoffMs), maxBackoffMs)
       await sleep(clock, backoffMs)
     }
@@ -183,7 +183,10 @@ export class TransactionVerification {
   }
 }
 
-/** Responses carry only the transactional id, so producers that share one (the newer fences the older) go in separate requests. */
+/**
+ * Responses carry only the transactional id, so producers that share one (the newer fences the older) go in
+ * separate requests.
+ */
 function oneProducerPerId(all: readonly PendingVerification[]): {
   verifications: PendingVerification[]
   others: PendingVerification[]

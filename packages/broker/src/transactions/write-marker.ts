@@ -13,7 +13,10 @@ export interface MarkerWriter {
   readonly settings: BrokerSettings
 }
 
-/** Appends a commit or abort marker, synchronously. Resolves to the error code once all in-sync replicas have it. */
+/**
+ * Appends a commit or abort marker, synchronously. Resolves to the error code once all in-sync replicas have
+ * it.
+ */
 export async function writeMarker(
   broker: MarkerWriter,
   marker: Marker,

@@ -5,10 +5,10 @@
  *     /admin/kept_topics/<id>/group-<n>   committed offsets of one group; a large group has several znodes
  *     /admin/purged_topics/<id>           proof that the topic's logs may be erased
  *
- * A topic can have any number of groups, and ZooKeeper limits a transaction to 1 MB. So the offsets are written
- * and deleted in batches, and one bounded transaction decides the fate of the topic: a purge sets `expiresMs` to 0
- * and creates the proof, and an undelete replaces the kept znode with the znodes of a live topic. Both check the
- * version of the kept znode, so at most one of them succeeds.
+ * A topic can have any number of groups, and ZooKeeper limits a transaction to 1 MB. So the offsets are
+ * written and deleted in batches, and one bounded transaction decides the fate of the topic: a purge sets
+ * `expiresMs` to 0 and creates the proof, and an undelete replaces the kept znode with the znodes of a live
+ * topic. Both check the version of the kept znode, so at most one of them succeeds.
  */
 import { type Log, Semaphore } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
@@ -188,7 +188,10 @@ export class KeptTopicStore {
     return znode && readPurgedTopic(path, znode.data)
   }
 
-  /** Deletes the znodes of a purged topic. After a conflict, another broker or the next sweep deletes the rest. */
+  /**
+   * Deletes the znodes of a purged topic. After a conflict, another broker or the next sweep deletes the
+   * rest.
+   */
   async removePurged(topicId: string): Promise<void> {
     for (const parent of [`${keptTransactionsPath}/${topicId}`, keptTopicPath(topicId)]) {
       if ((await this.#zookeeper.exists(parent)) === null) continue

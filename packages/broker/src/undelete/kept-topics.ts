@@ -5,10 +5,10 @@
  *        ▲                  │
  *        └──── undelete ────┘
  *
- * The controller stores a kept topic in ZooKeeper before it tells any broker of the deletion. Brokers keep its
- * logs, offsets, share-group state and remote segments for as long as it is stored there. An undeleted topic has
- * its former id, and continues with higher leader epochs. The client drives an undelete, because only it hears from
- * all brokers which logs they still have (`admin/kept-topics.ts` of the Kafka client).
+ * The controller stores a kept topic in ZooKeeper before it tells any broker of the deletion. Brokers keep
+ * its logs, offsets, share-group state and remote segments for as long as it is stored there. An undeleted
+ * topic has its former id, and continues with higher leader epochs. The client drives an undelete, because
+ * only it hears from all brokers which logs they still have (`admin/kept-topics.ts` of the Kafka client).
  *
  * Invariants:
  * - A purged topic never comes back (`kept-topic-store.ts`).
@@ -125,7 +125,9 @@ export class KeptTopics {
     return topics
   }
 
-  /** Recreates the topic's znodes. The controller then elects leaders from these ISRs. Returns an error code. */
+  /**
+   * Recreates the topic's znodes. The controller then elects leaders from these ISRs. Returns an error code.
+   */
   async undelete(topicId: string, isrs: readonly (readonly number[])[]): Promise<number> {
     const topic = await this.store.find(topicId)
     // If the topic has already been undeleted, report success, because this request may be a retry.

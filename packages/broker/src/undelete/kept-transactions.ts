@@ -1,20 +1,23 @@
 /**
  * Ends the transactions that were open in a topic when it was deleted, once that topic is undeleted.
  *
- * A transaction coordinator cannot write markers to a deleted topic, and it must not wait for an undelete that may
- * never come. Without its marker, the transaction would block `read_committed` consumers after the undelete, or
- * share the outcome of the producer's next transaction. So the outcome takes a detour through ZooKeeper:
+ * A transaction coordinator cannot write markers to a deleted topic, and it must not wait for an undelete
+ * that may never come. Without its marker, the transaction would block `read_committed` consumers after the
+ * undelete, or share the outcome of the producer's next transaction. So the outcome takes a detour through
+ * ZooKeeper:
  *
- * 1. Before the coordinator skips a deleted topic, or sends the marker to a new topic of the same name, it saves
- *    the outcome under `/admin/kept_transactions/<topic id>`.
+ * 1. Before the coordinator skips a deleted topic, or sends the marker to a new topic of the same name, it
+ *    saves the outcome under `/admin/kept_transactions/<topic id>`.
  * 2. A broker reads the outcomes of a topic before it opens a log of that topic.
  * 3. Each new leader appends the missing markers before it accepts a record.
  *
  * Invariants:
- * - An outcome is saved only while the topic is kept, so the outcomes are complete when the topic is undeleted.
- * - For each deletion and producer, the first outcome wins. Later transactions cannot have written to the kept logs.
- * - An outcome applies only to records from leader epochs up to the deletion, and an undeleted topic continues
- *   with higher epochs. So step 3 can be repeated by any number of leaders.
+ * - An outcome is saved only while the topic is kept, so the outcomes are complete when the topic is
+ *   undeleted.
+ * - For each deletion and producer, the first outcome wins. Later transactions cannot have written to the
+ *   kept logs.
+ * - An outcome applies only to records from leader epochs up to the deletion, and an undeleted topic
+ *   continues with higher epochs. So step 3 can be repeated by any number of leaders.
  */
 import { background, type Log } from '@vivarium/platform'
 import { topicsOf } from '../coordination/topic-partitions.ts'

@@ -8,10 +8,10 @@ const maxReservations = 1_000
 /**
  * The topic names that an undelete has reserved on this broker.
  *
- * Running clients recreate a deleted topic within milliseconds. To replace that new topic, an undelete reserves the
- * name on all brokers. Each broker confirms that its replicas of the new topic are empty, keeps them empty, and
- * creates no further topic of that name. Reservations are only in memory and expire, so an interrupted undelete
- * leaves nothing behind.
+ * Running clients recreate a deleted topic within milliseconds. To replace that new topic, an undelete
+ * reserves the name on all brokers. Each broker confirms that its replicas of the new topic are empty, keeps
+ * them empty, and creates no further topic of that name. Reservations are only in memory and expire, so an
+ * interrupted undelete leaves nothing behind.
  */
 export class NameReservations {
   readonly #broker: UndeleteHost

@@ -2,7 +2,9 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { Group } from '../../src/groups/group.ts'
 import type { GroupOptions, JoinRequest, JoinResult, SyncResult } from '../../src/groups/membership.ts'
 
-/** Creates a group in virtual time. Its state is stored immediately, unless the test calls `failPersisting`. */
+/**
+ * Creates a group in virtual time. Its state is stored immediately, unless the test calls `failPersisting`.
+ */
 export function group(options: Partial<GroupOptions> = {}) {
   let count = 0
   let persistError: number = errorCode.NONE

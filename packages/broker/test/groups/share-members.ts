@@ -106,7 +106,8 @@ export class Worker {
     )
     assert.equal(answer.errorCode, errorCode.NONE, answer.errorMessage ?? '')
     this.sessionEpoch++
-    // A broker answers after two seconds even if it has not chosen the start offset yet. It would skip records that are sent then.
+    // A broker answers after two seconds even if it has not chosen the start offset yet. It would skip
+    // records that are sent then.
     if (isFirst) await until(() => this.#hasStartOffsets())
     const jobs: Job[] = []
     for (const { partitions: answered } of answer.responses)

@@ -1,6 +1,7 @@
 /**
- * The series that public Grafana dashboards for Apache's brokers ask for: Strimzi's "Kafka", Confluent's "Kafka cluster" and
- * "Kafka topics", Grafana's "Kafka overview" and "Kafka topic". Labels that Prometheus or the operator adds are left out.
+ * The series that public Grafana dashboards for Apache's brokers ask for: Strimzi's "Kafka", Confluent's
+ * "Kafka cluster" and "Kafka topics", Grafana's "Kafka overview" and "Kafka topic". Labels that Prometheus or
+ * the operator adds are left out.
  */
 export const dashboardSeries: readonly string[] = `
 kafka_cluster_partition_atminisr

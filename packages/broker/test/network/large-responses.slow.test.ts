@@ -16,7 +16,10 @@ import { InspectableCluster } from '../../../test-support/src/inspectable-cluste
 const timeoutMs = 30_000
 const mb = 1024 * 1024
 
-/** Sends requests without waiting, reads nothing until the broker can send no more, and returns the payload of each response. */
+/**
+ * Sends requests without waiting, reads nothing until the broker can send no more, and returns the payload of
+ * each response.
+ */
 async function readLate(
   address: { host: string; port: number },
   requests: readonly Buffer[],

@@ -13,7 +13,9 @@ const topic = 'orders'
 const clients = 1_000
 const mb = 1024 * 1024
 const requestLimitBytes = 32 * mb
-/** Memory for responses, 64 KB for each slow reader, memory for requests, and a little for each connection. */
+/**
+ * Memory for responses, 64 KB for each slow reader, memory for requests, and a little for each connection.
+ */
 const boundBytes = 64 * mb + clients * 64 * 1024 + requestLimitBytes + 2 * clients * 8 * 1024
 
 setFlagsFromString('--expose-gc')

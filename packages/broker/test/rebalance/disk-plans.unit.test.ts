@@ -16,7 +16,9 @@ interface Directory {
   rack?: string
 }
 
-/** Plans for partitions of the given sizes in GB. Disks may be filled completely, which keeps the sums simple. */
+/**
+ * Plans for partitions of the given sizes in GB. Disks may be filled completely, which keeps the sums simple.
+ */
 function plan(sizes: number[], directories: Directory[], leaving: number[] = []) {
   const measurement = new Measurement({
     atMs: 0,

@@ -8,7 +8,8 @@ import { OAuthProvider } from '../../../test-support/src/oauth-provider.ts'
 let cluster: InspectableCluster
 let provider: OAuthProvider
 
-// Brokers, clients and the provider all read these two clocks. Moving them lets tokens have a lifetime that outlasts any stall.
+// Brokers, clients and the provider all read these two clocks. Moving them lets tokens have a lifetime that
+// outlasts any stall.
 let aheadMs = 0
 for (const clock of [Date, performance]) {
   const now = clock.now.bind(clock)
@@ -60,7 +61,8 @@ test('brokers and clients get new tokens and connections before the old ones exp
       aheadMs < 4 * provider.lifetimeSeconds * 1000,
       `no new tokens: ${[...provider.issued].join(' ')}`,
     )
-    // A connection is replaced after 85% of its session's lifetime, so a step must be much shorter than the rest.
+    // A connection is replaced after 85% of its session's lifetime, so a step must be much shorter than the
+    // rest.
     aheadMs += 2_000
     await producer.send([{ topic: 'copied', value: `${written++}` }])
   } while (provider.issued.get('broker')! < 4 || provider.issued.get('app')! < 2)

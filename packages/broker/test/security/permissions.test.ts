@@ -24,7 +24,8 @@ import { isForEverybody, partsOf, type Right } from '../../src/requests/permissi
 import { clusterName, operations, resourceTypes } from '../../src/security/acls/acl.ts'
 import { securedNetwork } from '../../src/security/outgoing.ts'
 
-// These tests are derived from the permissions that handlers declare: every request is sent by users with and without them.
+// These tests are derived from the permissions that handlers declare: every request is sent by users with and
+// without them.
 
 const timeoutMs = 10_000
 let cluster: InspectableCluster

@@ -32,7 +32,10 @@ const mechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
 const plainLogin = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 let cluster: InspectableCluster
 
-/** Brokers connect to each other with TLS and PLAIN. A listener without protection is for the helpers of these tests. */
+/**
+ * Brokers connect to each other with TLS and PLAIN. A listener without protection is for the helpers of these
+ * tests.
+ */
 before(async () => {
   const store = join(process.env.TMPDIR ?? '/tmp', `secure-${process.pid}.pem`)
   await writeFile(store, own.key + own.certificate + authority.certificate)

@@ -100,7 +100,10 @@ export class Administrator extends ClusterClient {
     if (code === errorCode.NONE) this.#events.add('reassignment cancelled')
   }
 
-  /** Reassigns a partition; null cancels a reassignment. Resolves to an error code, or to null without a response. */
+  /**
+   * Reassigns a partition; null cancels a reassignment. Resolves to an error code, or to null without a
+   * response.
+   */
   async move(
     controller: number,
     topic: string,

@@ -7,7 +7,9 @@ import { clusterWithOrders, createTopic } from './orders.ts'
 
 const mb = 1024 * 1024
 
-/** The slowest round trip and the throughput of a follower that is far behind, once its budget has settled. */
+/**
+ * The slowest round trip and the throughput of a follower that is far behind, once its budget has settled.
+ */
 function catchUpOver({ bytesPerMs, latencyMs }: { bytesPerMs: number; latencyMs: number }) {
   const budget = new CatchUpBudget()
   const trips: { bytes: number; ms: number }[] = []
@@ -46,7 +48,8 @@ test('a lagging follower’s partitions take turns in fetch responses, but recor
       await during(world, 'it is written', client.write(1, 'orders', index, value)),
       errorCode.NONE,
     )
-  // With too few in-sync replicas, this record stays above the high watermark, like one that a producer waits for.
+  // With too few in-sync replicas, this record stays above the high watermark, like one that a producer waits
+  // for.
   const { log, leaderEpoch } = cluster.brokers[0]!.broker!.replicas.partition('waiting', 0)!
   log.appendAsLeader(
     buildBatch({ records: [{ key: null, value: null, timestampMs: 1 }] }),
@@ -56,7 +59,10 @@ test('a lagging follower’s partitions take turns in fetch responses, but recor
   await during(world, 'it is written', log.written())
 
   let session = { sessionId: 0, sessionEpoch: 0 }
-  /** Fetches as broker 2, from the given offsets of the first partitions. Resolves to the partitions with records. */
+  /**
+   * Fetches as broker 2, from the given offsets of the first partitions. Resolves to the partitions with
+   * records.
+   */
   const fetchAt = async (offsets: Record<string, number[]>) => {
     const topics = Object.entries(offsets).map(([topic, all]) => ({
       topic,

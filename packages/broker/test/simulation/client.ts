@@ -48,7 +48,9 @@ export class ClusterClient {
     return sleep(this.clock, ms)
   }
 
-  /** Sends a request. Returns null if no response came; the request may or may not have been executed then. */
+  /**
+   * Sends a request. Returns null if no response came; the request may or may not have been executed then.
+   */
   async ask<Q extends Fields, R extends Fields>(
     broker: number,
     api: Api<Q, R>,

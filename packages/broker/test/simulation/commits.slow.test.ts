@@ -11,12 +11,15 @@ import { ClusterClient } from './client.ts'
 import { clusterWithOrders } from './orders.ts'
 
 const groupId = 'readers'
-/** The group's position, and a partition whose offset counts how often the group has looked for its coordinator. */
+/**
+ * The group's position, and a partition whose offset counts how often the group has looked for its
+ * coordinator.
+ */
 const [position, generation] = [0, 1]
 
 /**
- * Commits higher and higher offsets. After each error, it finds the coordinator again, and continues at the offset that it returns,
- * as a group does after its generation has ended.
+ * Commits higher and higher offsets. After each error, it finds the coordinator again, and continues at the
+ * offset that it returns, as a group does after its generation has ended.
  */
 class Committer extends ClusterClient {
   /** The last offset that was acknowledged, and the last one that was sent. */
@@ -44,7 +47,8 @@ class Committer extends ClusterClient {
   }
 
   async #live(coordinator: number): Promise<void> {
-    // A coordinator that has been replaced cannot store this. A real member also joins before it fetches offsets.
+    // A coordinator that has been replaced cannot store this. A real member also joins before it fetches
+    // offsets.
     if (!(await this.#commit(coordinator, generation, this.generations + 1))) return
     this.generations++
     const topics = [{ name: 'orders', partitionIndexes: [position] }]

@@ -26,8 +26,8 @@ export class Consumer extends ClusterClient {
   async run(): Promise<void> {
     while (!this.isStopped) {
       const leader = await this.leader(this.#topic, this.#partition)
-      // Like real clients, it does not go back to a leader that has been replaced. One that is isolated still reports itself as
-      // leader (KIP-320).
+      // Like real clients, it does not go back to a leader that has been replaced. One that is isolated still
+      // reports itself as leader (KIP-320).
       if (leader !== null && leader.epoch >= this.#leaderEpoch) {
         this.#leaderEpoch = leader.epoch
         await this.#readFrom(leader)

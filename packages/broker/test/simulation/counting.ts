@@ -32,7 +32,10 @@ export const transactionLimits = {
 }
 
 interface Life {
-  /** In protocol 2, partitions join a transaction with their first batch, and its end brings a new epoch (KIP-890). */
+  /**
+   * In protocol 2, partitions join a transaction with their first batch, and its end brings a new epoch
+   * (KIP-890).
+   */
   protocol: 0 | 2
   producerId: number
   producerEpoch: number
@@ -41,9 +44,9 @@ interface Life {
 }
 
 /**
- * Counts in transactions. Each writes the next number to two partitions and commits it as an offset of its group. However the
- * transactions end, each partition must have every number once and in order. Two counters with the same transactional id take turns: one that
- * begins fences the other.
+ * Counts in transactions. Each writes the next number to two partitions and commits it as an offset of its
+ * group. However the transactions end, each partition must have every number once and in order. Two counters
+ * with the same transactional id take turns: one that begins fences the other.
  */
 class Counter extends ClusterClient {
   constructor(host: string, cluster: SimulatedCluster) {
@@ -99,7 +102,10 @@ class Counter extends ClusterClient {
     return count
   }
 
-  /** Writes one number. Returns whether it was committed, or null if this counter has been fenced or got no clear answer. */
+  /**
+   * Writes one number. Returns whether it was committed, or null if this counter has been fenced or got no
+   * clear answer.
+   */
   async #transact(life: Life, count: number): Promise<boolean | null> {
     const { chance } = this.world
     const { producerId, producerEpoch, protocol } = life
@@ -107,7 +113,8 @@ class Counter extends ClusterClient {
     if (protocol < 2 && !(await this.#addPartitions(life))) return null
     const written = await Promise.all(countsPartitions.map(partition => this.#write(life, partition, count)))
     if (written.includes(false)) return null
-    // A counter that pauses here may be fenced in the meantime, and must not be able to do any harm afterwards.
+    // A counter that pauses here may be fenced in the meantime, and must not be able to do any harm
+    // afterwards.
     if (chance.happens(0.1)) await this.pause(chance.between(100, 2 * transactionTimeoutMs))
     const addOffsets = async (coordinator: number) =>
       (await this.ask(coordinator, addOffsetsToTxn, 3, { ...producer, groupId: name }))?.errorCode
@@ -179,7 +186,10 @@ class Counter extends ClusterClient {
     })
   }
 
-  /** Retries a request while its outcome is unknown or its error is retriable. Returns false after any other error. */
+  /**
+   * Retries a request while its outcome is unknown or its error is retriable. Returns false after any other
+   * error.
+   */
   async #repeat(send: () => Promise<number | undefined>): Promise<boolean> {
     for (;;) {
       const code = await send()
@@ -253,7 +263,10 @@ export class Counting {
     this.#work = Promise.all([...this.#counters, ...this.#readers].map(client => client.run()))
   }
 
-  /** Stops the counters. Returns what the readers found wrong, after they have read everything that was committed. */
+  /**
+   * Stops the counters. Returns what the readers found wrong, after they have read everything that was
+   * committed.
+   */
   async check(): Promise<string[]> {
     const { world } = this.#cluster
     for (const counter of this.#counters) counter.stop()

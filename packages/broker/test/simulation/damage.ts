@@ -19,8 +19,9 @@ export const damageSettings = {
 export const folder = '/kafka/orders-0'
 
 /**
- * Flips bits in, zeroes, truncates and deletes the files of all replicas, while they run or are down, but leaves one good copy of each
- * batch. Brokers are killed during the repairs. Every replica must end up with the same bytes and the same answers as before.
+ * Flips bits in, zeroes, truncates and deletes the files of all replicas, while they run or are down, but
+ * leaves one good copy of each batch. Brokers are killed during the repairs. Every replica must end up with
+ * the same bytes and the same answers as before.
  */
 export async function runDamage(cluster: SimulatedCluster, events: Set<string>) {
   const { world } = cluster
@@ -166,7 +167,10 @@ async function answersOf(log: ReturnType<typeof replicasOf>[number]['log'], endO
   return { batches, aborted, producers, start: log.logStartOffset, stable: log.lastStableOffset }
 }
 
-/** Damages a file, unless that would take the last good copy of a batch. `victims` has the brokers without one, by offset. */
+/**
+ * Damages a file, unless that would take the last good copy of a batch. `victims` has the brokers without
+ * one, by offset.
+ */
 function damage(
   { world }: SimulatedCluster,
   broker: SimulatedBroker,

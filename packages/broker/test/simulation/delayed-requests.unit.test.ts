@@ -37,7 +37,10 @@ const offsets = (committedOffset: number) => [
   { name: 'orders', partitions: [{ partitionIndex: 0, committedOffset }] },
 ]
 
-/** One connection of a client without KIP-890. Requests return the error code, or undefined if the broker closed the connection. */
+/**
+ * One connection of a client without KIP-890. Requests return the error code, or undefined if the broker
+ * closed the connection.
+ */
 class Connection extends ClusterClient {
   producer = { transactionalId, producerId: -1, producerEpoch: -1 }
 
@@ -97,7 +100,10 @@ class Connection extends ClusterClient {
   }
 }
 
-/** Runs `body` with two open connections of one producer. What it sends over the older one stands for a delayed request. */
+/**
+ * Runs `body` with two open connections of one producer. What it sends over the older one stands for a
+ * delayed request.
+ */
 function withConnections(body: (older: Connection, newer: Connection) => Promise<void>) {
   return async () => {
     const world = new World(1)

@@ -5,8 +5,9 @@ import { paths } from '../../src/metadata/zookeeper-layout.ts'
 const sessionFile = '/kafka/.zookeeper-session'
 
 /**
- * Second brokers with the id of another, on machines with empty disks. None may replace a registration. One that finds the id free is
- * killed before it registers, because two disks that take turns under one id lose records in any Kafka cluster.
+ * Second brokers with the id of another, on machines with empty disks. None may replace a registration. One
+ * that finds the id free is killed before it registers, because two disks that take turns under one id lose
+ * records in any Kafka cluster.
  */
 export class Duplicates {
   readonly #world: World
@@ -20,7 +21,8 @@ export class Duplicates {
   start(original: SimulatedBroker, { hasCopiedSession }: { hasCopiedSession: boolean }): SimulatedBroker {
     const { id } = original
     const host = `10.0.30.${this.#started.length + 1}`
-    // A clone differs from its original only in the boot id. The other copies differ only in the address, as on a system without boot ids.
+    // A clone differs from its original only in the boot id. The other copies differ only in the address, as
+    // on a system without boot ids.
     const isClone = hasCopiedSession && id % 2 === 1
     const cloned = isClone && {
       'advertised.listeners': `PLAINTEXT://${original.host}:${brokerPort}`,

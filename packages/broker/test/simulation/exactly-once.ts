@@ -22,15 +22,17 @@ export const exactlyOnceSettings = {
   'producer.id.expiration.check.interval.ms': 500,
   'log.initial.task.delay.ms': 500,
   'offsets.retention.minutes': 100_000_000,
-  // A broker cannot detect a delayed request if the coordinator has moved away and back (docs/concepts/exactly-once.md).
+  // A broker cannot detect a delayed request if the coordinator has moved away and back
+  // (docs/concepts/exactly-once.md).
   'auto.leader.rebalance.enable': 'false',
 }
 const maxDelayMs = 60
 const weekMs = 7 * 24 * 3_600_000
 
 /**
- * Clients of four generations write transactions to a topic that alone has `flush.messages=1`, through random episodes. The history must
- * have no anomaly, every acknowledged commit must keep its offset, and every last stable offset must reach the end of its log.
+ * Clients of four generations write transactions to a topic that alone has `flush.messages=1`, through random
+ * episodes. The history must have no anomaly, every acknowledged commit must keep its offset, and every last
+ * stable offset must reach the end of its log.
  */
 export async function runExactlyOnce(
   cluster: SimulatedCluster,
@@ -85,7 +87,8 @@ export async function runExactlyOnce(
       for (const writer of writers) writer.isIdle = true
       await world.pass(200)
       await untilStable()
-      // Expiration and retention use the wall clock, which can jump. Weeks of heartbeats would take hours to simulate.
+      // Expiration and retention use the wall clock, which can jump. Weeks of heartbeats would take hours to
+      // simulate.
       const idleMs = chance.between(2, 6) * weekMs
       for (const host of [...hosts, ...brokers.map(({ host }) => host)])
         world.machine(host).shiftClock(idleMs)

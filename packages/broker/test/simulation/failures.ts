@@ -5,8 +5,8 @@ import { exitMessage, type SimulatedCluster } from '../../../test-support/src/si
 const stops = new RegExp(`^${exitMessage}|^Stopping serving logs|(is|stays) offline|could not be compacted`)
 
 /**
- * Watches the brokers. Returns a list that gets every stop without an I/O error, every programming error, even one that a
- * broker survives, and every role that comes too early.
+ * Watches the brokers. Returns a list that gets every stop without an I/O error, every programming error,
+ * even one that a broker survives, and every role that comes too early.
  */
 export function unprovokedFailures({ brokers, world }: SimulatedCluster): readonly string[] {
   const found: string[] = []
@@ -25,7 +25,8 @@ export function unprovokedFailures({ brokers, world }: SimulatedCluster): readon
       const isProvoked = causes.some(
         one => (one as NodeJS.ErrnoException).code === 'EIO' || /\bEIO\b/.test(one.message),
       )
-      // After the loss of its disk, a broker cannot end its old session, and refuses to start if that does not expire in time.
+      // After the loss of its disk, a broker cannot end its old session, and refuses to start if that does
+      // not expire in time.
       if (/is taken: another broker/.test(error.message)) return
       if (isBug || (stops.test(message) && !isProvoked))
         found.push(`${world.nowMs.toFixed()} ms, broker ${broker.id}: ${message}: ${causes.at(-1)!.stack}`)

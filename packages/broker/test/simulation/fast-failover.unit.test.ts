@@ -67,7 +67,10 @@ async function writeAll({ world, client, others }: Scene): Promise<number> {
   return world.nowMs - beganMs
 }
 
-/** Asks another broker about the victim's partition, as a client does whose connection to the victim has just broken. */
+/**
+ * Asks another broker about the victim's partition, as a client does whose connection to the victim has just
+ * broken.
+ */
 async function askForLeader({ world, client, victim, others }: Scene) {
   await world.pass(10)
   const beganMs = world.nowMs

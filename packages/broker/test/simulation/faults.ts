@@ -41,7 +41,10 @@ export interface Luck {
   /** The broker that loses power before the next fault. */
   losesPowerNext: SimulatedBroker | null
   duplicates: Duplicates
-  /** The faults of this run. Rare combinations are found sooner with a few kinds than with all (swarm testing). */
+  /**
+   * The faults of this run. Rare combinations are found sooner with a few kinds than with all (swarm
+   * testing).
+   */
   kinds: readonly Fault[]
 }
 

@@ -29,8 +29,8 @@ export type Features = ReturnType<typeof featuresOf>
 let required: readonly (keyof Features)[] = []
 
 /**
- * Makes the simulation skip seeds without these features, because they would hardly find a planted bug. The other seeds do not
- * change.
+ * Makes the simulation skip seeds without these features, because they would hardly find a planted bug. The
+ * other seeds do not change.
  */
 export function requireFeatures(names: readonly (keyof Features)[]): void {
   required = names

@@ -24,7 +24,10 @@ async function session() {
   )
   let sessionId = 0
   let sessionEpoch = 0
-  /** Names only `offsets`, by partition. Resolves to the partitions in the response, with the size of their records. */
+  /**
+   * Names only `offsets`, by partition. Resolves to the partitions in the response, with the size of their
+   * records.
+   */
   const read = async (offsets: Record<number, number>, forgotten: number[] = [], maxWaitMs = 2_000) => {
     const answer = await client.ask(1, fetch, 11, {
       maxWaitMs,

@@ -6,7 +6,10 @@ interface Seen {
   readonly acknowledged: Map<string, number>
 }
 
-/** Records everything that the brokers told clients, and checks it against the final contents of the partitions. */
+/**
+ * Records everything that the brokers told clients, and checks it against the final contents of the
+ * partitions.
+ */
 export class History {
   readonly #partitions = new Map<string, Seen>()
   /** Errors found while the clients were running, e.g. two different records at the same offset. */
@@ -39,8 +42,9 @@ export class History {
   }
 
   /**
-   * Checks the final contents of a partition from offset `start` on. Every record that was acknowledged or read must be at its
-   * offset. Records of idempotent producers, whose names begin with `i`, must appear once and in the order of sending.
+   * Checks the final contents of a partition from offset `start` on. Every record that was acknowledged or
+   * read must be at its offset. Records of idempotent producers, whose names begin with `i`, must appear once
+   * and in the order of sending.
    */
   check(topic: string, partition: number, start: number, records: ReadonlyMap<number, string>): string[] {
     const problems: string[] = []

@@ -23,7 +23,8 @@ const replicated = 'orders'
 const alone = 'notes'
 
 /**
- * Sessions expire, and slow followers leave the ISR, after 1.5 s here. A broker needs a while longer to notice a lost connection.
+ * Sessions expire, and slow followers leave the ISR, after 1.5 s here. A broker needs a while longer to
+ * notice a lost connection.
  */
 const noticedMs = 5_000
 

@@ -30,7 +30,10 @@ export const shareLimits = {
 interface Term {
   readonly broker: number
   readonly epoch: number
-  /** The leader's own record of deliveries. After it was unsure whether it leads, it begins a new one with the stored state. Null if it is uncertain which record was used. */
+  /**
+   * The leader's own record of deliveries. After it was unsure whether it leads, it begins a new one with the
+   * stored state. Null if it is uncertain which record was used.
+   */
   readonly memory: SharePartition | null
 }
 
@@ -76,7 +79,8 @@ class Ledger {
     const { deliveryCount, term, askedMs } = got
     const nowMs = worker.clock.monotonicMs()
     const known = this.jobs.get(key)
-    // A leader that does not know yet that it has been replaced gives out what it has, but nobody can acknowledge that.
+    // A leader that does not know yet that it has been replaced gives out what it has, but nobody can
+    // acknowledge that.
     if (known !== undefined && (term === null || term.epoch < (known.term?.epoch ?? 0))) return
     const described = (what: string) =>
       `job ${key} ${what} (${worker.name}, broker ${term?.broker} in epoch ${term?.epoch})`
@@ -302,8 +306,8 @@ export class Jobs {
   }
 
   /**
-   * Lets the workers finish their jobs once nobody writes new ones. Returns what was wrong. `added` are the partitions that were created
-   * after the group had begun.
+   * Lets the workers finish their jobs once nobody writes new ones. Returns what was wrong. `added` are the
+   * partitions that were created after the group had begun.
    */
   async check(partitions: readonly number[], added: readonly number[]): Promise<string[]> {
     const { world } = this.#cluster

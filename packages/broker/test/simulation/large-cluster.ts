@@ -4,9 +4,9 @@
  *
  *     node --conditions=source --expose-gc --max-old-space-size=8000 packages/broker/test/simulation/large-cluster.ts 60
  *
- * All servers share one thread, but each event of the simulator belongs to one machine. The CPU time of a broker
- * is the sum over its events. The controller is also a broker with replicas, so a second broker of the same rack
- * is measured for comparison.
+ * All servers share one thread, but each event of the simulator belongs to one machine. The CPU time of a
+ * broker is the sum over its events. The controller is also a broker with replicas, so a second broker of the
+ * same rack is measured for comparison.
  */
 import assert from 'node:assert/strict'
 import { createTopics } from '@vivarium/kafka-protocol'
@@ -43,7 +43,10 @@ const brokers = Array.from({ length: brokerCount }, (_, index) => {
 const [controller, otherBroker] = [brokers[0]!, brokers[racks.length]!]
 const lostRack = brokers.filter(({ id }) => rackOf(id) === 2)
 
-/** Picks a broker in each rack. Half of the brokers get 60 % of the replicas, so a rebalance must move a tenth. */
+/**
+ * Picks a broker in each rack. Half of the brokers get 60 % of the replicas, so a rebalance must move a
+ * tenth.
+ */
 function unevenReplicas(partition: number): number[] {
   const half = brokerCount / racks.length / 2
   return racks.map(position => {

@@ -3,14 +3,20 @@ import type { SimulatedCluster } from '../../../test-support/src/simulation/clus
 import { ClusterClient } from './client.ts'
 
 export const ledgerTopic = 'ledger'
-/** Limits that an operator may set. The first records of a partition are older than this, and the others are new. */
+/**
+ * Limits that an operator may set. The first records of a partition are older than this, and the others are
+ * new.
+ */
 export const retentionMs = 3_600_000
 export const retentionBytes = 3_000
 const oldRecords = 20
 const valueBytes = 150
 const maxBatchBytes = valueBytes + 100
 
-/** The reasons for which records may be missing. Each counts the requests that asked for it and were not refused. */
+/**
+ * The reasons for which records may be missing. Each counts the requests that asked for it and were not
+ * refused.
+ */
 export interface Demands {
   compaction: number
   'retention.ms': number
@@ -28,15 +34,18 @@ interface Written {
 }
 
 /**
- * Writes to one partition of the topic whose configuration changes, and reads it again and again. No acknowledged record may be missing
- * unless the operator has demanded that.
+ * Writes to one partition of the topic whose configuration changes, and reads it again and again. No
+ * acknowledged record may be missing unless the operator has demanded that.
  */
 export class LedgerPartition extends ClusterClient {
   readonly #index: number
   readonly #demands: Demands
   readonly #problems: string[]
   readonly #acknowledged = new Map<number, Written>()
-  /** Number of requests to write. No log can be longer, unless late requests for a deleted topic of this name have reached it. */
+  /**
+   * Number of requests to write. No log can be longer, unless late requests for a deleted topic of this name
+   * have reached it.
+   */
   #attempts = 5
 
   constructor(host: string, cluster: SimulatedCluster, index: number, demands: Demands, problems: string[]) {
@@ -84,7 +93,10 @@ export class LedgerPartition extends ClusterClient {
     }
   }
 
-  /** Resolves to whether it has got to the end. While records are written, compaction may rely on some that it does not get. */
+  /**
+   * Resolves to whether it has got to the end. While records are written, compaction may rely on some that it
+   * does not get.
+   */
   async #readAll(leader: { id: number; epoch: number }, isQuiet = false): Promise<boolean> {
     const start = await this.startOffset(leader.id, ledgerTopic, this.#index)
     if (start === null) return false

@@ -5,8 +5,9 @@ import { isWhole } from './replicas.ts'
 const dayMs = 24 * 3_600_000
 
 /**
- * Makes all replicas of a tiered topic without retention come back empty, two days later, while the list of its remote segments
- * survives. Returns the objects that the brokers then delete: they are the only copy of its records.
+ * Makes all replicas of a tiered topic without retention come back empty, two days later, while the list of
+ * its remote segments survives. Returns the objects that the brokers then delete: they are the only copy of
+ * its records.
  */
 export async function objectsLostWithDisks(
   cluster: SimulatedCluster,

@@ -4,7 +4,8 @@ import { ensembleOf, type Member } from '../../../test-support/src/simulation/en
 import { isReady } from './rolling-restart.ts'
 
 /**
- * The settings of docs/guides/deployment.md. Other simulations shorten the timeouts, but this simulation tests them.
+ * The settings of docs/guides/deployment.md. Other simulations shorten the timeouts, but this simulation
+ * tests them.
  */
 const shippedEnsemble = { tickTime: 2_000, initLimit: 10, syncLimit: 5, snapCount: 100_000 }
 const shippedBrokers = {

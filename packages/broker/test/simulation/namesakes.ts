@@ -7,8 +7,9 @@ const fleetingTopic = 'fleeting'
 /** Deletes a topic and creates another one of that name, over and over. */
 export class Namesakes extends Administrator {
   /**
-   * Acknowledged records of topics that were deleted, each with the id of its topic. No later topic may contain them. A controller that
-   * has not heard of a new topic yet calls it unknown, and it stays. So only the id tells whether a topic is a later one.
+   * Acknowledged records of topics that were deleted, each with the id of its topic. No later topic may
+   * contain them. A controller that has not heard of a new topic yet calls it unknown, and it stays. So only
+   * the id tells whether a topic is a later one.
    */
   readonly #deleted = new Map<string, string>()
 

@@ -71,7 +71,10 @@ const tieringChanges: Readonly<Record<string, Change>> = {
   'brokers keep little on disk': { of: 'brokers', configs: { 'log.local.retention.bytes': 1_000 } },
 }
 
-/** The changes in the order in which users go through them. A run may follow such a course before it picks at random. */
+/**
+ * The changes in the order in which users go through them. A run may follow such a course before it picks at
+ * random.
+ */
 const courses: readonly (readonly string[])[] = [
   ['compaction on', 'compaction on', 'compaction off', 'tiering on'],
   ['tiering on', 'copying off', 'brokers keep little on disk'],
@@ -82,7 +85,10 @@ const [set, remove] = [0, 1]
 const timeoutMs = 2_000
 const maxPartitions = 3
 
-/** Does what operators do to a cluster, at random. It may move any replica between disks, and changes all else only in `ledger`. */
+/**
+ * Does what operators do to a cluster, at random. It may move any replica between disks, and changes all else
+ * only in `ledger`.
+ */
 export class Operator extends Administrator {
   readonly #events: Set<string>
   readonly #hasTwoDisks: boolean
@@ -134,7 +140,10 @@ export class Operator extends Administrator {
     }
   }
 
-  /** Stops the writers, and reads everything once more. Call when all faults have ended. Returns what was wrong. */
+  /**
+   * Stops the writers, and reads everything once more. Call when all faults have ended. Returns what was
+   * wrong.
+   */
   async check(): Promise<string[]> {
     const { world } = this
     await during(world, 'the writers have ended', this.#stopWriters())
@@ -163,7 +172,10 @@ export class Operator extends Administrator {
     this.#partitions.push({ client, work: client.run() })
   }
 
-  /** Resolves when the topic exists with another id than `oldId`. Until its deletion is complete, the old one keeps the name. */
+  /**
+   * Resolves when the topic exists with another id than `oldId`. Until its deletion is complete, the old one
+   * keeps the name.
+   */
   async #createLedger(oldId: string | null): Promise<void> {
     for (;;) {
       await this.create(ledgerTopic, 1, 3, { 'segment.bytes': '1500' })
@@ -186,7 +198,8 @@ export class Operator extends Administrator {
         timeoutMs,
       })
       code = answer?.responses[0]?.errorCode
-      // The answer to an earlier request was lost. The brokers' metadata proves nothing: one that has just started has none.
+      // The answer to an earlier request was lost. The brokers' metadata proves nothing: one that has just
+      // started has none.
       if (code === errorCode.UNKNOWN_TOPIC_ID) break
     }
     await this.#createLedger(topicId)

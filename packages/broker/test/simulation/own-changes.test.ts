@@ -1,4 +1,5 @@
-// Clients ask any broker. One that is a little behind must not tell them that their own change has not happened.
+// Clients ask any broker. One that is a little behind must not tell them that their own change has not
+// happened.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

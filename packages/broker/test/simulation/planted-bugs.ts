@@ -9,8 +9,8 @@ const controller = 'broker/src/controller'
 const transactions = 'broker/src/transactions'
 
 /**
- * Bugs to test the simulation itself: `npm run sim -- brokers --planted` puts each into the real code. If the simulation misses
- * one, it would also miss a real bug of that kind.
+ * Bugs to test the simulation itself: `npm run sim -- brokers --planted` puts each into the real code. If the
+ * simulation misses one, it would also miss a real bug of that kind.
  */
 export const bugs: Readonly<Record<string, PlantedBug>> = {
   'lets consumers read records that followers lack': {

@@ -11,15 +11,18 @@ interface Batch {
 const maxInFlight = 3
 
 /**
- * Writes records to one partition with acks=all, and retries every request that was not acknowledged. An idempotent producer has up
- * to three requests in flight.
+ * Writes records to one partition with acks=all, and retries every request that was not acknowledged. An
+ * idempotent producer has up to three requests in flight.
  */
 export class Producer extends ClusterClient {
   readonly #topic: string
   readonly #partition: number
   readonly #history: History
   readonly #isIdempotent: boolean
-  /** Counts the producer ids used so far. The count is part of each record, because brokers see each id as another producer. */
+  /**
+   * Counts the producer ids used so far. The count is part of each record, because brokers see each id as
+   * another producer.
+   */
   #lives = 0
   #id = -1
   #epoch = -1

@@ -37,7 +37,10 @@ interface Progress {
   readonly committed: Map<number, number>
 }
 
-/** A member of a consumer group. It continues at the committed offset with every fetch, so that a wrong one shows immediately. */
+/**
+ * A member of a consumer group. It continues at the committed offset with every fetch, so that a wrong one
+ * shows immediately.
+ */
 abstract class Member extends ClusterClient {
   protected memberId = ''
   /** Generation, or member epoch. */

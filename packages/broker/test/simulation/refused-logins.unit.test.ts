@@ -39,7 +39,8 @@ async function refusedClient() {
   return { world, connection, client }
 }
 
-// kafka-python 3 loses what it reads together with the end of a connection, and would try the same password again and again.
+// kafka-python 3 loses what it reads together with the end of a connection, and would try the same password
+// again and again.
 test('a refused client has time to read the reason before the connection ends', async () => {
   const { world, client } = await refusedClient()
   await world.pass(500)

@@ -26,12 +26,18 @@ export function hasFailedDirectory({ broker, isServing }: SimulatedBroker): bool
   return isServing && broker!.replicas.directories().some(({ failure }) => failure !== null)
 }
 
-/** The replicas of a partition. On a slow disk, the deletion of one that was moved away waits for the writes that came before. */
+/**
+ * The replicas of a partition. On a slow disk, the deletion of one that was moved away waits for the writes
+ * that came before.
+ */
 export function replicasOf({ brokers }: SimulatedCluster, topic: string, index: number) {
   return brokers.flatMap(({ broker }) => broker!.replicas.partition(topic, index) ?? [])
 }
 
-/** Reads a partition on every broker that has it. Fails unless all three replicas are alike. Returns their records by offset. */
+/**
+ * Reads a partition on every broker that has it. Fails unless all three replicas are alike. Returns their
+ * records by offset.
+ */
 export async function recordsOf(
   cluster: SimulatedCluster,
   topic: string,
@@ -103,8 +109,9 @@ export async function readAll(brokers: readonly SimulatedBroker[], log: Log, sta
 }
 
 /**
- * Readers share requests and connections. Those that began before the repair may still fail: one to remote storage, and one to each
- * other broker, because the list of segments can move in the meantime. After that, the read must succeed.
+ * Readers share requests and connections. Those that began before the repair may still fail: one to remote
+ * storage, and one to each other broker, because the list of segments can move in the meantime. After that,
+ * the read must succeed.
  */
 async function afterOldFailures<T>(maxFailures: number, read: () => Promise<T>): Promise<T> {
   return maxFailures === 0 ? read() : read().catch(() => afterOldFailures(maxFailures - 1, read))

@@ -19,7 +19,8 @@ import {
 import { ClusterClient } from './client.ts'
 import { clusterWithOrders } from './orders.ts'
 
-// Clients send requests constantly while brokers restart, because some clients never recover from a single wrong response.
+// Clients send requests constantly while brokers restart, because some clients never recover from a single
+// wrong response.
 
 const topic = 'orders'
 

@@ -15,8 +15,9 @@ const partitions = [0, 1, 2]
 export const isReady = ({ broker }: SimulatedBroker) => broker?.notReadyBecause().length === 0
 
 /**
- * Restarts each broker in turn while a client writes. Either of two safeguards must keep `min.insync.replicas` on its own: waiting for
- * readiness before the next broker is killed, or the graceful shutdown of the next broker.
+ * Restarts each broker in turn while a client writes. Either of two safeguards must keep
+ * `min.insync.replicas` on its own: waiting for readiness before the next broker is killed, or the graceful
+ * shutdown of the next broker.
  */
 export async function runRollingRestart(cluster: SimulatedCluster) {
   const { world, brokers } = cluster

@@ -43,16 +43,19 @@ const maxRounds = 14
 const recoveryMs = 60_000
 
 /**
- * Simulates a cluster. Clients read and write and operators change it while random faults hit the brokers, all determined by the seed.
- * Then all faults end, and these invariants must hold:
+ * Simulates a cluster. Clients read and write and operators change it while random faults hit the brokers,
+ * all determined by the seed. Then all faults end, and these invariants must hold:
  *
- * - Every acknowledged record is on every replica, in order, unless retention, compaction or a request has demanded its deletion.
+ * - Every acknowledged record is on every replica, in order, unless retention, compaction or a request has
+ *   demanded its deletion.
  * - Every consumer, consumer group and share group finishes, and skips nothing.
  * - No leader has changed the state of a share group after its successor has read it.
  * - No broker has exited, and no directory or partition has gone offline, without an I/O error.
- * - No broker has taken a role before its registration, which tells the controller whether it has lost records.
+ * - No broker has taken a role before its registration, which tells the controller whether it has lost
+ *   records.
  * - No second broker with the same id has replaced a registration.
- * - Remote storage has the objects that are needed and no others, and keeps them if all replicas lose their records.
+ * - Remote storage has the objects that are needed and no others, and keeps them if all replicas lose their
+ *   records.
  *
  * Some seeds run a scenario with faults and invariants of its own instead (`features.ts`).
  */
@@ -209,7 +212,8 @@ async function recover(
     isDone = true
   })
   await cluster.world.until('the administrators are done, and every replica is in sync', recoveryMs, () => {
-    // A broker may still have been shutting down when the faults ended. A failed directory is used again after a restart only.
+    // A broker may still have been shutting down when the faults ended. A failed directory is used again
+    // after a restart only.
     for (const broker of cluster.brokers) {
       if (hasFailedDirectory(broker)) broker.kill()
       if (!broker.isUp) broker.boot()

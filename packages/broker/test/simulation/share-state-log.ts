@@ -6,8 +6,8 @@ import { readChange } from '../../src/groups/share/state/share-progress.ts'
 import { readAll, replicasOf } from './replicas.ts'
 
 /**
- * Describes the updates in `__share_group_state` that came from a deposed leader. Workers rarely notice one: two of them must have
- * the same record at that moment.
+ * Describes the updates in `__share_group_state` that came from a deposed leader. Workers rarely notice one:
+ * two of them must have the same record at that moment.
  */
 export async function unfencedWrites(cluster: SimulatedCluster): Promise<string[]> {
   const replicas = replicasOf(cluster, shareStateTopic, 0)

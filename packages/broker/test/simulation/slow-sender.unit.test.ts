@@ -22,7 +22,10 @@ test('a client that stops in the middle of a request does not prevent others fro
     { acks: 1, timeoutMs: 1_000, topicData },
   )
   const { network, clock } = world.machine('10.0.9.1').start()
-  /** Sends the first `sizeBytes` of the request, piece by piece. Returns whether the broker has answered, or closed. */
+  /**
+   * Sends the first `sizeBytes` of the request, piece by piece. Returns whether the broker has answered, or
+   * closed.
+   */
   const send = async (sizeBytes: number) => {
     const connection = await network.connect(address, { timeoutMs: 1_000 })
     const seen = { isAnswered: false, isClosed: false }

@@ -6,7 +6,9 @@ import { during } from '../../../test-support/src/simulation/cluster.ts'
 import { Administrator } from './administrator.ts'
 import { clusterWithOrders } from './orders.ts'
 
-/** A cluster in which the syncs of some brokers can be held back, while their other file operations continue. */
+/**
+ * A cluster in which the syncs of some brokers can be held back, while their other file operations continue.
+ */
 async function clusterWithSlowSyncs(slowIds: readonly number[], settings: Record<string, number> = {}) {
   let congestion: PromiseWithResolvers<void> | null = null
   const held =

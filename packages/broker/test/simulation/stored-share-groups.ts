@@ -1,5 +1,5 @@
-// `node --conditions=source stored-share-groups.ts NAME.json.gz` stores the disks of a cluster whose share group is running. Keep
-// the file in ../fixtures/share-groups/, and later releases are tested with it.
+// `node --conditions=source stored-share-groups.ts NAME.json.gz` stores the disks of a cluster whose share
+// group is running. Keep the file in ../fixtures/share-groups/, and later releases are tested with it.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
@@ -104,7 +104,10 @@ export class StoredWorker extends Administrator {
   }
 }
 
-/** Leaves offsets 3 (released), 5 (held) and 6 (not delivered) of partition 0, and offset 1 (held) of partition 1. */
+/**
+ * Leaves offsets 3 (released), 5 (held) and 6 (not delivered) of partition 0, and offset 1 (held) of
+ * partition 1.
+ */
 async function work(worker: StoredWorker): Promise<void> {
   await worker.create('jobs', 2, 1, { 'retention.ms': '-1' })
   await worker.ask(1, findCoordinator, 1, { key: member.groupId, keyType: 0 })

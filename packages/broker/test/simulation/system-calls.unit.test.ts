@@ -1,4 +1,5 @@
-// Each call of a file or a socket is a system call on a real machine. Counting them shows a regression without a clock.
+// Each call of a file or a socket is a system call on a real machine. Counting them shows a regression
+// without a clock.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { errorCode } from '@vivarium/kafka-protocol'
@@ -7,7 +8,10 @@ import { clusterWithOrders } from './orders.ts'
 
 const leader = { id: 1, epoch: -1 }
 
-/** A cluster whose broker 1 has the only replica of `orders-0`, and counts the calls for that log and for the client. */
+/**
+ * A cluster whose broker 1 has the only replica of `orders-0`, and counts the calls for that log and for the
+ * client.
+ */
 async function countingCluster(t: TestContext, settings: Record<string, number> = {}) {
   const calls: string[] = []
   const count = (target: object, names: Record<string, string>) => {

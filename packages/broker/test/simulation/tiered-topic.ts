@@ -104,7 +104,9 @@ async function send(client: Administrator, leader: number, records: Buffer): Pro
   return answer?.responses[0]?.partitionResponses[0]?.errorCode
 }
 
-/** Reads committed records as a consumer does. Returns their offsets, without those of aborted transactions. */
+/**
+ * Reads committed records as a consumer does. Returns their offsets, without those of aborted transactions.
+ */
 export async function committedOffsets(
   client: Administrator,
   leader: number,

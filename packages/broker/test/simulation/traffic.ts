@@ -33,7 +33,9 @@ export class Traffic {
     this.#work.push(...clients.map(client => client.run()))
   }
 
-  /** Adds a third partition to `events`, some time after `isReady`. Its producer does not wait for any group. */
+  /**
+   * Adds a third partition to `events`, some time after `isReady`. Its producer does not wait for any group.
+   */
   async grow(administrator: Administrator, isReady: () => boolean): Promise<void> {
     const { chance } = this.#cluster.world
     do await administrator.pause(chance.between(100, 4_000))

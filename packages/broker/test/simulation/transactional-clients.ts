@@ -24,7 +24,10 @@ export const transactionTimeoutMs = 4_000
 const [groupKey, transactionKey] = [0, 1]
 const retriable: ReadonlySet<number> = new Set([...retriableErrors, errorCode.UNSTABLE_OFFSET_COMMIT])
 
-/** The request versions of each generation of clients. Without `add`, partitions join a transaction with their first batch. */
+/**
+ * The request versions of each generation of clients. Without `add`, partitions join a transaction with their
+ * first batch.
+ */
 export const generations = {
   '0.11': { init: 0, add: 0, produce: 3, offsets: 0, end: 0 },
   '2.1': { init: 1, add: 1, produce: 7, offsets: 2, end: 1 },
@@ -32,7 +35,10 @@ export const generations = {
   '4.0': { init: 5, add: null, produce: 12, offsets: 5, end: 5 },
 } as const
 
-/** Writes unique values in transactions, commits the number of each as an offset, and records what the brokers have answered. */
+/**
+ * Writes unique values in transactions, commits the number of each as an offset, and records what the brokers
+ * have answered.
+ */
 export class TransactionalWriter extends ClusterClient {
   readonly transactions: RecordedTransaction[] = []
   readonly problems: string[] = []
@@ -62,7 +68,10 @@ export class TransactionalWriter extends ClusterClient {
     }
   }
 
-  /** Checks that the committed offset is that of the last acknowledged commit, or of a later one with an unknown outcome. */
+  /**
+   * Checks that the committed offset is that of the last acknowledged commit, or of a later one with an
+   * unknown outcome.
+   */
   async checkOffset(): Promise<number> {
     let offset = -1
     const topics = [{ name: topic, partitionIndexes: [0] }]
@@ -176,7 +185,10 @@ export class TransactionalWriter extends ClusterClient {
     return this.#retry(`coordinator ${keyType}`, find, send)
   }
 
-  /** Retries a request while its outcome is unknown or its error is retriable. Returns false after any other error. */
+  /**
+   * Retries a request while its outcome is unknown or its error is retriable. Returns false after any other
+   * error.
+   */
   async #retry(
     role: string,
     find: () => Promise<number | undefined>,

@@ -19,7 +19,8 @@ import { InspectableCluster } from '../../../test-support/src/inspectable-cluste
 import { until } from '../../../test-support/src/until.ts'
 import { registerApacheBroker } from '../apache-broker.ts'
 
-// Producers of Kafka 4 announce no partitions, and get a new epoch with the end of each transaction (KIP-890).
+// Producers of Kafka 4 announce no partitions, and get a new epoch with the end of each transaction
+// (KIP-890).
 
 const timeout = { timeoutMs: 30_000 }
 const retriable: ReadonlySet<number> = new Set([

@@ -148,7 +148,10 @@ async function identify(transactionalId: string): Promise<ProducerIdentity> {
   })
 }
 
-/** Writes a producer's first batch to partition 0 and returns the error code. Without an id, it belongs to no transaction. */
+/**
+ * Writes a producer's first batch to partition 0 and returns the error code. Without an id, it belongs to no
+ * transaction.
+ */
 async function write(
   topic: string,
   transactionalId: string | null,

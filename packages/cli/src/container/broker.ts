@@ -1,4 +1,5 @@
-// Configures a broker from the variables of Apache's and Confluent's images (KAFKA_…) and Bitnami's (KAFKA_CFG_…).
+// Configures a broker from the variables of Apache's and Confluent's images (KAFKA_…) and Bitnami's
+// (KAFKA_CFG_…).
 import { join } from 'node:path'
 import {
   type Container,
@@ -159,7 +160,10 @@ function addIdToPorts(config: PropertiesFile): void {
   config.set('advertised.listeners', replaced, variable)
 }
 
-/** A volume at another image's path is meant for the data. Data that is already in the image's own volume stays there. */
+/**
+ * A volume at another image's path is meant for the data. Data that is already in the image's own volume
+ * stays there.
+ */
 function logDirectory(container: Container, notes: string[]): string {
   // Not the root of the volume, which also holds the generated configuration.
   const own = join(dataFolder(container), 'kafka-logs')

@@ -35,9 +35,9 @@ export function httpPort({ env }: Container): string {
 }
 
 /**
- * Returns the number at the end of a pod's name in a Kubernetes StatefulSet, and null for any other host.
- * The kubelet sets KUBERNETES_SERVICE_HOST in every container. A pod on the host's network has the node's
- * name, such as ip-10-0-3-17, and the pod of a Deployment ends in five random characters, which may be digits.
+ * Returns the number at the end of a pod's name in a Kubernetes StatefulSet, and null for any other host. The
+ * kubelet sets KUBERNETES_SERVICE_HOST in every container. A pod on the host's network has the node's name,
+ * such as ip-10-0-3-17, and the pod of a Deployment ends in five random characters, which may be digits.
  */
 export function ordinalOf({ env, hostname }: Container): number | null {
   const name = hostname.split('.')[0]!
@@ -86,7 +86,10 @@ export function variablesIn(
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-/** Reads the first of these configuration files that is mounted, and notes that. Returns no entries if there is none. */
+/**
+ * Reads the first of these configuration files that is mounted, and notes that. Returns no entries if there
+ * is none.
+ */
 export function mountedConfig(
   container: Container,
   paths: readonly string[],
@@ -117,7 +120,10 @@ export function isOff(value: string): boolean {
   return /^(|no|false|0|none|plaintext)$/i.test(value.trim())
 }
 
-/** A properties file whose lines remember their variables, so that the server's errors and warnings name those. */
+/**
+ * A properties file whose lines remember their variables, so that the server's errors and warnings name
+ * those.
+ */
 export class PropertiesFile {
   readonly #entries = new Map<string, { value: string; variable: string | undefined }>()
 

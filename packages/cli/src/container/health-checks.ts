@@ -15,7 +15,9 @@ import { type Container, EnvironmentError } from './environment.ts'
 const attemptMs = 5_000
 const backoffMs = 500
 
-/** Returns the lines of `zkServer.sh status` for this container's server. Rejects unless it serves clients. */
+/**
+ * Returns the lines of `zkServer.sh status` for this container's server. Rejects unless it serves clients.
+ */
 export async function serverStatus(container: Container): Promise<string> {
   const { files, configFile } = (await import('./zookeeper.ts')).planZooKeeper(container)
   const settings = parseProperties(files.get(configFile)!, configFile)

@@ -1,5 +1,5 @@
-// The entry point of the container image: writes a server's configuration from the environment, and runs the server in this
-// process. Any other command, such as `bash -c …`, replaces this process.
+// The entry point of the container image: writes a server's configuration from the environment, and runs the
+// server in this process. Any other command, such as `bash -c …`, replaces this process.
 import { setDefaultResultOrder } from 'node:dns'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -10,7 +10,8 @@ import { type Container, dataFolder, EnvironmentError } from './environment.ts'
 import { roleOf, roles } from './roles.ts'
 import { followTlsSecret } from './tls-secret.ts'
 
-// The first process of a container ignores signals that it does not handle. The server takes over once it can shut down gracefully.
+// The first process of a container ignores signals that it does not handle. The server takes over once it can
+// shut down gracefully.
 for (const signal of ['SIGINT', 'SIGTERM']) {
   // An interrupted task has not done its work, so its Kubernetes Job must not count as complete.
   const stop = () => process.exit(process.argv[2] === 'task' ? 1 : 0)
@@ -34,7 +35,10 @@ const container: Container = {
   read,
 }
 
-/** Runs a command that is not a server, and does not return then. Otherwise returns the role that it names, if any. */
+/**
+ * Runs a command that is not a server, and does not return then. Otherwise returns the role that it names, if
+ * any.
+ */
 async function roleOrRun([command, ...args]: string[]): Promise<string | undefined> {
   if (command === undefined || Object.hasOwn(roles, command)) return command
   if (command === 'task') process.exit(await (await import('./tasks/run-task.ts')).runTask(args, container))

@@ -1,4 +1,5 @@
-// Reads a broker's rack from a label of its Kubernetes node. The downward API offers only the labels of the pod.
+// Reads a broker's rack from a label of its Kubernetes node. The downward API offers only the labels of the
+// pod.
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'

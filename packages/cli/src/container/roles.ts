@@ -5,7 +5,10 @@ type Planner = (container: Container) => (Plan & { readonly clusterId?: string |
 const watcher = (name: 'planMonitor' | 'planDashboard') => async () =>
   (await import('./watchers.ts')).withAccess((await import('./services.ts'))[name])
 
-/** The servers of the image. `sign` matches variables that only this role has; the first role with a match is meant. */
+/**
+ * The servers of the image. `sign` matches variables that only this role has; the first role with a match is
+ * meant.
+ */
 export const roles = {
   registry: {
     sign: /^SCHEMA_REGISTRY_KAFKASTORE_/,

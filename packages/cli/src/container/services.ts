@@ -1,4 +1,5 @@
-// Configures the servers that are clients of a cluster: the schema registry as in Confluent's image, the monitor and the dashboard.
+// Configures the servers that are clients of a cluster: the schema registry as in Confluent's image, the
+// monitor and the dashboard.
 
 import { createHmac } from 'node:crypto'
 import { join } from 'node:path'
@@ -17,7 +18,10 @@ import {
   withSaslPassword,
 } from './environment.ts'
 
-/** The key of the entry `*=…` in BROKER_METRICS and BROKER_LOGS, which stands for all brokers without an entry. */
+/**
+ * The key of the entry `*=…` in BROKER_METRICS and BROKER_LOGS, which stands for all brokers without an
+ * entry.
+ */
 const anyBroker = 'broker-*'
 
 export function planRegistry(container: Container): Plan {

@@ -6,7 +6,10 @@ import { type Container, EnvironmentError } from './environment.ts'
 
 const refreshMs = 2_000
 
-/** Writes VIVARIUM_TLS_KEYSTORE from the directory VIVARIUM_TLS_SECRET, and again whenever the Secret is renewed. */
+/**
+ * Writes VIVARIUM_TLS_KEYSTORE from the directory VIVARIUM_TLS_SECRET, and again whenever the Secret is
+ * renewed.
+ */
 export function followTlsSecret(container: Container): void {
   const { VIVARIUM_TLS_SECRET: directory, VIVARIUM_TLS_KEYSTORE: keyStore } = container.env
   if (!directory) return

@@ -1,4 +1,5 @@
-// Configures a ZooKeeper server from the variables of Docker's official image (ZOO_…), Bitnami's (ZOO_…) and Confluent's (ZOOKEEPER_…).
+// Configures a ZooKeeper server from the variables of Docker's official image (ZOO_…), Bitnami's (ZOO_…) and
+// Confluent's (ZOOKEEPER_…).
 import { join } from 'node:path'
 import { readJvmFlags } from '@vivarium/platform'
 import { findSetting } from '@vivarium/zookeeper-server'
@@ -40,7 +41,10 @@ const switches = new Set([
   'standaloneEnabled',
 ])
 
-/** A variable with one of these words in its name decides who may connect, or who is a member. It must not be ignored. */
+/**
+ * A variable with one of these words in its name decides who may connect, or who is a member. It must not be
+ * ignored.
+ */
 const critical = /AUTH|SASL|SSL|TLS|ACL|USER|PASSWORD|SECURE|SERVERS|(^|_)ID$|PEER|QUORUM/
 
 /** Where the other images keep their data. */
@@ -53,7 +57,10 @@ const volumes = [
 /** Where they take a zoo.cfg from. */
 const configFiles = ['/conf/zoo.cfg', '/opt/bitnami/zookeeper/conf/zoo.cfg']
 
-/** A file overrides the JVM's flags, so it leaves out the defaults that those set, as in `-Dzookeeper.4lw.commands.whitelist=*`. */
+/**
+ * A file overrides the JVM's flags, so it leaves out the defaults that those set, as in
+ * `-Dzookeeper.4lw.commands.whitelist=*`.
+ */
 function defaultsFor(container: Container): Record<string, string | number> {
   const flags = readJvmFlags(container.env, ['KAFKA_OPTS', 'SERVER_JVMFLAGS', 'JVMFLAGS']).properties
   const defaults = Object.entries({
@@ -131,7 +138,10 @@ export function planZooKeeper(container: Container): Plan {
   return { configFile, files, notes }
 }
 
-/** A volume at another image's path is meant for the data. Data that is already in the image's own volume stays there. */
+/**
+ * A volume at another image's path is meant for the data. Data that is already in the image's own volume
+ * stays there.
+ */
 function chooseFolders(container: Container, config: PropertiesFile, notes: string[]): void {
   const own = dataFolder(container)
   const isFixed = container.env.VIVARIUM_DATA !== undefined || container.exists(join(own, 'version-2'))
@@ -144,8 +154,8 @@ function chooseFolders(container: Container, config: PropertiesFile, notes: stri
 }
 
 /**
- * Reads `server.1=host:2888:3888;2181 server.2=…` (official image), or `host:2888:3888` separated by semicolons, commas or spaces,
- * numbered from 1 or by `::id` at the end. Returns the values of the lines.
+ * Reads `server.1=host:2888:3888;2181 server.2=…` (official image), or `host:2888:3888` separated by
+ * semicolons, commas or spaces, numbered from 1 or by `::id` at the end. Returns the values of the lines.
  */
 function addMembers(members: PropertiesFile, name: string, text: string): string[] {
   const entries = text.includes('=')
@@ -173,7 +183,9 @@ function myId(
   return id
 }
 
-/** The id in the data directory has priority: with another id, the server would vote as a different member. */
+/**
+ * The id in the data directory has priority: with another id, the server would vote as a different member.
+ */
 function defaultId(container: Container, members: PropertiesFile, dataDir: string): string {
   const stored = container.read(join(dataDir, 'myid'))?.trim()
   if (stored) return stored

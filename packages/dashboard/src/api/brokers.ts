@@ -33,7 +33,10 @@ export interface BrokerDetails {
 
 /** `isOwn`: the value was set for this broker while it ran. */
 export interface BrokerConfig extends TopicSetting {
-  /** Where the value comes from: set at run time for this broker or for all, from its file, or Kafka's default. */
+  /**
+   * Where the value comes from: set at run time for this broker or for all, from its file, or Kafka's
+   * default.
+   */
   source: 'broker' | 'cluster' | 'file' | 'default'
   /** Changing it needs a restart. */
   isReadOnly: boolean

@@ -1,4 +1,7 @@
-/** The headers that a library adds to dead letters: their common prefix, and the prefix of those that name the original record. */
+/**
+ * The headers that a library adds to dead letters: their common prefix, and the prefix of those that name the
+ * original record.
+ */
 const conventions = [
   // Share groups (KIP-1191) and Vivarium's consumers
   { prefix: '__dlq.errors.', origin: '__dlq.errors.' },
@@ -16,7 +19,9 @@ export function isErrorHeader(name: string): boolean {
 
 const namesOf = (fact: string): ReadonlySet<string> => new Set(conventions.map(({ origin }) => origin + fact))
 
-/** Names of the headers that say where a dead letter failed. A record that has failed twice has two of each. */
+/**
+ * Names of the headers that say where a dead letter failed. A record that has failed twice has two of each.
+ */
 export const originHeaders = {
   topic: namesOf('topic'),
   partition: namesOf('partition'),

@@ -2,7 +2,10 @@ import { z } from 'zod'
 
 export const election = z
   .strictObject({
-    /** `unclean` elects an out-of-sync replica for a partition without a leader, and loses the records that it lacks. */
+    /**
+     * `unclean` elects an out-of-sync replica for a partition without a leader, and loses the records that it
+     * lacks.
+     */
     type: z.enum(['preferred', 'unclean']),
     /** Without a topic, all partitions of the cluster; without a partition, all of the topic. */
     topic: z.string().min(1).optional(),

@@ -34,7 +34,9 @@ export interface TopicProducers {
   clientCount: number
   /** `clients` has every client that has written within this time; null if no broker counts clients. */
   completeForMs: number | null
-  /** The 500 most recent producers of partitions whose leaders do not count clients; null if all leaders do. */
+  /**
+   * The 500 most recent producers of partitions whose leaders do not count clients; null if all leaders do.
+   */
   idempotent: IdempotentProducer[] | null
   /** Reasons why producers may be missing. */
   problems: string[]
@@ -89,7 +91,9 @@ export const flowQuery = z.object({
   search: z.string().max(300).default(''),
   /** Shows this topic, and those that applications connect with it. */
   topic: z.string().max(249).default(''),
-  /** `true` includes the topics of Kafka, monitor and schema registry, and those inside stream applications. */
+  /**
+   * `true` includes the topics of Kafka, monitor and schema registry, and those inside stream applications.
+   */
   internal: z.enum(['true', 'false']).default('false'),
 })
 export type FlowQuery = z.output<typeof flowQuery>

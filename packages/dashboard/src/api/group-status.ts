@@ -37,7 +37,9 @@ export function statusOf(sample: Sample | null | undefined): GroupStatus {
   return trend?.direction === 'shrinking' ? 'catching-up' : verdict
 }
 
-/** Returns how long the group needs to consume its lag at the present rates; null unless its lag is shrinking. */
+/**
+ * Returns how long the group needs to consume its lag at the present rates; null unless its lag is shrinking.
+ */
 export function catchUpMs({ lag, trend }: Pick<Sample, 'lag' | 'trend'>): number | null {
   if (trend?.direction !== 'shrinking') return null
   return (lag / (trend.readPerSecond - trend.writtenPerSecond)) * 1000

@@ -18,7 +18,10 @@ export interface GroupPartition {
   end: number | null
   /** Time of the oldest record that waits; null if none does, or if many partitions are further behind. */
   oldestMs: number | null
-  /** Client id of the member that reads it, or the number of members if a queue has several; null if it has no reader. */
+  /**
+   * Client id of the member that reads it, or the number of members if a queue has several; null if it has no
+   * reader.
+   */
   reader: string | null
 }
 
@@ -34,7 +37,9 @@ export interface GivenUpJobs {
 
 /** The monitor's latest sample of a group. */
 export interface GroupLook extends Pick<GroupRecord, 'verdict' | 'lag' | 'members'> {
-  /** Unfinished jobs of a queue that members have or had; null if they are not known, and for other groups. */
+  /**
+   * Unfinished jobs of a queue that members have or had; null if they are not known, and for other groups.
+   */
   attempts: NonNullable<GroupRecord['attempts']> | null
   /** Some of the committed offsets that do not advance, if the group is stuck. */
   stuck?: GroupRecord['stuck']
@@ -98,8 +103,8 @@ export const offsetReset = z
     topic: z.string(),
     partition: z.number().int().min(0).optional(),
     /**
-     * `offset` and `time` take the number in `at`; `shift` moves by that number. Offsets outside the log are replaced by its
-     * nearest end.
+     * `offset` and `time` take the number in `at`; `shift` moves by that number. Offsets outside the log are
+     * replaced by its nearest end.
      */
     to: z.enum(['earliest', 'latest', 'offset', 'time', 'shift']),
     at: z.number().int().optional(),

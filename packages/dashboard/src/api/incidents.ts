@@ -58,8 +58,8 @@ export interface IncidentStatus {
     periods?: number | undefined
   } | null
   /**
-   * The incident that is open now, if the alert or one of its causes has ended and then begun again. A crash loop
-   * is notified only once, so the link in its notification leads to the first crash.
+   * The incident that is open now, if the alert or one of its causes has ended and then begun again. A crash
+   * loop is notified only once, so the link in its notification leads to the first crash.
    */
   recurrence?: { id: string; startsAt: number; present: IncidentStatus['present'] } | undefined
 }

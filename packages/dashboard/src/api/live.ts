@@ -10,8 +10,8 @@ import type {
 import type { Part } from './parts.ts'
 import type { Me } from './users.ts'
 
-// GET /api/live sends a Snapshot as event `snapshot`, then Updates as event `update`, two a second at most. With `brief=true`, their
-// lists are short however large the cluster is: see Brief.
+// GET /api/live sends a Snapshot as event `snapshot`, then Updates as event `update`, two a second at most.
+// With `brief=true`, their lists are short however large the cluster is: see Brief.
 
 export interface ServerView {
   name: string
@@ -48,7 +48,10 @@ export interface BrokersView extends BrokersRecord {
 }
 
 export interface BrokerView extends BrokerStatus {
-  /** Time since the broker's last answer to the dashboard; missing if it answers in time, or refuses connections. */
+  /**
+   * Time since the broker's last answer to the dashboard; missing if it answers in time, or refuses
+   * connections.
+   */
   silentMs?: number
 }
 
@@ -88,7 +91,10 @@ export interface Snapshot extends Live {
   /** The server's time, and when the last record of the monitor arrived; null if none has. */
   nowMs: number
   lastDataMs: number | null
-  /** Data that is older than this is stale. Missing: 20 seconds, because the monitor writes to its topics in batches. */
+  /**
+   * Data that is older than this is stale. Missing: 20 seconds, because the monitor writes to its topics in
+   * batches.
+   */
   maxAgeMs?: number
   /** Reason why the topics of the monitor cannot be read; null if they can. */
   trouble: string | null
@@ -101,7 +107,10 @@ export interface Snapshot extends Live {
   throughput: ThroughputSample[]
 }
 
-/** Changes since the previous message. Samples are added to the earlier ones; all other fields replace their old values. */
+/**
+ * Changes since the previous message. Samples are added to the earlier ones; all other fields replace their
+ * old values.
+ */
 export interface Update extends Partial<Live> {
   nowMs: number
   lastDataMs: number | null
@@ -112,7 +121,10 @@ export interface Update extends Partial<Live> {
   throughput?: ThroughputSample[]
 }
 
-/** `Live` without its long lists, for `brief=true`. GET /api/lag, /api/history/alerts and /api/history/charts have the rest. */
+/**
+ * `Live` without its long lists, for `brief=true`. GET /api/lag, /api/history/alerts and /api/history/charts
+ * have the rest.
+ */
 export interface Brief extends Omit<Live, 'groups'> {
   /**
    * The applications' consumer groups by status, such as `keeping-up` or `stuck`: the number of groups and
@@ -120,7 +132,10 @@ export interface Brief extends Omit<Live, 'groups'> {
    * `stuck`.
    */
   consumers: Partial<Record<GroupVerdict | 'stalled', BrokersRecord['offline']>>
-  /** Number of alerts that are left out, because there are many alike: by state and rule, such as `firing GroupEmpty`. */
+  /**
+   * Number of alerts that are left out, because there are many alike: by state and rule, such as
+   * `firing GroupEmpty`.
+   */
   unlisted: Record<string, number>
 }
 

@@ -15,7 +15,10 @@ export interface LogKind {
   count: number
   firstMs: number
   lastMs: number
-  /** Entries in each of the last 30 minutes, or in each thirtieth of the requested time. The oldest come first. */
+  /**
+   * Entries in each of the last 30 minutes, or in each thirtieth of the requested time. The oldest come
+   * first.
+   */
   perMinute: number[]
 }
 

@@ -1,4 +1,7 @@
-/** Values over time: each list has one for each of `times`. null is a gap. Rates are means since the time before. */
+/**
+ * Values over time: each list has one for each of `times`. null is a gap. Rates are means since the time
+ * before.
+ */
 export interface Series<Name extends string> {
   /** Milliseconds since the Unix epoch. */
   times: number[]

@@ -17,8 +17,8 @@ export interface BrokerLoad {
   leads: number
   bytes: number
   /**
-   * Bytes/s that are written to its replicas. With more than 1000 topics, they are only measured for the goal `traffic`, because
-   * that takes seconds; otherwise they are null.
+   * Bytes/s that are written to its replicas. With more than 1000 topics, they are only measured for the goal
+   * `traffic`, because that takes seconds; otherwise they are null.
    */
   bytesPerSecond: number | null
 }
@@ -61,7 +61,10 @@ export interface RunningMoves {
 
 export const planQuery = z
   .object({
-    /** `size` and `traffic` balance the brokers; `empty` drains a `broker`; `replication` gives a `topic` this many `replicas`. */
+    /**
+     * `size` and `traffic` balance the brokers; `empty` drains a `broker`; `replication` gives a `topic` this
+     * many `replicas`.
+     */
     goal: z.enum(['size', 'traffic', 'empty', 'replication']),
     topic: z.string().min(1).optional(),
     replicas: z.coerce.number<string>().int().min(1).max(100).optional(),

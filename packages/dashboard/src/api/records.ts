@@ -86,7 +86,10 @@ export const maxNamedRecords = 1000
 
 /** Chooses records of a topic, for browsing, export and replay alike. */
 export const recordSelection = z.object({
-  /** `newest` goes back from the end; `oldest`, an `offset` or a `time` go forward; `live` waits for new records. */
+  /**
+   * `newest` goes back from the end; `oldest`, an `offset` or a `time` go forward; `live` waits for new
+   * records.
+   */
   from: z.enum(['newest', 'oldest', 'offset', 'time', 'live']).default('newest'),
   /** The offset, or milliseconds since the Unix epoch. */
   at: natural.default(0),

@@ -59,8 +59,8 @@ export interface PartitionView {
   end: number | null
   sizeBytes: number | null
   /**
-   * The first offset on the leader's disk, and the offset after the last record in remote storage (null: it has none). Null if the topic
-   * has no remote storage.
+   * The first offset on the leader's disk, and the offset after the last record in remote storage (null: it
+   * has none). Null if the topic has no remote storage.
    */
   remote: { localStart: number; end: number | null } | null
 }

@@ -36,7 +36,10 @@ export function includesRole(role: Role, needed: Role): boolean {
   return roles.indexOf(role) >= roles.indexOf(needed)
 }
 
-/** Whether a user is restricted to some topics or groups, and so may change nothing that affects the whole cluster. */
+/**
+ * Whether a user is restricted to some topics or groups, and so may change nothing that affects the whole
+ * cluster.
+ */
 export function isRestricted({ topics, groups }: Scope): boolean {
   return topics !== undefined || groups !== undefined
 }

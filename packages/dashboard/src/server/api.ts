@@ -61,7 +61,10 @@ export interface Services {
   audit: Audit | null
 }
 
-/** The HTTP interface below /api/, apart from the stream at /api/live. docs/reference/dashboard-api.md describes it. */
+/**
+ * The HTTP interface below /api/, apart from the stream at /api/live. docs/reference/dashboard-api.md
+ * describes it.
+ */
 export function createApi(services: Services) {
   const api = new Hono()
     .onError(answerError)

@@ -1,4 +1,6 @@
-/** After a load, the next one waits ten times as long as this one took, so that open pages keep nobody busy. */
+/**
+ * After a load, the next one waits ten times as long as this one took, so that open pages keep nobody busy.
+ */
 const restPerLoad = 10
 const minFreshMs = 2_000
 /** Requests wait for a new value if loading it takes no longer than this. */

@@ -15,7 +15,10 @@ const schema = z.strictObject({
       'must be like https://example.org/kafka, with a path that does not begin with /api or /assets',
     )
     .optional(),
-  /** URL at which the monitor serves its status (`http` in monitor.json), so that alerts, logs, charts and silences work while the brokers are down. */
+  /**
+   * URL at which the monitor serves its status (`http` in monitor.json), so that alerts, logs, charts and
+   * silences work while the brokers are down.
+   */
   monitor: z.url({ protocol: /^https?$/, error: 'is not an http or https URL' }).optional(),
   /**
    * The value of `http.token` in monitor.json. A monitor on another machine requires this token, unless it
@@ -58,13 +61,21 @@ const schema = z.strictObject({
   asksForToken: z.boolean().optional(),
   /** File that holds the token. Created if missing. */
   tokenFile: z.string().optional(),
-  /** File with the users who may use the dashboard, and what each may do. They log in with their names, and nobody needs the token. */
+  /**
+   * File with the users who may use the dashboard, and what each may do. They log in with their names, and
+   * nobody needs the token.
+   */
   peopleFile: z.string().optional(),
   /** File for the audit log, which the topic `dashboard-audit` holds, too. Needs `peopleFile`. */
   auditFile: z.string().optional(),
-  /** Directory with `.proto` files, and with a `formats.json` that says how the keys and values of topics are encoded. */
+  /**
+   * Directory with `.proto` files, and with a `formats.json` that says how the keys and values of topics are
+   * encoded.
+   */
   formatsDirectory: z.string().optional(),
-  /** URL of a schema registry, with which records are decoded and encoded. May contain a user and a password. */
+  /**
+   * URL of a schema registry, with which records are decoded and encoded. May contain a user and a password.
+   */
   schemaRegistry: z.url({ protocol: /^https?$/, error: 'is not an http or https address' }).optional(),
 })
 

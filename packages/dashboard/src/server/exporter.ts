@@ -7,7 +7,10 @@ import { type GroupOffsets, offsetsOfGroups } from './groups/group-offsets.ts'
 /** Several Prometheus servers may ask; they share an answer for this long. */
 const sharedMs = 10_000
 
-/** With more committed offsets, a scrape would have megabytes. Groups then have only their sums by topic, unless all is asked for. */
+/**
+ * With more committed offsets, a scrape would have megabytes. Groups then have only their sums by topic,
+ * unless all is asked for.
+ */
 const maxGroupPartitions = 10_000
 
 /** The cluster at one moment. */

@@ -1,6 +1,8 @@
 import { options } from 'preact'
 
-/** The path below which a proxy serves the dashboard: `/kafka`, or empty. The server writes it into the page. */
+/**
+ * The path below which a proxy serves the dashboard: `/kafka`, or empty. The server writes it into the page.
+ */
 export const basePath = document.querySelector<HTMLMetaElement>('meta[name=base-path]')!.content.slice(0, -1)
 
 /** Turns a path of the dashboard, such as `/topics`, into a URL. */

@@ -95,16 +95,16 @@ export interface Asked<T> {
 }
 
 /**
- * Loads data from the server, and reloads it every `everyMs` while the page is visible. `key` identifies the request: a new key
- * discards the old data.
+ * Loads data from the server, and reloads it every `everyMs` while the page is visible. `key` identifies the
+ * request: a new key discards the old data.
  */
 export function useAnswer<T>(key: string, load: () => Promise<T>, everyMs = 0): Asked<T> {
   return useSearch(key, '', load, everyMs)
 }
 
 /**
- * Like `useAnswer`, for a list that the user narrows down by typing. The results of the former `text` stay until the new ones
- * arrive; `isPending` is true meanwhile.
+ * Like `useAnswer`, for a list that the user narrows down by typing. The results of the former `text` stay
+ * until the new ones arrive; `isPending` is true meanwhile.
  */
 export function useSearch<T>(
   key: string,
@@ -137,8 +137,9 @@ export function useSearch<T>(
 }
 
 /**
- * Runs `step` now, and while the page is visible again `everyMs` after each end, so that the requests to a slow server do not pile
- * up. With 0 it runs once. The returned function stops it, and aborts the step's signal.
+ * Runs `step` now, and while the page is visible again `everyMs` after each end, so that the requests to a
+ * slow server do not pile up. With 0 it runs once. The returned function stops it, and aborts the step's
+ * signal.
  */
 export function repeat(everyMs: number, step: (signal: AbortSignal) => Promise<void>): () => void {
   const stopping = new AbortController()

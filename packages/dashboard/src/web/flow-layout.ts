@@ -1,14 +1,18 @@
 /**
  * Places the nodes and edges of the Flow diagram. Pure.
  *
- * A cluster usually has many pipelines that share no topic or client. Each pipeline (a connected component of the
- * graph) is laid out separately, and the pipelines are stacked, so that their edges never cross. Pipelines with
- * traffic come first. The layout does not depend on the rates themselves, so nodes stay in place when rates change.
+ * A cluster usually has many pipelines that share no topic or client. Each pipeline (a connected component of
+ * the graph) is laid out separately, and the pipelines are stacked, so that their edges never cross.
+ * Pipelines with traffic come first. The layout does not depend on the rates themselves, so nodes stay in
+ * place when rates change.
  */
 import { Graph, graphlib, layout } from '@dagrejs/dagre'
 
 export const nodeHeight = 52
-/** Nodes grow with their names and then the gaps between columns grow, as far as the window and these limits allow. */
+/**
+ * Nodes grow with their names and then the gaps between columns grow, as far as the window and these limits
+ * allow.
+ */
 const nodeWidths = { min: 156, max: 400 }
 const gaps = { min: 36, max: 260 }
 const rowGap = 20

@@ -101,8 +101,8 @@ export function settingInWords(name: string, value: string | null): string {
 }
 
 /**
- * Adds line breaks to JSON text, or returns null if it is not a JSON object or list. Numbers keep all their digits: nothing is
- * parsed.
+ * Adds line breaks to JSON text, or returns null if it is not a JSON object or list. Numbers keep all their
+ * digits: nothing is parsed.
  */
 export function prettyJson(text: string): string | null {
   const trimmed = text.trim()

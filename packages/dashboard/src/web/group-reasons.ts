@@ -66,7 +66,9 @@ export function stalledPartitions(group: GroupDetails): GroupPartition[] {
     .slice(0, maxStalled)
 }
 
-/** The member with the most waiting records; null if no member has any. In a queue, they wait for any member. */
+/**
+ * The member with the most waiting records; null if no member has any. In a queue, they wait for any member.
+ */
 export function slowestMember(group: GroupDetails): { id: string; clientId: string; lag: number } | null {
   if (group.isQueue) return null
   const loads = group.members.map(({ id, clientId, partitions }) => ({

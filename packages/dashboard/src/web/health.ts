@@ -69,7 +69,9 @@ export function outageIn({ alerts, brokers: record }: Brief): string | null {
   return outageOf(presentConditions(alerts, record), record?.partitions ?? 0)
 }
 
-/** Names the failures that explain the current outage, and leaves out failures that merely coincide with it. */
+/**
+ * Names the failures that explain the current outage, and leaves out failures that merely coincide with it.
+ */
 export function causeOfOutage({ alerts, brokers: record, servers }: Brief): string {
   const outages = presentConditions(alerts, record).filter(isOutage)
   const hasZooKeeperFailed = servers.length === 1 || outages.some(({ rule }) => rule === 'NoLeader')

@@ -20,7 +20,10 @@ const offered = () => Object.entries(pages).filter(([, { href }]) => whyHidden(h
 /** Two keys within this time form one shortcut. */
 const togetherMs = 1_000
 
-/** Ctrl-K finds anything by name, `g t` opens the topics, `/` moves to the search, `j` and `k` move through rows, `?` lists the shortcuts. */
+/**
+ * Ctrl-K finds anything by name, `g t` opens the topics, `/` moves to the search, `j` and `k` move through
+ * rows, `?` lists the shortcuts.
+ */
 export function listenToKeys(): void {
   let leftPageMs = Number.NEGATIVE_INFINITY
   addEventListener('keydown', event => {

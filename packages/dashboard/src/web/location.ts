@@ -2,7 +2,8 @@ import { computed, signal } from '@preact/signals'
 import { groupSegment } from '../api/group-path.ts'
 import { basePath, isBelowBase, resolve } from './base-path.ts'
 
-// The address holds the state of the page: every view can be linked to, and the browser's Back button works as expected.
+// The address holds the state of the page: every view can be linked to, and the browser's Back button works
+// as expected.
 
 // If the dashboard was opened directly instead of through its proxy, add the base path to the URL.
 if (!isBelowBase(location)) history.replaceState(null, '', resolve(location.pathname + location.search))
@@ -49,7 +50,10 @@ export function go(href: string): void {
   scrollTo(0, 0)
 }
 
-/** Changes parameters of this page; an empty value removes one. Typed text adds no steps to the browser's history. */
+/**
+ * Changes parameters of this page; an empty value removes one. Typed text adds no steps to the browser's
+ * history.
+ */
 export function setParams(changes: Record<string, string>, { isStep = false } = {}): void {
   const next = new URL(url.value)
   for (const [name, value] of Object.entries(changes)) {
@@ -88,7 +92,9 @@ addEventListener('click', event => {
   go(link.href)
 })
 
-/** A click anywhere in a table row follows the row's link, unless the user has hit a control or selected text. */
+/**
+ * A click anywhere in a table row follows the row's link, unless the user has hit a control or selected text.
+ */
 addEventListener('click', event => {
   const target = event.target as Element
   if (

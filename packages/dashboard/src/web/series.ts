@@ -3,7 +3,9 @@ import type { Sample } from '../api/live.ts'
 /** One column of times in seconds, then one of values for each name. */
 export type Series = [number[], ...(number | null)[][]]
 
-/** Aligns the samples of several servers in steps of time; a step without a sample of a server leaves a gap. */
+/**
+ * Aligns the samples of several servers in steps of time; a step without a sample of a server leaves a gap.
+ */
 export function seriesOf(
   samples: readonly Sample[],
   names: readonly string[],

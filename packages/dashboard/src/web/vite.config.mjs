@@ -21,7 +21,8 @@ export default defineConfig({
     outDir: '../../dist/web',
     emptyOutDir: true,
     target: 'es2023',
-    // Browsers of these versions support light-dark(). For older ones, Vite replaces it by code that ignores the colour switch.
+    // Browsers of these versions support light-dark(). For older ones, Vite replaces it by code that ignores
+    // the colour switch.
     cssTarget: ['chrome123', 'firefox120', 'safari17.5'],
     modulePreload: { polyfill: false },
   },

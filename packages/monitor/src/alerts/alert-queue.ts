@@ -33,9 +33,9 @@ const maxQueued = 10_000
 /**
  * Alerts still to be sent to one receiver. Chooses the batch for the next post. Pure.
  *
- * The most severe alerts go first, so that a page does not wait behind warnings at a receiver's rate limit. The
- * notifications of one alert keep their order: a resolution is sent only after its firing notification. If that was
- * never sent, because it is silenced or was rejected, the resolution removes both.
+ * The most severe alerts go first, so that a page does not wait behind warnings at a receiver's rate limit.
+ * The notifications of one alert keep their order: a resolution is sent only after its firing notification.
+ * If that was never sent, because it is silenced or was rejected, the resolution removes both.
  */
 export class AlertQueue {
   #entries: Entry[]
@@ -88,7 +88,9 @@ export class AlertQueue {
     this.#entries = this.#entries.filter(({ alert }) => !ids.has(alert.id))
   }
 
-  /** The batch for the next post: at most `max` alerts in the same state, of one incident or else of one rule. */
+  /**
+   * The batch for the next post: at most `max` alerts in the same state, of one incident or else of one rule.
+   */
   next(nowMs: number, max: number, isSilenced: (alert: AlertRecord) => boolean): readonly AlertRecord[] {
     // Drop a reminder if a newer notification for its alert is queued. Otherwise a silenced or rejected
     // reminder would block the resolution.

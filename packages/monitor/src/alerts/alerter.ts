@@ -48,7 +48,9 @@ export interface AlerterEvents {
 
 /** The rules are evaluated at least this often. */
 const evaluateMs = 1_000
-/** A sample is fresh for this long after the next one was due: enough for a probe whose every step times out. */
+/**
+ * A sample is fresh for this long after the next one was due: enough for a probe whose every step times out.
+ */
 const freshMs = 20_000
 /** Maximum time for which a notification waits for the disk. */
 const saveTimeoutMs = 1_000
@@ -200,7 +202,10 @@ export class Alerter {
     await this.notifier.close()
   }
 
-  /** Returns false for a probe that was in flight while the monitor was suspended: its timeout says nothing about the cluster. */
+  /**
+   * Returns false for a probe that was in flight while the monitor was suspended: its timeout says nothing
+   * about the cluster.
+   */
   observe(sample: Sample, startedMs: number): boolean {
     this.#advance()
     const isProbe = sample.kind === 'server' || sample.kind === 'brokers'

@@ -17,7 +17,10 @@ const outages = [
   'NoController',
   'ControllerQuorumLost',
 ]
-/** Rules about a state that needs attention if it outlasts its cause. The others count events, and resolve on their own. */
+/**
+ * Rules about a state that needs attention if it outlasts its cause. The others count events, and resolve on
+ * their own.
+ */
 const lasting = [
   ...disks,
   ...failures,
@@ -46,7 +49,10 @@ const ofKafka = [
 ]
 const ofFullDisk = [...fatal, 'OfflineLogDir', 'DiskFills', 'DiskReserveReached', ...ofZooKeeper, ...ofKafka]
 
-/** The rules whose alerts can be the cause of an incident, the most fundamental first, each with its consequences. */
+/**
+ * The rules whose alerts can be the cause of an incident, the most fundamental first, each with its
+ * consequences.
+ */
 const consequences: ReadonlyMap<string, readonly string[]> = new Map([
   ...disks.map(rule => [rule, ofFullDisk] as const),
   ['ServerDown', ofZooKeeper],
@@ -71,7 +77,10 @@ export function isCause({ rule }: Alert): boolean {
   return consequences.has(rule)
 }
 
-/** Whether an alert names something that has failed. It is always sent as an alert of its own, never only as a consequence. */
+/**
+ * Whether an alert names something that has failed. It is always sent as an alert of its own, never only as a
+ * consequence.
+ */
 export function isRoot({ rule }: Alert): boolean {
   return disks.includes(rule) || failures.includes(rule)
 }
@@ -84,7 +93,10 @@ export function isFullDisk({ rule, value }: Alert): boolean {
   return disks.includes(rule) && (value ?? 0) >= fullRatio
 }
 
-/** Whether an alert says how the cluster has reacted to a failure. It is sent even if it fires after the incident's notification. */
+/**
+ * Whether an alert says how the cluster has reacted to a failure. It is sent even if it fires after the
+ * incident's notification.
+ */
 export function isFailover({ rule }: Alert): boolean {
   return rule === 'LeaderChanged'
 }

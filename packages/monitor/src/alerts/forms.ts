@@ -77,8 +77,8 @@ export function alertsPerPost(form: PayloadFormat): number {
 }
 
 /**
- * Version 4 of Alertmanager's webhook body, which many receivers understand. It describes the whole group: each alert
- * has its own status, and the group is resolved only when none of its alerts fires.
+ * Version 4 of Alertmanager's webhook body, which many receivers understand. It describes the whole group:
+ * each alert has its own status, and the group is resolved only when none of its alerts fires.
  */
 function alertmanagerBody(batch: readonly AlertRecord[], stillFiring: readonly AlertRecord[]): unknown {
   const first = batch[0]!
@@ -133,8 +133,8 @@ function labelsOf(alert: AlertRecord): Record<string, string> {
 }
 
 /**
- * Slack's incoming webhooks; Mattermost and Discord (at `/slack`) accept the same format. Discord rejects text longer than
- * 4096 characters.
+ * Slack's incoming webhooks; Mattermost and Discord (at `/slack`) accept the same format. Discord rejects
+ * text longer than 4096 characters.
  */
 const maxSlackText = 3_000
 const maxSlackLine = 400
@@ -164,8 +164,8 @@ function slackBody(alerts: readonly AlertRecord[], stillFiring: readonly AlertRe
 }
 
 /**
- * Escapes untrusted text. Slack reads `<!channel>` and `<http://…|a link>` as commands, Mattermost and Discord `@channel`
- * and `@everyone`: an invisible character after the `@` prevents that.
+ * Escapes untrusted text. Slack reads `<!channel>` and `<http://…|a link>` as commands, Mattermost and
+ * Discord `@channel` and `@everyone`: an invisible character after the `@` prevents that.
  */
 function slackText(text: string): string {
   return shortened(text, maxSlackLine)

@@ -41,15 +41,28 @@ export interface Incident {
   isResolved: boolean
 }
 
-/** Maximum time that a notification waits for a pending alert that may be its cause, or part of the same failure. */
+/**
+ * Maximum time that a notification waits for a pending alert that may be its cause, or part of the same
+ * failure.
+ */
 const gatherMs = 7_000
-/** An outage that begins later than this after the notification is an escalation, and is notified separately. */
+/**
+ * An outage that begins later than this after the notification is an escalation, and is notified separately.
+ */
 const escalationMs = 20_000
-/** How long the cluster gets to recover after the causes are resolved. Whatever still fires then is a new incident. */
+/**
+ * How long the cluster gets to recover after the causes are resolved. Whatever still fires then is a new
+ * incident.
+ */
 const recoveryMs = 30_000
-/** Other alerts count as consequences if they begin within this time of the notification, or of the end of the causes. */
+/**
+ * Other alerts count as consequences if they begin within this time of the notification, or of the end of the
+ * causes.
+ */
 const aftermathMs = 90_000
-/** Longer than any rule's lookback window. No alert stays attached for longer after the causes are resolved. */
+/**
+ * Longer than any rule's lookback window. No alert stays attached for longer after the causes are resolved.
+ */
 const forgetMs = 20 * 60_000
 /** Upper bound on how long the servers take to elect a leader once they are back. */
 const electionMs = 5_000
@@ -106,7 +119,10 @@ export class Incidents {
     return notifications
   }
 
-  /** Records whether the causes are resolved, and detaches consequences that are resolved or have outlasted them. */
+  /**
+   * Records whether the causes are resolved, and detaches consequences that are resolved or have outlasted
+   * them.
+   */
   #follow(incident: Incident, open: ReadonlyMap<string, AlertRecord>, nowMs: number): void {
     // A cause that is pending again continues its incident, so that a crash loop pages once.
     const isActive =
@@ -204,7 +220,8 @@ export class Incidents {
   }
 
   #open(causes: readonly AlertRecord[], effects: readonly AlertRecord[], nowMs: number): AlertRecord[] {
-    // Programs react to alerts by name, so warnings are included. A critical one would page somebody a second time.
+    // Programs react to alerts by name, so warnings are included. A critical one would page somebody a second
+    // time.
     const warnings = effects.filter(
       alert => alert.state === 'firing' && alert.severity !== 'critical' && !isLasting(alert),
     )
@@ -233,7 +250,9 @@ function causesOf({ sent }: Incident): AlertRecord[] {
   return sent.filter((alert, index) => index === 0 || isRoot(alert))
 }
 
-/** Whether the notification of `cause` inhibits that of `alert`: it must reach at least the same receivers. */
+/**
+ * Whether the notification of `cause` inhibits that of `alert`: it must reach at least the same receivers.
+ */
 function inhibits(cause: AlertRecord, alert: AlertRecord): boolean {
   return explains(cause, alert) && isAtLeastAsSevere(cause, alert)
 }
@@ -246,7 +265,8 @@ function isAtLeastAsSevere(main: AlertRecord, other: AlertRecord): boolean {
 function covers(incident: Incident, alert: AlertRecord, nowMs: number): boolean {
   const { notifiedMs, calmSinceMs, isResolved } = incident
   if (!causesOf(incident).some(cause => inhibits(cause, alert))) return false
-  // An election after the failure of one server is notified. One that ends the failure of several is part of the recovery.
+  // An election after the failure of one server is notified. One that ends the failure of several is part of
+  // the recovery.
   if (isFailover(alert)) return causesOf(incident).length > 1 && nowMs - (calmSinceMs ?? nowMs) < electionMs
   if (calmSinceMs === null)
     return isRoot(alert) || nowMs - notifiedMs < (isOutage(alert) ? escalationMs : aftermathMs)

@@ -94,10 +94,10 @@ export class Outbox {
   }
 
   /**
-   * Loads the alerts that an earlier run left, if necessary from `earlierPath`, the file of an earlier release. Drops those
-   * that are neither firing nor resolved, because nothing would ever resolve them. A receiver without a file is new, and gets
-   * everything in `notified`. `onOpen` is called in the same tick as `notified`, so that no notification falls between the
-   * two.
+   * Loads the alerts that an earlier run left, if necessary from `earlierPath`, the file of an earlier
+   * release. Drops those that are neither firing nor resolved, because nothing would ever resolve them. A
+   * receiver without a file is new, and gets everything in `notified`. `onOpen` is called in the same tick as
+   * `notified`, so that no notification falls between the two.
    */
   async open(
     notified: () => readonly AlertRecord[],
@@ -162,7 +162,10 @@ export class Outbox {
     if (this.#queue.alerts.length < length) void this.#save()
   }
 
-  /** A receiver gets no alerts about its own failures. PagerDuty pages for each alert, so it gets only the first of an incident. */
+  /**
+   * A receiver gets no alerts about its own failures. PagerDuty pages for each alert, so it gets only the
+   * first of an incident.
+   */
   #isWanted = (alert: AlertRecord): boolean =>
     severityRanks[alert.severity] >= severityRanks[this.#receiver.minimum] &&
     isRoutedTo(this.#receiver.match ?? {}, alert) &&
@@ -177,7 +180,9 @@ export class Outbox {
     return { refused: refused.length, isUnreachable, reason: this.#failure ?? refused.at(-1)!.reason }
   }
 
-  /** Sends the alerts that are due. Call it periodically: silences expire, and rejected alerts are retried. */
+  /**
+   * Sends the alerts that are due. Call it periodically: silences expire, and rejected alerts are retried.
+   */
   deliver(): void {
     if (this.#receiver.form === 'alertmanager-api') this.#resendFiring()
     else this.#remind()

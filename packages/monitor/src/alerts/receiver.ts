@@ -26,7 +26,9 @@ export interface Receiver extends Endpoint {
   dashboardUrl?: string | undefined
 }
 
-/** `refused`: the receiver has rejected the notification. `failed`: it has not responded, or asks for a retry. */
+/**
+ * `refused`: the receiver has rejected the notification. `failed`: it has not responded, or asks for a retry.
+ */
 export interface Answer {
   outcome: 'accepted' | 'refused' | 'failed'
   reason: string

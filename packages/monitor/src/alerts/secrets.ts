@@ -6,7 +6,10 @@ import type { Heartbeat } from './heartbeat.ts'
 import type { Receiver } from './receiver.ts'
 import type { Endpoint } from './transport.ts'
 
-/** Replaces references to secrets with their values. Its errors are ConfigErrors, which never contain a secret. */
+/**
+ * Replaces references to secrets with their values. Its errors are ConfigErrors, which never contain a
+ * secret.
+ */
 export class Secrets {
   readonly #disk: Disk
   readonly #env: Readonly<Record<string, string | undefined>>

@@ -9,7 +9,10 @@ import { type Receiver, send } from './receiver.ts'
 import { named } from './receivers.ts'
 import { Secrets } from './secrets.ts'
 
-/** Sends a test alert and its resolution to each receiver. Returns a line about each, and whether all have accepted both. */
+/**
+ * Sends a test alert and its resolution to each receiver. Returns a line about each, and whether all have
+ * accepted both.
+ */
 export async function testReceivers(
   config: MonitorConfig,
   settings: AlertSettings,

@@ -20,8 +20,8 @@ const logsEveryMs = 250
 
 export interface CollectorEvents {
   /**
-   * `startedMs`: when the sample was requested, on the monotonic clock. `isNew` is false if a probe has only confirmed the last
-   * sample.
+   * `startedMs`: when the sample was requested, on the monotonic clock. `isNew` is false if a probe has only
+   * confirmed the last sample.
    */
   sample(sample: Sample, about: { startedMs: number; isNew: boolean }): void
   /** The log of this server or broker has new entries. */
@@ -32,7 +32,10 @@ export interface CollectorEvents {
   fail(error: Error): void
 }
 
-/** Samples servers, brokers, consumer groups and logs. Each source has its own loop, so one that hangs delays no other. */
+/**
+ * Samples servers, brokers, consumer groups and logs. Each source has its own loop, so one that hangs delays
+ * no other.
+ */
 export class Collector {
   readonly #config: MonitorConfig
   readonly #world: CollectorWorld

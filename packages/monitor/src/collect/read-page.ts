@@ -14,8 +14,8 @@ export type ReadPage = typeof readPage
 const maxBytes = 64 * 1024 * 1024
 
 /**
- * Fetches text over HTTP. Does not use `fetch`, which cannot send a client certificate. Rejects if the status is not a success,
- * or the request times out.
+ * Fetches text over HTTP. Does not use `fetch`, which cannot send a client certificate. Rejects if the status
+ * is not a success, or the request times out.
  */
 export function readPage(url: string, tls: PageTls, timeoutMs: number): Promise<string> {
   return new Promise((resolve, reject) => {

@@ -1,4 +1,7 @@
-/** Removes the prefixes and wrappers that container runtimes, syslog daemons and Logstash put around the lines of a log. Pure. */
+/**
+ * Removes the prefixes and wrappers that container runtimes, syslog daemons and Logstash put around the lines
+ * of a log. Pure.
+ */
 import { jsonIn } from './json-layout.ts'
 import { levelOf, type Written } from './log-line.ts'
 import { timestampAt } from './timestamps.ts'

@@ -1,19 +1,22 @@
 /**
  * Finds the fields of a line whose layout is unknown.
  *
- * A pattern of log4j or logback puts its fields in any order, with any separators. But most fields can be told by their shape, so
- * the line is read token by token, and the message begins after the last token that is certainly a field:
+ * A pattern of log4j or logback puts its fields in any order, with any separators. But most fields can be
+ * told by their shape, so the line is read token by token, and the message begins after the last token that
+ * is certainly a field:
  *
  *     2026-03-02 10:15:34.123  WARN   (main)   zk1       o.a.z.s.NIOServerCnxnFactory   Too many connections from …
  *     timestamp                level  thread   unknown   logger                         unknown, and followed by prose
  *
- * An unknown token is a field if a known field or a separator such as ` - ` follows it. Otherwise it begins the message. Kafka's
- * layouts put logger and thread after the message instead, so the end of the line is examined first.
+ * An unknown token is a field if a known field or a separator such as ` - ` follows it. Otherwise it begins
+ * the message. Kafka's layouts put logger and thread after the message instead, so the end of the line is
+ * examined first.
  *
  * Invariants:
- * - In doubt, text stays in the message, and the line is marked `isGuessed`. The rules can skip a prefix (`rules/phrases.ts`), but
- *   they cannot match words that were taken for a field.
- * - A line without a level is not an entry. No rule could tell its errors, so its log must count as unreadable.
+ * - In doubt, text stays in the message, and the line is marked `isGuessed`. The rules can skip a prefix
+ *   (`rules/phrases.ts`), but they cannot match words that were taken for a field.
+ * - A line without a level is not an entry. No rule could tell its errors, so its log must count as
+ *   unreadable.
  * - The work for a line is bounded by `maxHeaderLength` and `maxTokens`.
  */
 import { isStackLine } from './envelopes.ts'
@@ -96,8 +99,8 @@ const trailerStart = / (?:\([\w$.]+[:)]|(?:\[|- )[a-z]\w*\.)/g
 const maxTrailerLength = 500
 
 /**
- * Returns null if the line does not begin an entry. `shipped` is the time that syslog or a container runtime has put before the
- * line, if any.
+ * Returns null if the line does not begin an entry. `shipped` is the time that syslog or a container runtime
+ * has put before the line, if any.
  */
 export function parseFreeLayout(text: string, nowMs: number, shipped: Written | null): LogLine | null {
   if (isStackLine(text)) return null
@@ -407,7 +410,10 @@ class Header {
     return isSeparated ? this.#endField(end, this.#isAfterLogger) : next
   }
 
-  /** Notes that a field ends at `end`, so that the unknown tokens before it are fields, too. Returns the start of the next token. */
+  /**
+   * Notes that a field ends at `end`, so that the unknown tokens before it are fields, too. Returns the start
+   * of the next token.
+   */
   #endField(end: number, isLogger = false): number {
     this.thread ??= this.#unknown.find(token => threadName.test(token))
     if (this.#unknown.length > 0) this.#hasUnknownFields = true

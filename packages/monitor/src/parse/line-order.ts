@@ -1,9 +1,11 @@
 /**
- * Finds the entry to which each continuation line belongs, when a shipper has spread the lines of a file over partitions. Pure.
+ * Finds the entry to which each continuation line belongs, when a shipper has spread the lines of a file over
+ * partitions. Pure.
  *
- * Kafka keeps the order of records only within a partition, and a consumer reads the partitions in turns. So the line that arrived
- * before a stack frame may be any line of the file. The file's order is restored from what the records say about themselves: their
- * offset in the file, else the time at which the shipper read them, else the time at which it produced them.
+ * Kafka keeps the order of records only within a partition, and a consumer reads the partitions in turns. So
+ * the line that arrived before a stack frame may be any line of the file. The file's order is restored from
+ * what the records say about themselves: their offset in the file, else the time at which the shipper read
+ * them, else the time at which it produced them.
  *
  * Times can be equal. A continuation line may then belong to any of several entries:
  *
@@ -11,8 +13,8 @@
  *     partition 1    ERROR b (time 7)
  *     partition 2    "\tat …" (time 7)      belongs to a or to b
  *
- * Invariant: an ambiguous line is attached to no entry, because a wrong stack trace is worse than no stack trace. The one exception is a
- * stack trace for which only one of the candidates is a warning or an error.
+ * Invariant: an ambiguous line is attached to no entry, because a wrong stack trace is worse than no stack
+ * trace. The one exception is a stack trace for which only one of the candidates is a warning or an error.
  */
 
 /** A line, and where it was in its file and in the topic. */

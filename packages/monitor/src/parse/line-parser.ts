@@ -5,7 +5,8 @@
  *             (containers,  ├─► pattern-layout.ts   the user's `logPattern`, if the line matches it
  *              syslog)      └─► free-layout.ts      any other order of timestamp, level, thread and logger
  *
- * Most lines have the default layout of Apache ZooKeeper or Kafka, for which `default-layouts.ts` is a shortcut.
+ * Most lines have the default layout of Apache ZooKeeper or Kafka, for which `default-layouts.ts` is a
+ * shortcut.
  */
 import { DefaultLayouts } from './default-layouts.ts'
 import { Envelopes, type Unwrapped } from './envelopes.ts'
@@ -21,7 +22,10 @@ export type ParsedLine =
   | { kind: 'entry'; fields: LogLine }
   /** The line begins an entry whose layout is unknown, or a JSON object that spans several lines. */
   | { kind: 'unknown' }
-  /** The line belongs to the log of the JVM's garbage collector, which may share a file or a topic with the server's log. */
+  /**
+   * The line belongs to the log of the JVM's garbage collector, which may share a file or a topic with the
+   * server's log.
+   */
   | { kind: 'gc' }
   /** The line continues the previous entry. `text` excludes any syslog or container prefix. */
   | { kind: 'continuation'; text: string }
@@ -32,7 +36,10 @@ export type ParsedLine =
  */
 const gcLine =
   /^(?:\[[^\]]{1,40}\]){1,6}?\[(?:gc|safepoint)[a-z, ]{0,40}\]|^(?:\d{4}-\S{1,30} )?\d+[.,]\d{3}: (?:\[|Total time for which|Application time)/
-/** Log4j's JsonLayout indents its objects unless `compact` is set, and puts commas between them if `complete` is set. */
+/**
+ * Log4j's JsonLayout indents its objects unless `compact` is set, and puts commas between them if `complete`
+ * is set.
+ */
 const objectStart = /^(?:, ?)?\{(?:"|\s*$)/
 
 export class LineParser {

@@ -1,9 +1,10 @@
 /**
  * Parses lines by the conversion pattern with which log4j or logback has written them.
  *
- * The pattern becomes a list of steps, each of which consumes a part of the line. A thread's name or a diagnostic context may contain
- * anything, so such a step tries one length after another. A regular expression would do the same, but with several such fields it
- * would need exponential time for a line that does not match. Here a step that has failed at a position is never tried there again.
+ * The pattern becomes a list of steps, each of which consumes a part of the line. A thread's name or a
+ * diagnostic context may contain anything, so such a step tries one length after another. A regular
+ * expression would do the same, but with several such fields it would need exponential time for a line that
+ * does not match. Here a step that has failed at a position is never tried there again.
  */
 import { type TimeReader, timeReaderFor } from './date-pattern.ts'
 import { abbreviatedLevelOf, type LogLine, lineOf, type Written, writtenNow } from './log-line.ts'

@@ -5,7 +5,10 @@ import { type Connection, type Outgoing, objectIn } from './connection.ts'
 import { RecordBuffer } from './record-buffer.ts'
 
 const maxBytes = 16 * 2 ** 20
-/** Maximum number of unpublished transitions that are saved. At startup, the same number is read back from the history. */
+/**
+ * Maximum number of unpublished transitions that are saved. At startup, the same number is read back from the
+ * history.
+ */
 const maxUnpublished = 2_000
 
 /** Writes the transitions of alerts into their topics, in order and exactly once each. */
@@ -35,7 +38,10 @@ export class AlertLog {
     return this.#early?.slice(-maxUnpublished) ?? buffered.map(({ value }) => JSON.parse(value!))
   }
 
-  /** Waits for the brokers. Resolves to the alerts that are open according to the topic, and have no newer transition. */
+  /**
+   * Waits for the brokers. Resolves to the alerts that are open according to the topic, and have no newer
+   * transition.
+   */
   async open(): Promise<AlertRecord[]> {
     const connection = this.#connection
     const read = async () => {

@@ -25,9 +25,14 @@ export interface Outgoing {
 export type Sendable = Omit<Outgoing, 'value'> & { value: Outgoing['value'] | Buffer }
 
 const retries = { initialMs: 100, maxMs: 2_000 }
-/** The idempotent producer retries for as long as an outage may last, so that it never writes a record twice. */
+/**
+ * The idempotent producer retries for as long as an outage may last, so that it never writes a record twice.
+ */
 const deliveryTimeoutMs = 7 * 24 * 3_600_000
-/** A problem is logged when it has lasted this long: brokers that start together with the monitor need some seconds. */
+/**
+ * A problem is logged when it has lasted this long: brokers that start together with the monitor need some
+ * seconds.
+ */
 const logAfterMs = 10_000
 /** New records end the wait early, so a long wait only saves requests. */
 const fetchMaxWaitMs = 5_000
@@ -44,7 +49,10 @@ const fastGzip = {
   decompress: (stored: Buffer) => decompress(gzip, stored, maxDecompressedBytes),
 }
 
-/** The monitor's access to its topics: JSON under string keys. Everything here may take as long as an outage lasts. */
+/**
+ * The monitor's access to its topics: JSON under string keys. Everything here may take as long as an outage
+ * lasts.
+ */
 export class Connection {
   readonly signal: AbortSignal
   /** The latest error of anything that is being retried. */
@@ -80,7 +88,10 @@ export class Connection {
     this.signal = this.#closing.signal
   }
 
-  /** Retries a task that needs the topics until it succeeds. Resolves to null if the connection is closed first. */
+  /**
+   * Retries a task that needs the topics until it succeeds. Resolves to null if the connection is closed
+   * first.
+   */
   async retry<T>(what: string, task: () => Promise<T>): Promise<T | null> {
     const { clock, log } = this.#world
     const startMs = clock.monotonicMs()
@@ -129,8 +140,8 @@ export class Connection {
   }
 
   /**
-   * Resolves when every in-sync replica has the records. If it rejects, some of them may be stored. Each `lane` has its own producer,
-   * which a failure replaces.
+   * Resolves when every in-sync replica has the records. If it rejects, some of them may be stored. Each
+   * `lane` has its own producer, which a failure replaces.
    */
   async send(lane: string, records: readonly Sendable[]): Promise<void> {
     if (records.length === 0) return
@@ -147,7 +158,10 @@ export class Connection {
     }
   }
 
-  /** Resolves when `tail` sees all records that the brokers hold for this topic, including those that were never acknowledged. */
+  /**
+   * Resolves when `tail` sees all records that the brokers hold for this topic, including those that were
+   * never acknowledged.
+   */
   untilReplicated(topic: string): Promise<void> {
     return untilReplicated(this.#cluster, topic, this.signal)
   }
@@ -158,7 +172,10 @@ export class Connection {
     this.signal.throwIfAborted()
   }
 
-  /** Reads a topic from these offsets by partition, or else from its beginning, until the connection is closed. */
+  /**
+   * Reads a topic from these offsets by partition, or else from its beginning, until the connection is
+   * closed.
+   */
   follow(topic: string, offsets: ReadonlyMap<number, number>): AsyncGenerator<ReceivedRecord[]> {
     return readTopics(this.#cluster, [{ topic, last: Number.POSITIVE_INFINITY, offsets }], {
       signal: this.signal,
@@ -178,7 +195,10 @@ export class Connection {
   }
 }
 
-/** The value of a record as a JSON object. null for a tombstone, and for whatever else somebody has written to the topic. */
+/**
+ * The value of a record as a JSON object. null for a tombstone, and for whatever else somebody has written to
+ * the topic.
+ */
 export function objectIn<T>({ value }: Pick<ReceivedRecord, 'value'>): Partial<T> | null {
   const json = tryParseJson(value?.toString() ?? 'null')
   return typeof json === 'object' ? json : null

@@ -28,7 +28,10 @@ export interface PublisherEvents {
   fail(error: Error): void
 }
 
-/** The monitor's Kafka side: publishes logs, samples and alerts, and reads silences. Nothing else ever waits for it. */
+/**
+ * The monitor's Kafka side: publishes logs, samples and alerts, and reads silences. Nothing else ever waits
+ * for it.
+ */
 export class Publisher {
   readonly alerts: AlertLog
   readonly #world: MonitorWorld & { logs: LogSources }

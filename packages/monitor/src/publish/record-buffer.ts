@@ -4,7 +4,9 @@ import type { Connection, Outgoing } from './connection.ts'
 /** Stays below the default `max.message.bytes`, even without compression. */
 const maxSendBytes = 512 * 1024
 
-/** An ordered buffer of records to be produced. While the brokers accept none, keeps the newest `maxBytes`. */
+/**
+ * An ordered buffer of records to be produced. While the brokers accept none, keeps the newest `maxBytes`.
+ */
 export class RecordBuffer {
   readonly #name: string
   readonly #connection: Connection

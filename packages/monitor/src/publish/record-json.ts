@@ -5,7 +5,9 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { LogRecord } from '../records.ts'
 
-/** Control characters, quotes, backslashes, and anything outside ASCII, which includes unpaired surrogates. */
+/**
+ * Control characters, quotes, backslashes, and anything outside ASCII, which includes unpaired surrogates.
+ */
 const special = /[^ !#-[\]-~]/
 
 /**

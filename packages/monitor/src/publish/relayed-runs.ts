@@ -8,12 +8,13 @@
  *     file     ── published ──┬── run 1 ──┬── run 2 ──┬── not read yet ──
  *                         publisher                 rules
  *
- * This is only a cache. Whenever it lacks the entries after the publisher's position, the publisher's own reader continues there,
- * and that reader alone follows rotations and reports gaps.
+ * This is only a cache. Whenever it lacks the entries after the publisher's position, the publisher's own
+ * reader continues there, and that reader alone follows rotations and reports gaps.
  *
  * Invariants:
  * - `takeAfter` returns exactly the records that follow a position in its file, without a gap.
- * - At most `maxBytes` are held. They are serialised, which keeps them out of the heap while the brokers are slow.
+ * - At most `maxBytes` are held. They are serialised, which keeps them out of the heap while the brokers are
+ *   slow.
  */
 import { Fifo } from '@vivarium/platform'
 import type { Position } from '../collect/log-files/log-follower.ts'

@@ -98,7 +98,10 @@ export class MonitorTopics {
     return { raised, problem: reported.length === 0 ? null : this.#keeper.describe(reported) }
   }
 
-  /** Adds the size limit to topics of an earlier release, unless a user has set their retention. Returns the names of those. */
+  /**
+   * Adds the size limit to topics of an earlier release, unless a user has set their retention. Returns the
+   * names of those.
+   */
   async limit(): Promise<string[]> {
     const changed: string[] = []
     const keys = ['cleanup.policy', 'retention.ms', ...Object.keys(sizeLimit)]

@@ -20,8 +20,8 @@ export class Absences {
   }
 
   /**
-   * Whether the group has been absent for this long at least twice before. One weekend without consumers does not make it
-   * usual.
+   * Whether the group has been absent for this long at least twice before. One weekend without consumers does
+   * not make it usual.
    */
   isUsual(ts: number): boolean {
     const usualMs = this.#past.toSorted((a, b) => b - a)[1]

@@ -27,7 +27,10 @@ export class Arrivals {
   }
 }
 
-/** Index of the mark to drop: the one whose neighbours are closest in time, so that the rest stay evenly spaced. */
+/**
+ * Index of the mark to drop: the one whose neighbours are closest in time, so that the rest stay evenly
+ * spaced.
+ */
 function densestMark(marks: readonly Mark[]): number {
   const gaps = marks.slice(2).map(({ ts }, index) => ts - marks[index]!.ts)
   return gaps.indexOf(Math.min(...gaps)) + 1

@@ -8,17 +8,24 @@ export interface Point {
 /** Commits within this time form one point, with the lowest lag. */
 const pointMs = 30_000
 const maxPoints = 20
-/** Records arrive in bursts and are consumed in batches, so only the lowest lag within this time and this many points counts. */
+/**
+ * Records arrive in bursts and are consumed in batches, so only the lowest lag within this time and this many
+ * points counts.
+ */
 const levelMs = 5 * 60_000
 const levelPoints = 3
 /** Share of the arriving records that a group may leave unread without falling behind. */
 const tolerableShare = 0.03
-/** A change in lag is significant if it is larger than this share of what arrives while `maxPoints` are collected. */
+/**
+ * A change in lag is significant if it is larger than this share of what arrives while `maxPoints` are
+ * collected.
+ */
 const significantShare = 0.05
 
 /**
- * Decides whether a group's lag is growing in the long run, with hysteresis: from a significant rise above its lowest level until a
- * significant fall below its highest. Comparing two samples would flap for a group that is nearly fast enough.
+ * Decides whether a group's lag is growing in the long run, with hysteresis: from a significant rise above
+ * its lowest level until a significant fall below its highest. Comparing two samples would flap for a group
+ * that is nearly fast enough.
  */
 export class Backlog {
   #points: Point[] = []

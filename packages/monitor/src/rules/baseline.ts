@@ -24,7 +24,9 @@ export function learn(known: Baseline | undefined, value: number): Baseline {
   }
 }
 
-/** The largest usual value, or null while too little is known. `slack` is always allowed on top of the mean. */
+/**
+ * The largest usual value, or null while too little is known. `slack` is always allowed on top of the mean.
+ */
 export function usualUpTo(known: Baseline | undefined, slack: number): number | null {
   if (known === undefined || known.points < pointsToJudge) return null
   return known.mean + Math.max(known.deviation * tolerance, slack)

@@ -8,7 +8,10 @@ const minutes10 = 600
 /** A rule on one metric of each live broker. */
 const brokersWhose = thresholdRules('broker', view => brokersIn(view).filter(({ isUp }) => isUp))
 
-/** Share of requests that failed in the last five minutes. A few failures mean nothing, and so do those after a restart. */
+/**
+ * Share of requests that failed in the last five minutes. A few failures mean nothing, and so do those after
+ * a restart.
+ */
 const failing =
   (failed: 'failedWrites' | 'failedReads', all: 'writes' | 'reads') =>
   ({ name }: { name: string }, view: View): number | undefined => {

@@ -120,7 +120,8 @@ function findIn(view: View, own: Exclude<CustomRule, { log: RegExp }>): Finding[
 function inServers(view: View, name: string, own: Limits): Finding[] {
   const servers = serving(view)
   const isKnown = servers.some(({ values }) => Object.hasOwn(values, name))
-  // A misspelled metric would never fire. Only the leader has some metrics, so all servers must have been sampled.
+  // A misspelled metric would never fire. Only the leader has some metrics, so all servers must have been
+  // sampled.
   if (servers.length === view.expected.length && !isKnown) {
     const similar = nearest(name, Object.keys(servers[0]!.values))
     const hint = similar === null ? '' : `; did you mean ${similar}?`

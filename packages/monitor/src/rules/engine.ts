@@ -83,7 +83,10 @@ export class RuleEngine {
     return alertsIn(this.state.open, this.rules)
   }
 
-  /** The rules that count log entries, copied to objects of one shape, which keeps the loop over each entry monomorphic. */
+  /**
+   * The rules that count log entries, copied to objects of one shape, which keeps the loop over each entry
+   * monomorphic.
+   */
   get #logRules(): CountingRules {
     if (this.#counting?.of !== this.rules) {
       const counting = this.rules.flatMap(({ name, counts }) =>
@@ -115,7 +118,10 @@ export class RuleEngine {
     view.wokeMs = now.nowMs
   }
 
-  /** Adopts alerts that an earlier monitor reported, so that they are eventually resolved. Returns those that were new. */
+  /**
+   * Adopts alerts that an earlier monitor reported, so that they are eventually resolved. Returns those that
+   * were new.
+   */
   adopt(reported: readonly AlertRecord[]): AlertRecord[] {
     const { view, open } = this.state
     const unknown = reported.filter(
@@ -167,8 +173,8 @@ export class RuleEngine {
 }
 
 /**
- * Whether the subject of an alert cannot be observed now. Its alert then stays open: a disk is not less full because its broker has
- * crashed.
+ * Whether the subject of an alert cannot be observed now. Its alert then stays open: a disk is not less full
+ * because its broker has crashed.
  */
 function isUnobservable(
   view: View,

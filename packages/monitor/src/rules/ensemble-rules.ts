@@ -3,8 +3,8 @@ import { type Finding, howOften, type Rule, rule } from './rule.ts'
 import { increase, isServing, isSettled, leaders, serving, type View } from './view.ts'
 
 /**
- * How long a server may be down during a restart. Vivarium's servers log a graceful shutdown. Apache's do not, so they always
- * get this grace period.
+ * How long a server may be down during a restart. Vivarium's servers log a graceful shutdown. Apache's do
+ * not, so they always get this grace period.
  */
 const restartSeconds = 30
 

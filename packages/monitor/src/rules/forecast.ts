@@ -10,7 +10,10 @@ const dayMs = 24 * hourMs
 const stepMs = 10 * minuteMs
 /** The fill rate is measured over this time. */
 const rateWindowMs = 3 * hourMs
-/** A disk that has lost little free space in this time is no longer filling: a batch job has ended, or files were deleted. */
+/**
+ * A disk that has lost little free space in this time is no longer filling: a batch job has ended, or files
+ * were deleted.
+ */
 const recentMs = 30 * minuteMs
 /** Enough to compare the fill rate with that of the same hours yesterday. */
 const keptMs = dayMs + rateWindowMs + stepMs
@@ -34,8 +37,8 @@ export function followDisk(disks: Record<string, DiskHistory>, name: string, poi
 }
 
 /**
- * Assumes that the last day's pattern repeats, such as a nightly job and the deletion of old files, plus whatever the current fill
- * rate exceeds yesterday's by.
+ * Assumes that the last day's pattern repeats, such as a nightly job and the deletion of old files, plus
+ * whatever the current fill rate exceeds yesterday's by.
  */
 function hoursUntilFull(points: readonly DiskPoint[]): number | null {
   const now = points.at(-1)

@@ -18,7 +18,10 @@ export interface PartitionProgress {
   /** The log start offset. */
   start: number
   end: number
-  /** Offset of the first record that consumers get, if transaction markers or aborted records are at `committed`. */
+  /**
+   * Offset of the first record that consumers get, if transaction markers or aborted records are at
+   * `committed`.
+   */
   next?: number | undefined
   /** Its end offsets at earlier times, oldest first. Only the first sample needs them. */
   earlier?: readonly { ts: number; end: number }[]
@@ -32,23 +35,25 @@ interface PartitionHistory {
 /** Consumers commit every five seconds by default, so a shorter gap is normal. */
 const judgedAfterMs = 25_000
 /**
- * Minimum time without a commit before a group or a member can count as stuck. Java's consumers may process one batch for
- * this long (`max.poll.interval.ms`).
+ * Minimum time without a commit before a group or a member can count as stuck. Java's consumers may process
+ * one batch for this long (`max.poll.interval.ms`).
  */
 const minGroupGapMs = 5 * 60_000
 /** The same for one partition: a member may work on one for a long time while its others wait. */
 const minPartitionGapMs = 10 * 60_000
 
 /**
- * Evaluates a group by its commits, as Burrow does, so that no threshold needs to be set: a lag of ten thousand records, or
- * a minute without a commit, is normal for one group and a disaster for another.
+ * Evaluates a group by its commits, as Burrow does, so that no threshold needs to be set: a lag of ten
+ * thousand records, or a minute without a commit, is normal for one group and a disaster for another.
  */
 export class GroupHistory {
   readonly #group = new Progress(minGroupGapMs)
   #partitions = new Map<string, PartitionHistory>()
   #committed = new Map<string, number>()
   #firstMs: number | null = null
-  /** Commits since the group has had no members. Apache Flink, for example, commits without being a member. */
+  /**
+   * Commits since the group has had no members. Apache Flink, for example, commits without being a member.
+   */
   #commitsWithoutMembers = 0
   #hadMembers = true
   readonly #absences = new Absences()
@@ -165,7 +170,9 @@ export class GroupHistory {
   }
 }
 
-/** Returns the lag in a partition. Records that retention has deleted before the group read them do not count. */
+/**
+ * Returns the lag in a partition. Records that retention has deleted before the group read them do not count.
+ */
 export function lagIn({ committed, start, end, next = 0 }: PartitionProgress): number {
   return Math.max(0, end - Math.max(committed, start, next))
 }

@@ -4,7 +4,10 @@ interface Peak {
   minute: number
 }
 
-/** The highest per-minute counts for each hour of the day, in this week and the last. By hour; plain data, so that it can be saved. */
+/**
+ * The highest per-minute counts for each hour of the day, in this week and the last. By hour; plain data, so
+ * that it can be saved.
+ */
 export type HourlyPeaks = Record<number, { thisWeek: Peak; lastWeek: Peak | null }>
 
 const hourMinutes = 60
@@ -22,8 +25,8 @@ export function notePeak(peaks: HourlyPeaks, peak: Peak): void {
 }
 
 /**
- * The highest count at about this time of the day. Jobs do not always start at the same minute, and daylight saving time
- * shifts them.
+ * The highest count at about this time of the day. Jobs do not always start at the same minute, and daylight
+ * saving time shifts them.
  */
 export function peakAround(peaks: HourlyPeaks, minute: number): number {
   const around = [-1, 0, 1].flatMap(step => {

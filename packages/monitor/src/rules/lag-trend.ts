@@ -1,12 +1,12 @@
 /**
  * Tells within half a minute whether the lag of a consumer group is growing or shrinking.
  *
- * `Backlog` takes minutes to reach its verdict, because that verdict raises an alert. A person who looks at the
- * group needs the present direction instead, and every page must show the same direction.
+ * `Backlog` takes minutes to reach its verdict, because that verdict raises an alert. A person who looks at
+ * the group needs the present direction instead, and every page must show the same direction.
  *
- * Lag is a sawtooth: it rises between two commits, and drops at each commit. The trend therefore compares only
- * the samples that follow a commit. Such a sample still includes the records that have arrived since the commit,
- * so a change counts only if it is larger than the number of records that arrive between two samples.
+ * Lag is a sawtooth: it rises between two commits, and drops at each commit. The trend therefore compares
+ * only the samples that follow a commit. Such a sample still includes the records that have arrived since the
+ * commit, so a change counts only if it is larger than the number of records that arrive between two samples.
  */
 import type { GroupRecord } from '../records.ts'
 import type { Point } from './backlog.ts'

@@ -11,7 +11,9 @@ export interface Moment {
   wallMs: number
 }
 
-/** A pending or firing alert, as it is saved. Optional fields are missing in the state of earlier releases. */
+/**
+ * A pending or firing alert, as it is saved. Optional fields are missing in the state of earlier releases.
+ */
 export interface OpenAlert {
   rule: string
   labels: Record<string, string>

@@ -53,7 +53,10 @@ const isError = ({ level }: LogRecord) => level === 'ERROR' || level === 'FATAL'
 
 /** Apache's servers wrap rate-limited log messages in this. */
 const limited = /^(?:\[\d+ times\] Message: |Message:)(.*?)(?:(?: Last v| V)alue: ?(.*))?$/s
-/** The first line of a stack trace. It may begin with a prefix that a tool has put before every line, such as a file name. */
+/**
+ * The first line of a stack trace. It may begin with a prefix that a tool has put before every line, such as
+ * a file name.
+ */
 const exception =
   /^\s*(?:[\w.$]+|\S.{0,200}?[\s:|](?:[a-z]\w{0,40}\.){1,12}[\w$]{0,80})(?:Exception|Error): (.*)/
 

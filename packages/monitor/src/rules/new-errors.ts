@@ -12,7 +12,9 @@ interface Kind {
   message: string
 }
 
-/** Every kind of error that servers and brokers have logged, by template. Plain data, so that it can be saved. */
+/**
+ * Every kind of error that servers and brokers have logged, by template. Plain data, so that it can be saved.
+ */
 export interface ErrorKinds {
   /** Time of the first log entry of any level. */
   sinceMs: number | null
@@ -36,7 +38,10 @@ export function noteError(errors: ErrorKinds, record: LogRecord): boolean {
   return true
 }
 
-/** Returns the text with which a NewError alert quotes a log entry. The dashboard finds the entry by this text. */
+/**
+ * Returns the text with which a NewError alert quotes a log entry. The dashboard finds the entry by this
+ * text.
+ */
 export function quotedError(record: LogRecord): string {
   return statementsOf(record).join(': ').slice(0, 300)
 }

@@ -44,7 +44,9 @@ export interface Presence {
   starts: Dictionary<{ ts: number; isRestart: boolean }>
   /** Servers and brokers whose log the monitor reads. */
   logged: Dictionary<true>
-  /** The process of each server, as of the last sample with values. A server reports none during an election. */
+  /**
+   * The process of each server, as of the last sample with values. A server reports none during an election.
+   */
   processes: Dictionary<{ startedMs: number; isVivarium: boolean }>
   /** Brokers that have led a partition since they were last down. */
   hasLed: Dictionary<true>
@@ -175,7 +177,9 @@ function isPlanned({ isRestart, isStarting }: Absence): boolean {
   return isRestart || isStarting === true
 }
 
-/** Whether a broker that starts or restarts is a member of the cluster, and only the monitor cannot reach it. */
+/**
+ * Whether a broker that starts or restarts is a member of the cluster, and only the monitor cannot reach it.
+ */
 function isOnlyUnreachable(absence: Absence): boolean {
   return isPlanned(absence) && absence.isRegistered === true
 }
@@ -193,8 +197,8 @@ interface Present {
 }
 
 /**
- * Whether a server or broker is down within the grace period of a planned restart. A rolling restart takes down one at a time, so
- * the period is short if another of its kind is down, too.
+ * Whether a server or broker is down within the grace period of a planned restart. A rolling restart takes
+ * down one at a time, so the period is short if another of its kind is down, too.
  */
 export function isRestarting({ presence, nowMs, expected }: Present, name: string, seconds: number): boolean {
   const absence = presence.away[name]

@@ -5,7 +5,10 @@ const tolerance = 3
 const stalledTolerance = 1.5
 /** With fewer gaps between commits, their usual length is unknown. */
 const knownGaps = 3
-/** While that length is unknown, a gap must last this long: a minute more than Java's default `max.poll.interval.ms`. */
+/**
+ * While that length is unknown, a gap must last this long: a minute more than Java's default
+ * `max.poll.interval.ms`.
+ */
 const unknownGapMs = 6 * 60_000
 
 /** Evaluates a group, or one of its partitions, by the intervals between its own commits. */

@@ -32,7 +32,10 @@ export interface Rule {
    * `forSeconds`.
    */
   readonly family?: string
-  /** How long the alert keeps firing after its finding is gone, so that a value near a threshold does not make it flap. */
+  /**
+   * How long the alert keeps firing after its finding is gone, so that a value near a threshold does not make
+   * it flap.
+   */
   readonly keepSeconds?: number
   readonly thresholds: Thresholds
   /** Explains the alert and what to do about it. */

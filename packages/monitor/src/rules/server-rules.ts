@@ -229,7 +229,8 @@ export const serverRules: readonly Rule[] = [
     name: 'LargeAnswers',
     when: 'within 5 minutes, the largest response of a server has grown beyond `above` bytes',
     severity: 'warning',
-    // Servers report only the largest response since their start, so the alert would otherwise resolve when that stops growing.
+    // Servers report only the largest response since their start, so the alert would otherwise resolve when
+    // that stops growing.
     keepSeconds: 3_600,
     threshold: 0.8 * 2 ** 20,
     read: (record, view) =>

@@ -1,15 +1,17 @@
 /**
  * The time after the monitor was suspended, by a laptop's lid, a paused virtual machine, or Ctrl-Z.
  *
- * If the cluster runs on the same machine, all its timeouts are overdue when it resumes: the ZooKeeper leader steps
- * down, sessions expire, and brokers register again. It recovers within seconds, and nobody needs to act. So for a
- * short time after a suspension:
+ * If the cluster runs on the same machine, all its timeouts are overdue when it resumes: the ZooKeeper leader
+ * steps down, sessions expire, and brokers register again. It recovers within seconds, and nobody needs to
+ * act. So for a short time after a suspension:
  *
- * - log entries and counters that report a stall do not count, because they would keep an alert firing for minutes;
+ * - log entries and counters that report a stall do not count, because they would keep an alert firing for
+ *   minutes;
  * - an alert about a state stays pending. It fires at the end of that time if the cluster has not recovered.
  *
- * The monitor cannot tell directly who else was suspended. But a log entry from the middle of its pause proves that the
- * cluster kept running, and ends these exceptions at once. Signs of lost or diverged data always count.
+ * The monitor cannot tell directly who else was suspended. But a log entry from the middle of its pause
+ * proves that the cluster kept running, and ends these exceptions at once. Signs of lost or diverged data
+ * always count.
  */
 
 /** A period in which the monitor was suspended. All times are on the rule engine's clock. */

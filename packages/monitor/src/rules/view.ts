@@ -105,7 +105,10 @@ export const healthy: OwnHealth = {
   problems: {},
 }
 
-/** The cluster as the samples describe it, for the rules. Saved as JSON. Every time in it but `wallMs` is rule time. */
+/**
+ * The cluster as the samples describe it, for the rules. Saved as JSON. Every time in it but `wallMs` is rule
+ * time.
+ */
 export interface View {
   cluster: string
   /** Servers that should be there. */
@@ -204,7 +207,8 @@ export type CountingRules = readonly { readonly name: string; counts?(record: Lo
 export function applyLog(view: View, record: LogRecord, rules: CountingRules): boolean {
   view.lastLines[record.server] = record.ts
   const isStop = noteLogEntry(view.presence, record)
-  // When a whole cluster is stopped and started, the monitor reads the errors caused by the shutdown afterwards.
+  // When a whole cluster is stopped and started, the monitor reads the errors caused by the shutdown
+  // afterwards.
   if (isStop && record.ts < view.wokeMs)
     for (const { name } of rules) delete view.events[`${name} ${record.server}`]
   if (view.suspension !== null && disproves(view.suspension, record.ts)) view.suspension = null
@@ -318,8 +322,9 @@ export function applyGroup(view: View, id: string, record: GroupRecord | null): 
 }
 
 /**
- * Number of records that a group will consume again. If the end offsets fell, too, a topic was deleted, and nothing is known. A share
- * group's progress is measured just before the end offsets, so a step back by less than what was written means nothing.
+ * Number of records that a group will consume again. If the end offsets fell, too, a topic was deleted, and
+ * nothing is known. A share group's progress is measured just before the end offsets, so a step back by less
+ * than what was written means nothing.
  */
 function rewound(before: GroupRecord, now: GroupRecord): number {
   if (before.written === undefined || now.written === undefined) return 0
@@ -332,7 +337,9 @@ export function isServing(record: MetricsRecord | undefined): boolean {
   return record !== undefined && record.role !== 'down' && record.role !== 'looking'
 }
 
-/** Whether the last `seconds` were normal operation: nothing was down, or started, in them or shortly before. */
+/**
+ * Whether the last `seconds` were normal operation: nothing was down, or started, in them or shortly before.
+ */
 export function isSettled(view: View, { values }: MetricsRecord, seconds: number): boolean {
   const uptimeMs = values.uptime ?? Number.POSITIVE_INFINITY
   return uptimeMs > 2 * seconds * 1000 && !isUnsettled(view, 2 * seconds)
@@ -355,8 +362,8 @@ export function leaders(view: View): string[] {
 }
 
 /**
- * How much a counter of a server or broker rose in the last seconds, but not before `notBeforeMs`. A counter that was reset, for example
- * by a restart, counts from zero.
+ * How much a counter of a server or broker rose in the last seconds, but not before `notBeforeMs`. A counter
+ * that was reset, for example by a restart, counts from zero.
  */
 export function increase(
   view: View,

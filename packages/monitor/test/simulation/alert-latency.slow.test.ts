@@ -2,8 +2,9 @@ import { test } from 'node:test'
 import { restartSeconds } from '../../../cli/src/commands/up/plan/watchers.ts'
 import { Site } from './site.ts'
 
-// The outages of cli/test/outages.slow.test.ts in simulated time, with the grace period that `npm start` gives to restarts. The
-// judge of the random scenarios checks the same bound with any number of victims, but with the default grace period.
+// The outages of cli/test/outages.slow.test.ts in simulated time, with the grace period that `npm start`
+// gives to restarts. The judge of the random scenarios checks the same bound with any number of victims, but
+// with the default grace period.
 
 const alertWithinMs = 30_000
 const settings = {

@@ -18,7 +18,10 @@ export class Judge {
   mayRepeat = false
   /** The critical notifications that have opened an incident, repetitions not counted. */
   readonly pages: Notification[] = []
-  /** How many of them followed the failure of a process more than 20 s after the first page. Such an outage is notified separately. */
+  /**
+   * How many of them followed the failure of a process more than 20 s after the first page. Such an outage is
+   * notified separately.
+   */
   escalations = 0
   /** The alerts that fire according to the receiver, by fingerprint and start. */
   readonly open = new Map<string, Alert>()
@@ -35,7 +38,10 @@ export class Judge {
   readonly #graceUsed = new Map<SimulatedProcess, number>()
   /** Processes whose current failure the receiver knows of. */
   readonly #reported = new Set<SimulatedProcess>()
-  /** When the monitor last did not run, when the receiver last did not work, and when a critical alert was last open. */
+  /**
+   * When the monitor last did not run, when the receiver last did not work, and when a critical alert was
+   * last open.
+   */
   #monitorOffMs = 0
   #receiverOffMs = 0
   #pagedMs = Number.NEGATIVE_INFINITY
@@ -105,7 +111,10 @@ export class Judge {
     assert.ok(!isOverdue, `the heartbeat goes on, although the alert about ${member.name} has not arrived`)
   }
 
-  /** An alert that was delayed by the receiver may be about an earlier failure. Any other must stay until its process is back. */
+  /**
+   * An alert that was delayed by the receiver may be about an earlier failure. Any other must stay until its
+   * process is back.
+   */
   #noteReported(alert: Alert): void {
     const { nowMs } = this.#site.world
     if (!isCritical(alert) || (this.#receiverOffMs > 0 && nowMs - this.#receiverOffMs < 25_000)) return

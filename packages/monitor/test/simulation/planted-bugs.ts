@@ -3,8 +3,8 @@ import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 const source = 'monitor/src'
 
 /**
- * Bugs to test the simulation itself: `npm run sim -- monitor --planted` inserts each into the real monitor, which once had most of
- * them. If the simulation misses one, it would also miss a real bug of that kind.
+ * Bugs to test the simulation itself: `npm run sim -- monitor --planted` inserts each into the real monitor,
+ * which once had most of them. If the simulation misses one, it would also miss a real bug of that kind.
  */
 const bugs: Readonly<Record<string, PlantedBug>> = {
   'stops alerting while the brokers refuse its writes': {

@@ -13,7 +13,10 @@ export interface Program {
 
 type Create<T> = (access: MachineAccess & { log: Log }, fail: (error: Error) => void) => Promise<T>
 
-/** A real server, broker or monitor on a simulated machine. Its log is a text in the time zone of that machine. */
+/**
+ * A real server, broker or monitor on a simulated machine. Its log is a text in the time zone of that
+ * machine.
+ */
 export class SimulatedProcess<T extends Program = Program> {
   readonly name: string
   readonly host: string

@@ -58,7 +58,10 @@ async function start({ site, pass }: Scene, workload: Workload): Promise<void> {
   await pass(site.chance.between(4_000, 8_000))
 }
 
-/** A warning in a log arrives immediately, whatever its time zone. Planned restarts and distractions page nobody. */
+/**
+ * A warning in a log arrives immediately, whatever its time zone. Planned restarts and distractions page
+ * nobody.
+ */
 async function quietTimes(scene: Scene): Promise<void> {
   const { site, judge, pass } = scene
   const { chance } = site
@@ -95,7 +98,8 @@ async function outage(scene: Scene): Promise<void> {
   }
   await pass(chance.pick([5_000, 33_000, 33_000, 45_000, judge.planned.size > 0 ? 95_000 : 33_000]))
   await recover(scene)
-  // ZooKeeper servers survive a full disk until their next write, which may come long after the brokers have failed.
+  // ZooKeeper servers survive a full disk until their next write, which may come long after the brokers have
+  // failed.
   const maxPages = site.events.has('shared disk full') && judge.escalations > 0 ? 2 : 1
   if (isSimple && !site.events.has('monitors apart'))
     assert.ok(judge.pages.length <= maxPages, `one incident has paged ${judge.pages.length} times`)

@@ -29,7 +29,10 @@ export interface Notification {
 /** An ensemble, three brokers, the monitors and a receiver, each on a simulated machine. */
 export class Site {
   readonly world: World
-  /** Chooses the faults. It is not that of the network and the disks, so a seed keeps its faults when the code changes. */
+  /**
+   * Chooses the faults. It is not that of the network and the disks, so a seed keeps its faults when the code
+   * changes.
+   */
   readonly chance: Chance
   readonly servers: readonly SimulatedProcess[]
   readonly brokers: SimulatedProcess<KafkaBroker>[]
@@ -48,7 +51,9 @@ export class Site {
   readonly scrapedHosts = new Set<string>()
   readonly diary: string[] = []
 
-  /** By default, the seed decides whether the logs come over the network, and whether there are two monitors. */
+  /**
+   * By default, the seed decides whether the logs come over the network, and whether there are two monitors.
+   */
   constructor(
     seed: number,
     { isRemote = seed % 3 !== 0, isPaired = seed % 2 === 1, hasLogs = true, discovers = false } = {},

@@ -1,4 +1,5 @@
-// Starts the image in each mode of Testcontainers for Node, and sends the name of the mode through the broker.
+// Starts the image in each mode of Testcontainers for Node, and sends the name of the mode through the
+// broker.
 import { execFileSync } from 'node:child_process'
 import { KafkaContainer } from '@testcontainers/kafka'
 

@@ -32,8 +32,8 @@ export function assignorName(setting: string): string {
 }
 
 /**
- * Balances partitions evenly among members with the same subscription, and is sticky: a partition moves only from a member that has
- * at least two more than another subscriber of the topic.
+ * Balances partitions evenly among members with the same subscription, and is sticky: a partition moves only
+ * from a member that has at least two more than another subscriber of the topic.
  */
 function uniform(
   members: readonly Subscriber[],
@@ -99,7 +99,10 @@ function equalShares(
   return new Map(members.map(({ id }, at) => [id, new Set(owned[at])]))
 }
 
-/** Divides each topic into ranges, in member order. Topics with equal partition counts are co-partitioned, as joins require. */
+/**
+ * Divides each topic into ranges, in member order. Topics with equal partition counts are co-partitioned, as
+ * joins require.
+ */
 function range(
   members: readonly Subscriber[],
   partitionCounts: ReadonlyMap<string, number>,

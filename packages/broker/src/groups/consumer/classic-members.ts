@@ -28,8 +28,9 @@ export interface ClassicHost {
 }
 
 /**
- * Lets classic-protocol clients take part in a group that uses the consumer protocol, which allows a rolling upgrade. A member's
- * epoch is its generation. It is asked to rejoin when its assignment changes, and never computes assignments itself.
+ * Lets classic-protocol clients take part in a group that uses the consumer protocol, which allows a rolling
+ * upgrade. A member's epoch is its generation. It is asked to rejoin when its assignment changes, and never
+ * computes assignments itself.
  */
 export class ClassicMembers {
   readonly #group: LiveGroup
@@ -86,7 +87,10 @@ export class ClassicMembers {
     }
   }
 
-  /** Whether all classic members support one of the protocols. After a downgrade they assign partitions themselves again. */
+  /**
+   * Whether all classic members support one of the protocols. After a downgrade they assign partitions
+   * themselves again.
+   */
   #supportsOneOf(protocols: readonly MemberProtocol[]): boolean {
     const others = [...this.#group.current.members.values()].flatMap(({ classic }) => classic ?? [])
     return protocols.some(({ name }) =>

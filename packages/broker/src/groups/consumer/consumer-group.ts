@@ -40,7 +40,10 @@ export type Decision = { readonly group: ConsumerGroup; readonly member: Consume
 
 const none: Partitions = new Set()
 
-/** Handles a member that joins, heartbeats or changes its subscription. For leaving, see `without` and `pause`. */
+/**
+ * Handles a member that joins, heartbeats or changes its subscription. For leaving, see `without` and
+ * `pause`.
+ */
 export function heartbeat(
   group: ConsumerGroup,
   request: Heartbeat,
@@ -93,7 +96,10 @@ export function pause(group: ConsumerGroup, member: ConsumerMember): ConsumerGro
   return withMember(group, { ...member, epoch: pausing })
 }
 
-/** Checks that a member of this epoch may use the group's offsets. Non-members may do so if the group is empty. */
+/**
+ * Checks that a member of this epoch may use the group's offsets. Non-members may do so if the group is
+ * empty.
+ */
 export function checkOffsetsAccess(group: ConsumerGroup, memberId: string, memberEpoch: number): number {
   if (memberEpoch < 0 && group.members.size === 0) return errorCode.NONE
   const member = group.members.get(memberId)
@@ -102,7 +108,7 @@ export function checkOffsetsAccess(group: ConsumerGroup, memberId: string, membe
   return member.classic === null ? errorCode.STALE_MEMBER_EPOCH : errorCode.ILLEGAL_GENERATION
 }
 
-// ---- members ---------------------------------------------------------------------------------------------------------------
+// ---- members ----------------------------------------------------------------------------------------------
 
 function findMember(group: ConsumerGroup, request: Heartbeat): ConsumerMember | number {
   const { memberId, memberEpoch, instanceId } = request
@@ -114,7 +120,8 @@ function findMember(group: ConsumerGroup, request: Heartbeat): ConsumerMember | 
       : [...group.members.values()].find(candidate => candidate.instanceId === instanceId)
   if (former !== undefined && former !== known) {
     if (!isJoining) return errorCode.FENCED_INSTANCE_ID
-    // The new process replaces the old one and inherits its partitions. Classic members do not announce a temporary leave.
+    // The new process replaces the old one and inherits its partitions. Classic members do not announce a
+    // temporary leave.
     const isReleased = former.epoch === pausing || former.classic !== null || request.classic !== null
     return isReleased ? { ...former, id: memberId } : errorCode.UNRELEASED_INSTANCE_ID
   }

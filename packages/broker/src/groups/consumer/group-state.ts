@@ -34,11 +34,17 @@ export interface ConsumerMember {
 
 export interface ClassicClient {
   readonly sessionTimeoutMs: number
-  /** Its supported assignors, each with its subscription. The coordinator computes the assignment on its behalf. */
+  /**
+   * Its supported assignors, each with its subscription. The coordinator computes the assignment on its
+   * behalf.
+   */
   readonly protocols: readonly MemberProtocol[]
 }
 
-/** A group that uses the consumer protocol (KIP-848), in which the coordinator assigns the partitions. Immutable. */
+/**
+ * A group that uses the consumer protocol (KIP-848), in which the coordinator assigns the partitions.
+ * Immutable.
+ */
 export interface ConsumerGroup {
   /** The group epoch. Bumped whenever a new assignment is needed. */
   readonly epoch: number

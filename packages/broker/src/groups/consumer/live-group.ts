@@ -19,8 +19,8 @@ export interface GroupHost {
   /** Incremented whenever a topic or partition is created or deleted. */
   topicsVersion(): number
   /**
-   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves to the member's error code
-   * once all in-sync replicas have them.
+   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves to the
+   * member's error code once all in-sync replicas have them.
    */
   append(groupId: string, changes: readonly Change[]): { isWritten: boolean; settled: Promise<number> }
   /** Called when a rebalance begins. */
@@ -30,13 +30,15 @@ export interface GroupHost {
 
 interface Session {
   endsAtMs: number
-  /** Rebalance deadline: a member that blocks others is removed if it has not revoked its partitions by then. */
+  /**
+   * Rebalance deadline: a member that blocks others is removed if it has not revoked its partitions by then.
+   */
   rebalanceDeadlineMs: number
 }
 
 /**
- * Serves a group that uses the consumer protocol (KIP-848). `consumer-group.ts` decides; this class persists each decision before a
- * member sees it, and handles timeouts.
+ * Serves a group that uses the consumer protocol (KIP-848). `consumer-group.ts` decides; this class persists
+ * each decision before a member sees it, and handles timeouts.
  */
 export class LiveGroup {
   readonly type = 'consumer'
@@ -75,7 +77,7 @@ export class LiveGroup {
     return this.#host.rules.assignors
   }
 
-  // ---- members ----------------------------------------------------------------------------------------------------------------
+  // ---- members --------------------------------------------------------------------------------------------
 
   /** Returns the member after its heartbeat and whether its assignment has changed, or an error code. */
   async beat(
@@ -124,9 +126,12 @@ export class LiveGroup {
     return code
   }
 
-  // ---- time -------------------------------------------------------------------------------------------------------------------
+  // ---- time -----------------------------------------------------------------------------------------------
 
-  /** Restarts the member's session timer. The rebalance timeout applies while it must revoke partitions, or if it `mustRejoin`. */
+  /**
+   * Restarts the member's session timer. The rebalance timeout applies while it must revoke partitions, or if
+   * it `mustRejoin`.
+   */
   heard(member: ConsumerMember, nowMs: number, mustRejoin = false): void {
     const known = this.#sessions.get(member.id)
     const isAwaited = mustRejoin || member.state === 'unrevoked'
@@ -149,12 +154,15 @@ export class LiveGroup {
     }
   }
 
-  /** Call when this coordinator takes over the group. Each member then has one session timeout to send a heartbeat. */
+  /**
+   * Call when this coordinator takes over the group. Each member then has one session timeout to send a
+   * heartbeat.
+   */
   resume(nowMs: number): void {
     for (const member of this.#group.members.values()) this.heard(member, nowMs)
   }
 
-  // ---- offsets ----------------------------------------------------------------------------------------------------------------
+  // ---- offsets --------------------------------------------------------------------------------------------
 
   /** Checks that a member of this epoch may commit offsets. Returns the error code, or 0. */
   checkCommit(memberId: string, memberEpoch: number, knowsEpochs: boolean): number {
@@ -188,7 +196,7 @@ export class LiveGroup {
     return members.size > 0 && topics.has(topic) ? Number.POSITIVE_INFINITY : committedMs
   }
 
-  // ---- records ----------------------------------------------------------------------------------------------------------------
+  // ---- records --------------------------------------------------------------------------------------------
 
   /** Applies a decision. Resolves to the member's error code once the write is replicated. */
   #put(next: ConsumerGroup): Promise<number> {

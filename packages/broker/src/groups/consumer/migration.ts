@@ -7,8 +7,8 @@ import { type ConsumerGroup, type ConsumerMember, emptyGroup, newMember } from '
 import { partitionsNamed, type TopicCatalogue, withTopics } from './targets.ts'
 
 /**
- * Upgrades a classic group to the consumer protocol; its members keep their partitions. Returns null if the members' metadata is
- * opaque to the broker.
+ * Upgrades a classic group to the consumer protocol; its members keep their partitions. Returns null if the
+ * members' metadata is opaque to the broker.
  */
 export function upgraded(group: Group, catalogue: TopicCatalogue): ConsumerGroup | null {
   if (group.protocolType !== 'consumer') return null

@@ -34,7 +34,10 @@ export function topicNamesOf(
   return topicRegex === null ? [...topicNames] : [...topicNames, ...(regexes.get(topicRegex) ?? [])]
 }
 
-/** Refreshes the metadata of the subscribed topics. If it has changed, the group needs a new target assignment. */
+/**
+ * Refreshes the metadata of the subscribed topics. If it has changed, the group needs a new target
+ * assignment.
+ */
 export function withTopics(group: ConsumerGroup, catalogue: TopicCatalogue): ConsumerGroup {
   const regexes = regexesOf(group, catalogue)
   const next = areSame(regexes, group.regexes, isSame) ? group : { ...group, regexes }
@@ -61,7 +64,10 @@ function regexesOf(
   return found
 }
 
-/** Computes the target assignment with the assignor that most members prefer. The first in the list is the default. */
+/**
+ * Computes the target assignment with the assignor that most members prefer. The first in the list is the
+ * default.
+ */
 export function withTargets(group: ConsumerGroup, allowed: readonly string[]): ConsumerGroup {
   const subscribers = Array.from(group.members.values(), member => ({
     id: member.id,

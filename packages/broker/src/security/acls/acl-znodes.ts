@@ -9,7 +9,8 @@ import {
   resourceTypes,
 } from './acl.ts'
 
-// The znodes in which Kafka stores ACLs, one for each resource pattern. Literal and prefixed patterns have trees of their own.
+// The znodes in which Kafka stores ACLs, one for each resource pattern. Literal and prefixed patterns have
+// trees of their own.
 
 export const aclRoots = { Literal: '/kafka-acl', Prefixed: '/kafka-acl-extended/prefixed' } as const
 export const changeRoots = { Literal: '/kafka-acl-changes', Prefixed: '/kafka-acl-extended-changes' } as const

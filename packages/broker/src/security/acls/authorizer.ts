@@ -19,7 +19,10 @@ import {
   writeAcls,
 } from './acl-znodes.ts'
 
-/** Maximum number of cached decisions. The cache saves a busy connection from evaluating the ACLs on each request. */
+/**
+ * Maximum number of cached decisions. The cache saves a busy connection from evaluating the ACLs on each
+ * request.
+ */
 const maxRemembered = 10_000
 
 interface AuthorizerHost {
@@ -29,8 +32,8 @@ interface AuthorizerHost {
 }
 
 /**
- * Decides what a principal may do, by the ACLs in ZooKeeper. Other brokers, including Apache's, watch the same znodes. Denials are
- * logged at level INFO, grants at DEBUG.
+ * Decides what a principal may do, by the ACLs in ZooKeeper. Other brokers, including Apache's, watch the
+ * same znodes. Denials are logged at level INFO, grants at DEBUG.
  */
 export class Authorizer {
   readonly #broker: AuthorizerHost

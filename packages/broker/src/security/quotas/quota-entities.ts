@@ -15,7 +15,10 @@ export type QuotaEntity = ReadonlyMap<string, string | null>
 
 const folders: Readonly<Record<string, string>> = { user: 'users', 'client-id': 'clients', ip: 'ips' }
 
-/** The path of an entity below `/config`, such as `users/anna/clients/app`; null if there can be no such entity. */
+/**
+ * The path of an entity below `/config`, such as `users/anna/clients/app`; null if there can be no such
+ * entity.
+ */
 export function entityPath(entity: QuotaEntity): string | null {
   const types = ['user', 'client-id', 'ip'].filter(type => entity.has(type))
   const isPossible = types.length === entity.size && (types.length === 1 || !entity.has('ip'))
@@ -48,8 +51,8 @@ export function quotasIn(texts: ReadonlyMap<string, string>): { key: QuotaKey; v
 }
 
 /**
- * Returns the entities whose quotas can limit a client. The first one with a quota decides. Clients with the same `shared` share a
- * limit: for example, all connections of a user if the quota names only users.
+ * Returns the entities whose quotas can limit a client. The first one with a quota decides. Clients with the
+ * same `shared` share a limit: for example, all connections of a user if the quota names only users.
  */
 export function candidates(user: string, clientId: string): { path: string; shared: string }[] {
   const [u, c] = [sanitized(user), sanitized(clientId)]

@@ -27,7 +27,10 @@ interface Limit {
   readonly rate: RateLimit
 }
 
-/** Client quotas, as stored in ZooKeeper for users, client ids and IP addresses. Each broker enforces them independently. */
+/**
+ * Client quotas, as stored in ZooKeeper for users, client ids and IP addresses. Each broker enforces them
+ * independently.
+ */
 export class Quotas {
   readonly #broker: QuotasHost
   /** Measured rates, by quota and entity. */
@@ -62,8 +65,9 @@ export class Quotas {
   }
 
   /**
-   * The controller mutation quota: counts partitions that a client creates or deletes. Returns false if it has exceeded its quota
-   * and must retry later (KIP-599). Older clients that do not know this error (`supportsQuotaError` false) are throttled instead.
+   * The controller mutation quota: counts partitions that a client creates or deletes. Returns false if it
+   * has exceeded its quota and must retry later (KIP-599). Older clients that do not know this error
+   * (`supportsQuotaError` false) are throttled instead.
    */
   mayChange(
     { client, clientId, mute }: QuotaClient,

@@ -32,8 +32,9 @@ interface TokensHost {
 type Found = DelegationToken | number
 
 /**
- * Delegation tokens, with which jobs authenticate as the user who started them, without the password (KIP-48). ZooKeeper stores
- * them without their HMAC, which every broker derives from the id and `delegation.token.secret.key`.
+ * Delegation tokens, with which jobs authenticate as the user who started them, without the password
+ * (KIP-48). ZooKeeper stores them without their HMAC, which every broker derives from the id and
+ * `delegation.token.secret.key`.
  */
 export class DelegationTokens {
   readonly #broker: TokensHost

@@ -9,8 +9,8 @@ const groupId = 'g'
 const keptOffsets = [0, 1].map(partition => ({ topic: 't', partition, offset: 7, metadata: '' }))
 
 /**
- * Starts a group member that commits its positions in each poll. Like Java's consumer, it does not rejoin while
- * that commit fails with a retriable error, and it drops its positions when it rejoins.
+ * Starts a group member that commits its positions in each poll. Like Java's consumer, it does not rejoin
+ * while that commit fails with a retriable error, and it drops its positions when it rejoins.
  */
 async function startConsumer(site: Scene, positions: number[], pollIntervalMs: number): Promise<void> {
   const client = site.connect()

@@ -24,7 +24,9 @@ async function backUp({ run, zookeeper }: Scene, paths: readonly string[]) {
   return () => zookeeper.multi(paths.map((path, at) => ({ op: 'create', path, data: znodes[at]!.data })))
 }
 
-/** Removes the topic from ZooKeeper while all brokers are down, restores a backup, and lets the brokers sweep. */
+/**
+ * Removes the topic from ZooKeeper while all brokers are down, restores a backup, and lets the brokers sweep.
+ */
 async function loseZnodes(site: Scene, restore?: () => Promise<unknown>) {
   const ids = site.brokers.map(({ id }) => id)
   await site.world.pass(1_000)

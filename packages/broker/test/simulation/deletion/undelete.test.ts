@@ -34,7 +34,10 @@ test('a topic whose only replica is on a drained broker can be deleted, and unde
   assert.deepEqual(await site.read(), ['a=1'])
 })
 
-/** Deletes the topic while it moves from the brokers 1 and 2 to the brokers 3 and 4. Only broker 3 has caught up. */
+/**
+ * Deletes the topic while it moves from the brokers 1 and 2 to the brokers 3 and 4. Only broker 3 has caught
+ * up.
+ */
 async function afterDeletionDuringReassignment() {
   const site = await scene(4, { 'replica.fetch.max.bytes': 100 })
   await site.create([1, 2], { 'follower.replication.throttled.replicas': '0:4' })

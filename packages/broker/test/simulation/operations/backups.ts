@@ -157,7 +157,8 @@ export class Backups {
 
   async #restore(restore: Restore, options: CommandOptions): Promise<void> {
     const { backup, source, name } = restore
-    // While the topic is closed, a repetition must find its backup by itself, even if there are newer backups.
+    // While the topic is closed, a repetition must find its backup by itself, even if there are newer
+    // backups.
     const backupId = this.#isClosed(name) ? null : backup.id
     const wanted = { backupId, topics: new Map([[source.name, name]]), replicationFactor: 3 }
     const result = await this.#command(
@@ -172,7 +173,9 @@ export class Backups {
     topic.hasProducers = true
   }
 
-  /** Deletes a topic whose backup has been pruned. That may happen only if the bucket has refused the lease. */
+  /**
+   * Deletes a topic whose backup has been pruned. That may happen only if the bucket has refused the lease.
+   */
   async #abandon({ backup }: Restore, topic: TopicModel): Promise<void> {
     if (!this.#hasBucketFailed)
       this.#scene.report(`backup ${backup.id} was pruned while ${topic} was being restored from it`)

@@ -2,7 +2,10 @@ import { BatchCursor } from '@vivarium/kafka-protocol'
 import type { Scene } from './scene.ts'
 import type { Writer } from './writer.ts'
 
-/** Positions in a batch: two bytes of its base offset, which the checksum does not cover, and a byte of a record. */
+/**
+ * Positions in a batch: two bytes of its base offset, which the checksum does not cover, and a byte of a
+ * record.
+ */
 const flippedBytes = [6, 7, 70]
 
 /** Writes batches that no backup has copied yet, and flips a bit of the first batch on the leader's disk. */

@@ -70,7 +70,9 @@ export function checkRebalanceIsNotSilent(scene: Scene): Promise<void> {
   })
 }
 
-/** Does what a waiting operation can ask for: enlarges the disks, provides brokers, and drains lost brokers. */
+/**
+ * Does what a waiting operation can ask for: enlarges the disks, provides brokers, and drains lost brokers.
+ */
 export async function removeObstacles(scene: Scene): Promise<void> {
   const { fleet } = scene
   for (const broker of fleet.cluster.brokers) fleet.resizeDisk(broker, Number.POSITIVE_INFINITY)
@@ -154,7 +156,9 @@ export async function checkDeletedTopics(scene: Scene, writer: Writer, auditor: 
   }
 }
 
-/** The records of purged and expired topics must disappear from all running brokers and from remote storage. */
+/**
+ * The records of purged and expired topics must disappear from all running brokers and from remote storage.
+ */
 export async function checkErasure(scene: Scene): Promise<void> {
   for (const topic of scene.topics.values()) {
     if (!topic.isPurged && (scene.exists(topic) || !scene.features.expiresKeptTopics)) continue

@@ -58,12 +58,16 @@ export class Scene {
     return `10.1.${this.#hosts >> 8}.${this.#hosts & 255}`
   }
 
-  /** Topics of one name share their cleanup, because a delayed request changes whichever topic has the name. */
+  /**
+   * Topics of one name share their cleanup, because a delayed request changes whichever topic has the name.
+   */
   cleanupOf(name: string): Cleanup {
     return getOrInsert(this.#cleanups, name, () => ({ mayCompact: false, mayExpire: false }))
   }
 
-  /** Returns the model of a topic. A topic that the model does not know yet is empty, or is being restored. */
+  /**
+   * Returns the model of a topic. A topic that the model does not know yet is empty, or is being restored.
+   */
   topic(name: string, topicId: string): TopicModel {
     return getOrInsert(this.topics, topicId, () => {
       const source = this.restoreSources.get(name)

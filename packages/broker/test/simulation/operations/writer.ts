@@ -208,7 +208,10 @@ export class Writer extends ClusterClient {
     return { topic, partition: this.world.chance.below(this.#metadataOf(topic)?.partitions.size ?? 1) }
   }
 
-  /** Looks into the metadata of a random broker. That is as stale as a Metadata response, but costs no request. */
+  /**
+   * Looks into the metadata of a random broker. That is as stale as a Metadata response, but costs no
+   * request.
+   */
   #metadataOf({ name, topicId }: TopicModel) {
     const cached = this.#scene.pick(this.#scene.fleet.serving)?.broker?.metadata.topic(name)
     return cached?.topicId === topicId ? cached : null

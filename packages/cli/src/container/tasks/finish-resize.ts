@@ -1,9 +1,9 @@
 /**
  * Starts a rebalance after brokers were added to a StatefulSet of BROKER_COUNT brokers.
  *
- * Helm runs this task after every upgrade and rollback. PREVIOUS_BROKER_COUNT alone cannot tell which brokers are
- * new, because a rollback and `helm template` do not know that number. So a broker without any replica also
- * counts as new, unless an operator has drained that broker.
+ * Helm runs this task after every upgrade and rollback. PREVIOUS_BROKER_COUNT alone cannot tell which brokers
+ * are new, because a rollback and `helm template` do not know that number. So a broker without any replica
+ * also counts as new, unless an operator has drained that broker.
  */
 import { KafkaError } from '@vivarium/kafka-client'
 import { ToolError } from '../../tool/tool-error.ts'
@@ -21,7 +21,10 @@ export async function finishResize(context: TaskContext): Promise<void> {
     )
 }
 
-/** Returns false while the cluster is down, so that an upgrade that repairs the cluster does not count as failed. */
+/**
+ * Returns false while the cluster is down, so that an upgrade that repairs the cluster does not count as
+ * failed.
+ */
 async function hasEmptyBroker(context: TaskContext, count: number): Promise<boolean> {
   try {
     await using cluster = await context.connect()

@@ -1,9 +1,9 @@
 /**
  * Prepares a cluster for a StatefulSet of BROKER_COUNT brokers, whose ids are 0 to BROKER_COUNT − 1.
  *
- * Kubernetes removes pods without regard to their data. Helm therefore runs this task before every upgrade and
- * rollback, and changes nothing if the task fails. The task asks the cluster which brokers exist, because a
- * rollback and `helm template` do not know the current size.
+ * Kubernetes removes pods without regard to their data. Helm therefore runs this task before every upgrade
+ * and rollback, and changes nothing if the task fails. The task asks the cluster which brokers exist, because
+ * a rollback and `helm template` do not know the current size.
  *
  * Invariants:
  * - The task succeeds only if no broker that is about to be removed has a replica.

@@ -1,9 +1,10 @@
 /**
- * Works out the causes of an alert, what clients experience now, and what they experienced at the worst moment. Pure.
+ * Works out the causes of an alert, what clients experience now, and what they experienced at the worst
+ * moment. Pure.
  *
- * An alert often outlasts its outage: a broker stays down for an hour, but its partitions have new leaders after
- * seconds. The two statements therefore have separate sources. `present` uses only the open alerts and the newest
- * sample. `worst` uses the recorded episodes, and is always in the past tense.
+ * An alert often outlasts its outage: a broker stays down for an hour, but its partitions have new leaders
+ * after seconds. The two statements therefore have separate sources. `present` uses only the open alerts and
+ * the newest sample. `worst` uses the recorded episodes, and is always in the past tense.
  */
 import type { AlertRecord, BrokersRecord } from '@vivarium/monitor'
 import {
@@ -31,8 +32,8 @@ import { durationOf, type Episode, scrapeMs } from './episodes.ts'
  */
 const blipMs = 5_000
 /**
- * The alert about a cause can begin this much later than its consequences, because the monitor first waits for a
- * planned restart to finish.
+ * The alert about a cause can begin this much later than its consequences, because the monitor first waits
+ * for a planned restart to finish.
  */
 const lateCauseMs = 90_000
 /** The assumed duration of an alert episode whose end was not recorded. */
@@ -141,7 +142,10 @@ export function recurrenceOf(
   return { id: episodeOf(repeated.alert), startsAt: repeated.alert.startsAt, present }
 }
 
-/** Returns the highest partition count while partitions were affected. Topics may have been created or deleted since. */
+/**
+ * Returns the highest partition count while partitions were affected. Topics may have been created or deleted
+ * since.
+ */
 function partitionsDuring(involved: readonly Episode[], { brokers, samples }: Present): number {
   const affected = involved.filter(({ alert }) => partitionCounts.has(alert.rule))
   const outages = affected.filter(({ alert }) => isOutage(alert))

@@ -1,9 +1,9 @@
 /**
  * Finds out how a server or broker has failed. Pure.
  *
- * Only two sources bear on that question: the log of the failed process since its last start, and the error of the
- * monitor's probe. The other servers log consequences, and a killed process logs nothing, so the absence of a
- * shutdown is itself the evidence. The first matching row applies.
+ * Only two sources bear on that question: the log of the failed process since its last start, and the error
+ * of the monitor's probe. The other servers log consequences, and a killed process logs nothing, so the
+ * absence of a shutdown is itself the evidence. The first matching row applies.
  *
  *     log of the process      probe                 kind
  *     a fatal error           any                   error
@@ -38,7 +38,9 @@ export interface Observations {
   /** The log entries and the events are both sorted by time. */
   entries: readonly Remembered[]
   events: readonly ClusterEvent[]
-  /** The ZooKeeper servers that log a graceful shutdown. Apache's servers log nothing when they are stopped. */
+  /**
+   * The ZooKeeper servers that log a graceful shutdown. Apache's servers log nothing when they are stopped.
+   */
   vivariumServers: ReadonlySet<string>
 }
 

@@ -65,7 +65,10 @@ function topicsOf({ labels, annotations }: Episode['alert']): string[] {
   return Array.from(annotations.summary.matchAll(/ ([\w.-]+)-\d+(?![\w.-])/g), ([, topic]) => topic!)
 }
 
-/** Returns the moments at which a failed process went down and came back, without its earlier and later restarts. */
+/**
+ * Returns the moments at which a failed process went down and came back, without its earlier and later
+ * restarts.
+ */
 function stopAndStartOf({ alert }: Episode, events: readonly ClusterEvent[]): ClusterEvent[] {
   const failed = failedIn(alert)
   if (!failed) return []

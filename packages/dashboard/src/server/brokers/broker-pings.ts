@@ -25,8 +25,8 @@ export async function pingBrokers(
 }
 
 /**
- * The partitions whose leader answers. Metadata names a killed broker as leader until its ZooKeeper session expires; until
- * then, a request about all partitions would fail.
+ * The partitions whose leader answers. Metadata names a killed broker as leader until its ZooKeeper session
+ * expires; until then, a request about all partitions would fail.
  */
 export async function readable<T extends TopicPartition>(
   cluster: Cluster,

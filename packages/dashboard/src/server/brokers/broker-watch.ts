@@ -21,8 +21,8 @@ interface Question {
 }
 
 /**
- * Watches which brokers answer. The monitor does that, too, but reports it through a topic, which is unavailable for some seconds when
- * its leader fails.
+ * Watches which brokers answer. The monitor does that, too, but reports it through a topic, which is
+ * unavailable for some seconds when its leader fails.
  */
 export class BrokerWatch {
   readonly #cluster: Cluster

@@ -25,8 +25,8 @@ export interface Read {
 }
 
 /**
- * The group of the application to which a producer belongs. `@vivarium/streams` uses the application id as client id. Kafka Streams
- * appends a UUID to it, in client ids and transactional ids.
+ * The group of the application to which a producer belongs. `@vivarium/streams` uses the application id as
+ * client id. Kafka Streams appends a UUID to it, in client ids and transactional ids.
  */
 export function groupOf(producer: string, groups: ReadonlySet<string>): string | null {
   const application = groups.has(producer)
@@ -41,7 +41,10 @@ export function isInsideApplication(topic: string, groups: ReadonlySet<string>):
   return [...topic.matchAll(/-/g)].some(({ index }) => groups.has(topic.slice(0, index)))
 }
 
-/** The topics to draw, the busiest first, and the number of all that match. Without a query, only topics that somebody uses match. */
+/**
+ * The topics to draw, the busiest first, and the number of all that match. Without a query, only topics that
+ * somebody uses match.
+ */
 export function chooseTopics(
   rates: ReadonlyMap<string, number | null>,
   writes: readonly Write[],

@@ -66,7 +66,10 @@ function sumOf(a: ClientProducer, b: ClientProducer): ClientProducer {
   }
 }
 
-/** The producers of those partitions that one of `leaders` leads; null if they lead none. Adds errors to `problems`. */
+/**
+ * The producers of those partitions that one of `leaders` leads; null if they lead none. Adds errors to
+ * `problems`.
+ */
 export async function readIdempotent(
   cluster: Cluster,
   topics: readonly TopicInfo[],

@@ -19,7 +19,10 @@ export class ReadRates {
   #latest: Snapshot | null = null
   #anchors: Snapshot[] = []
 
-  /** Returns a function that gives a group's records per second in some partitions; null if that is not known yet. */
+  /**
+   * Returns a function that gives a group's records per second in some partitions; null if that is not known
+   * yet.
+   */
   add(
     offsets: AllOffsets,
     nowMs: number,

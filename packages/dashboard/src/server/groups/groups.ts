@@ -226,7 +226,10 @@ export class Groups {
     return sum(ends!) - sum(starts!)
   }
 
-  /** Resets the offsets of the group; with `isPreview` only returns the new ones. Kafka refuses while the group has members. */
+  /**
+   * Resets the offsets of the group; with `isPreview` only returns the new ones. Kafka refuses while the
+   * group has members.
+   */
   async reset(id: string, reset: OffsetReset): Promise<OffsetMove[]> {
     const { topic, partition: only } = reset
     const partitions = (await this.#cluster.topic(topic)).partitions
@@ -266,8 +269,8 @@ export class Groups {
   }
 
   /**
-   * Commits the offset after the next record of one partition. `offset` names that record, so that nothing else is skipped if the
-   * group has advanced meanwhile.
+   * Commits the offset after the next record of one partition. `offset` names that record, so that nothing
+   * else is skipped if the group has advanced meanwhile.
    */
   async skip(id: string, { topic, partition, offset }: RecordToSkip): Promise<OffsetMove> {
     const [{ type, members }] = await this.#admin.describeConsumerGroups([id])
@@ -290,7 +293,10 @@ export class Groups {
     return { ...position, from: committed.offset, to: offset + 1 }
   }
 
-  /** The offset of the first record from a position on, which may be a transaction marker or a gap; null if there is none. */
+  /**
+   * The offset of the first record from a position on, which may be a transaction marker or a gap; null if
+   * there is none.
+   */
   async #nextOffset(position: PartitionOffset): Promise<number | null> {
     const [{ offset: end }] = (await offsetsOf(this.#cluster, [position], 'latest')) as [PartitionOffset]
     for await (const { records } of readOffsetRanges(

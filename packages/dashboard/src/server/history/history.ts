@@ -1,9 +1,10 @@
 /**
  * Answers questions about a time range, from memory wherever possible.
  *
- * The dashboard follows the monitor's topics all the time, so memory has the last hours. Only the part of a range
- * that is older than memory is read from the topics, and that part no longer changes, so it is read once. An open
- * page therefore adds no load to a cluster that is in trouble, and keeps working while Kafka is down.
+ * The dashboard follows the monitor's topics all the time, so memory has the last hours. Only the part of a
+ * range that is older than memory is read from the topics, and that part no longer changes, so it is read
+ * once. An open page therefore adds no load to a cluster that is in trouble, and keeps working while Kafka is
+ * down.
  *
  *     from                  start of memory                  to
  *       |---- topics, cached ----|---------- memory ----------|
@@ -74,7 +75,10 @@ export class History {
     return new LogKinds([...(stored?.between(range) ?? []), ...inMemory])
   }
 
-  /** Returns the log entries that may explain an incident that began at `startsAt`, oldest first. Some may precede the range. */
+  /**
+   * Returns the log entries that may explain an incident that began at `startsAt`, oldest first. Some may
+   * precede the range.
+   */
   async notableLogs(range: TimeRange, startsAt: number): Promise<Remembered[]> {
     const { notableLogs, startedMs } = this.#recent
     const inMemory = notableLogs.until(range.to)
@@ -83,7 +87,8 @@ export class History {
     const to = Math.min(startsAt + 10 * minuteMs, memorySinceMs)
     const reading = this.#olderNotableLogs.get(`${range.from} ${to}`, async () => {
       const older = new NotableLogs()
-      // The entries before the failure are read separately, so that the flood of entries after it does not displace them.
+      // The entries before the failure are read separately, so that the flood of entries after it does not
+      // displace them.
       const parts =
         to > startsAt
           ? [

@@ -5,8 +5,8 @@
 const idleMs = 120_000
 
 /**
- * Remembers the results of reads for as long as a page keeps asking for them. Concurrent requests share one read,
- * and a failed read is forgotten, so that the next request tries again.
+ * Remembers the results of reads for as long as a page keeps asking for them. Concurrent requests share one
+ * read, and a failed read is forgotten, so that the next request tries again.
  */
 export class ReadCache<T> {
   readonly #maxEntries: number

@@ -14,7 +14,10 @@ const keptValues = ['uptime', 'packets_received', 'cnt_latency', 'sum_latency', 
 /** Per-topic traffic takes a lot of memory, so only this many of the newest samples keep it. */
 const maxWithTraffic = 150
 
-/** The monitor's latest records in memory, oldest first. Reading them costs the cluster nothing, and works while Kafka is down. */
+/**
+ * The monitor's latest records in memory, oldest first. Reading them costs the cluster nothing, and works
+ * while Kafka is down.
+ */
 export class RecentHistory {
   readonly logs = new LogKinds()
   readonly servers: MetricsRecord[] = []

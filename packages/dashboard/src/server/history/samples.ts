@@ -1,7 +1,10 @@
 import type { BrokersRecord, MetricsRecord } from '@vivarium/monitor'
 import type { Sample, ThroughputSample } from '../../api/live.ts'
 
-/** Rates are differences over time. A server that was restarted counts from zero, so its first sample has no rates. */
+/**
+ * Rates are differences over time. A server that was restarted counts from zero, so its first sample has no
+ * rates.
+ */
 export function sampleOf(record: MetricsRecord, before: MetricsRecord | null): Sample {
   const { ts, server, role, values } = record
   const rise = (name: string): number | null => {
@@ -29,7 +32,10 @@ export function throughputOf(record: BrokersRecord, before: BrokersRecord): Thro
   return { ts: record.ts, recordsPerSecond: (written * 1000) / (record.ts - before.ts) }
 }
 
-/** Replaces the samples of each step of time by their means. A change of the role begins a new sample, so that none gets lost. */
+/**
+ * Replaces the samples of each step of time by their means. A change of the role begins a new sample, so that
+ * none gets lost.
+ */
 export function thinned(samples: readonly Sample[], stepMs: number): Sample[] {
   const runs: Sample[][] = []
   const lastOf = new Map<string, Sample[]>()

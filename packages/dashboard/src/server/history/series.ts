@@ -191,7 +191,10 @@ function isSameRun(before: Sampled, now: Sampled): boolean {
 const idle = { records: 0, bytesIn: 0, bytesOut: 0, batches: 0, acknowledgeSeconds: 0 }
 const counterNames = Object.keys(idle) as (keyof typeof idle)[]
 
-/** Counters start from zero when a topic enters the samples, which it can leave and enter again between two of them. */
+/**
+ * Counters start from zero when a topic enters the samples, which it can leave and enter again between two of
+ * them.
+ */
 function riseOf(before: TopicCounters | undefined, now: TopicCounters | undefined): typeof idle {
   if (now === undefined) return idle
   if (before === undefined || counterNames.some(name => now[name] < before[name])) return now

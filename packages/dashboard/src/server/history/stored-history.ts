@@ -31,7 +31,10 @@ const rememberedCharts = 32
 const rememberedPoints = 400
 /** How long samples for a chart point may still arrive, because the monitor publishes samples in batches. */
 const settleMs = 15_000
-/** A point without samples is read again after this time, because the monitor publishes its backlog after an outage. */
+/**
+ * A point without samples is read again after this time, because the monitor publishes its backlog after an
+ * outage.
+ */
 const recheckEmptyMs = 300_000
 
 interface Point<T> {
@@ -43,8 +46,8 @@ interface Point<T> {
 type ReadPoint<T> = (position: TopicPartition & { offset: number }, time: number) => Promise<T[]>
 
 /**
- * Reads past states from the monitor's topics, which keep them for days. Memory does not grow with the length of the
- * range. Each point of a chart is read once, however often an open page asks for the chart.
+ * Reads past states from the monitor's topics, which keep them for days. Memory does not grow with the length
+ * of the range. Each point of a chart is read once, however often an open page asks for the chart.
  */
 export class StoredHistory {
   readonly #cluster: Cluster
@@ -77,7 +80,10 @@ export class StoredHistory {
     return { stepMs, points: points.filter(({ ts }) => ts >= range.from && ts <= range.to) }
   }
 
-  /** One sample of the brokers for each point of a chart, and one before the first. Prefers those with the traffic of topics. */
+  /**
+   * One sample of the brokers for each point of a chart, and one before the first. Prefers those with the
+   * traffic of topics.
+   */
   brokers(
     range: TimeRange,
     stepMs: number,
@@ -263,8 +269,8 @@ async function eachOf<T, R>(items: readonly T[], work: (item: T) => Promise<R>):
 }
 
 /**
- * The records written since `from` and before `to`, with that key if there is one. Leaves out tombstones and records of other
- * programs that are not JSON.
+ * The records written since `from` and before `to`, with that key if there is one. Leaves out tombstones and
+ * records of other programs that are not JSON.
  */
 function* valuesIn<T>(
   records: RecordCursor,

@@ -34,8 +34,9 @@ const chartStepMs = 5_000
 const maxStatusAgeMs = 5_000
 
 /**
- * The live state of the pages: takes the monitor's records, and returns the whole state or the latest changes. The monitor's own status
- * takes precedence over its topics, which are stale whenever the brokers are in trouble. Pure.
+ * The live state of the pages: takes the monitor's records, and returns the whole state or the latest
+ * changes. The monitor's own status takes precedence over its topics, which are stale whenever the brokers
+ * are in trouble. Pure.
  */
 export class LiveState {
   /**

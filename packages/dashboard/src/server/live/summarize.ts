@@ -8,7 +8,10 @@ const maxAlike = 20
 const maxChanges = 20
 const maxNames = 3
 
-/** Shortens a message for pages that follow the live state: it stays small with thousands of groups and alerts. Pure. */
+/**
+ * Shortens a message for pages that follow the live state: it stays small with thousands of groups and
+ * alerts. Pure.
+ */
 export function summarize(message: Update): BriefUpdate {
   const { groups, alerts, history, ...rest } = message
   return {

@@ -7,8 +7,8 @@ import type { LogDirectory } from '@vivarium/kafka-client'
 export const maxDiskPercent = 90
 
 /**
- * Treats the working log directories of a broker as one disk, because the dashboard does not choose directories. Returns
- * no disk if the broker does not report its free space (before Kafka 3.3).
+ * Treats the working log directories of a broker as one disk, because the dashboard does not choose
+ * directories. Returns no disk if the broker does not report its free space (before Kafka 3.3).
  */
 export function disksOf(directories: readonly LogDirectory[]): DiskLoad[] {
   const working = directories.filter(({ error }) => error === null)

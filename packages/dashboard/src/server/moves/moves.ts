@@ -139,7 +139,8 @@ export class Moves {
 
   /** The partitions stay where they were. */
   async cancel(): Promise<void> {
-    // The controller would start the reassignments of a running rebalance again, so the rebalance itself must end.
+    // The controller would start the reassignments of a running rebalance again, so the rebalance itself must
+    // end.
     if ((await rebalanceStatus(this.#cluster))?.isRunning) await cancelRebalance(this.#cluster)
     else {
       const moves = await this.#admin.listPartitionReassignments()
@@ -155,7 +156,10 @@ export class Moves {
     await this.#throttles.clear(this.#cluster.brokers.keys(), topics)
   }
 
-  /** Removes the throttle once all reassignments have ended: it would also slow down replicas that catch up after a restart. */
+  /**
+   * Removes the throttle once all reassignments have ended: it would also slow down replicas that catch up
+   * after a restart.
+   */
   #watch(): void {
     if (this.#isReadOnly || this.#isWatching || this.#isClosed) return
     this.#isWatching = true

@@ -8,7 +8,10 @@ export type { PartitionLoad, Target }
 type Partitions = readonly PartitionLoad[]
 type Brokers = readonly Target[]
 
-/** Most moves of one plan. A longer one could not be read, and its first part would be old before the last one begins. */
+/**
+ * Most moves of one plan. A longer one could not be read, and its first part would be old before the last one
+ * begins.
+ */
 const maxMoves = 500
 
 /** Evens out the brokers by the size of their data, or by what is written to them. */

@@ -5,7 +5,9 @@ import { rebalance } from '@vivarium/kafka-protocol/internal'
 import type { RebalanceStatus } from '../../api/moves.ts'
 import { RequestError } from '../http.ts'
 
-/** Returns null if the controller has no rebalancer, or if the dashboard lacks the ACL Alter on the cluster. */
+/**
+ * Returns null if the controller has no rebalancer, or if the dashboard lacks the ACL Alter on the cluster.
+ */
 export async function rebalanceStatus(cluster: Cluster): Promise<RebalanceStatus | null> {
   await cluster.refresh([])
   const { controllerId } = cluster
@@ -24,7 +26,9 @@ export async function rebalanceStatus(cluster: Cluster): Promise<RebalanceStatus
   }
 }
 
-/** Ends the rebalance, and reverts its reassignments. Rejects if some of the reassignments have to continue. */
+/**
+ * Ends the rebalance, and reverts its reassignments. Rejects if some of the reassignments have to continue.
+ */
 export async function cancelRebalance(cluster: Cluster): Promise<void> {
   const { errorCode: code, problem } = await cluster.broker(cluster.controllerId, rebalance, {
     action: 'cancel',

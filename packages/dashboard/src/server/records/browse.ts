@@ -68,7 +68,8 @@ export class Browse {
     const endOf = end === undefined ? null : await offsetsAt(this.#cluster, stretches, end)
     const middle = (range: OffsetRange) =>
       Math.max(range.offset, Math.min(range.end, endOf?.(range) ?? range.end))
-    // Records that arrived late lie behind the end of the time range. There are few, so that part is read last.
+    // Records that arrived late lie behind the end of the time range. There are few, so that part is read
+    // last.
     const inTime = stretches.map(range => ({ ...range, end: middle(range) }))
     const late = stretches.map(range => ({ ...range, offset: middle(range) }))
     let length = search === '' ? this.#room : firstStretch

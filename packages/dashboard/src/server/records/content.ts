@@ -2,7 +2,10 @@ import { isUtf8 } from 'node:buffer'
 import { rawJSON } from '@vivarium/platform/internal/base'
 import type { Content } from '../../api/records.ts'
 
-/** Converts bytes to text if they are UTF-8 without control characters, else to base64. Truncates them to `limit` bytes. */
+/**
+ * Converts bytes to text if they are UTF-8 without control characters, else to base64. Truncates them to
+ * `limit` bytes.
+ */
 export function contentOf(bytes: Buffer, limit: number = Number.POSITIVE_INFINITY): Content {
   if (bytes.length <= limit) {
     const text = textOf(bytes)

@@ -7,8 +7,8 @@ import type { Payload } from './decoder.ts'
 import type { Metadata, ScannedRecord } from './record.ts'
 
 /**
- * Maximum size of the original records that are held in memory at once. A dead letter may be just a reference to its original, so a
- * small batch of dead letters can refer to gigabytes. Such a batch is split.
+ * Maximum size of the original records that are held in memory at once. A dead letter may be just a reference
+ * to its original, so a small batch of dead letters can refer to gigabytes. Such a batch is split.
  */
 const maxOriginalBytes = 16 * 1024 * 1024
 
@@ -35,7 +35,10 @@ export class Copier {
     this.#options = options
   }
 
-  /** Yields the copies in order, in batches of bounded size. `last` is the last of `records` that a batch covers. */
+  /**
+   * Yields the copies in order, in batches of bounded size. `last` is the last of `records` that a batch
+   * covers.
+   */
   async *batchesOf(
     records: readonly ScannedRecord[],
   ): AsyncGenerator<{ copies: OutgoingRecord[]; last: Metadata }> {
@@ -167,7 +170,10 @@ function numberIn(bytes: Buffer | undefined): number | undefined {
       : undefined
 }
 
-/** Whether a dead letter only points to its record. Those of share groups do by default, and so do those of oversized records. */
+/**
+ * Whether a dead letter only points to its record. Those of share groups do by default, and so do those of
+ * oversized records.
+ */
 function isReference({ key, value }: Payload, origin: Origin): origin is PartitionOffset {
   const { topic, partition, offset } = origin
   return (

@@ -19,7 +19,10 @@ const sniffedLength = 10_000
 const formula = /^\s*[=+\-@＝＋－＠]|^[\t\r\n]/
 const month =
   '(jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?|(nov|dec)(ember)?)'
-/** Spreadsheets convert cells like these: they drop leading zeros, round long ids, and take `1-2` and `SEPT2` for dates. */
+/**
+ * Spreadsheets convert cells like these: they drop leading zeros, round long ids, and take `1-2` and `SEPT2`
+ * for dates.
+ */
 const convertible = new RegExp(
   String.raw`^\s*(${[
     String.raw`[($€£¥]{0,2}\.?\d[\d\s.,:/%e+-]*([)$€£¥]|[ap]m)?`,
@@ -58,7 +61,8 @@ export async function* csvRows(
     if (next.done) break
     start += next.value
   }
-  // In much of Europe, spreadsheets separate cells with semicolons. Excel takes a first line `sep=;` as a hint.
+  // In much of Europe, spreadsheets separate cells with semicolons. Excel takes a first line `sep=;` as a
+  // hint.
   const hint = /^sep=([^\r\n])(?=[\r\n])/i.exec(start)
   const firstRow = start.slice(0, sniffedLength).replace(/^[ \r\n]+/, '')
   const rows = parse({

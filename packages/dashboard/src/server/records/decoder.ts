@@ -36,7 +36,10 @@ export interface DecoderOptions {
 
 type Part = 'key' | 'value'
 
-/** After this many ids that the registry does not know, the topic probably holds other data that begins with a zero. */
+/**
+ * After this many ids that the registry does not know, the topic probably holds other data that begins with a
+ * zero.
+ */
 const maxUnknownSchemas = 20
 const maxCachedMasks = 1_000
 
@@ -70,7 +73,10 @@ export class Decoder {
     return this.#maskOf(record) !== null
   }
 
-  /** Whether a record whose key and value begin with these bytes may contain words that its stored bytes do not. */
+  /**
+   * Whether a record whose key and value begin with these bytes may contain words that its stored bytes do
+   * not.
+   */
   mayTransform(firstOfKey: number | undefined, firstOfValue: number | undefined): boolean {
     if (this.#chosen.key !== null || this.#chosen.value !== null) return true
     return this.#schemas !== null && (firstOfKey === 0 || firstOfValue === 0)

@@ -8,7 +8,10 @@ import type { Transfer } from './transfer.ts'
 const byteOrderMark = '\ufeff'
 const whole = Number.POSITIVE_INFINITY
 
-/** Yields all matches of a scan as the text of a file. Throws instead of leaving out records that cannot be read. */
+/**
+ * Yields all matches of a scan as the text of a file. Throws instead of leaving out records that cannot be
+ * read.
+ */
 export async function* exported(
   scan: Scan,
   { as, columns }: Pick<ExportQuery, 'as' | 'columns'>,
@@ -29,8 +32,8 @@ export async function* exported(
 }
 
 /**
- * Pulls a file as fast as the client reads it. A client that leaves cancels the transfer. A cancelled transfer calls `disconnect`
- * instead of failing the stream, which the HTTP server would log as an error.
+ * Pulls a file as fast as the client reads it. A client that leaves cancels the transfer. A cancelled
+ * transfer calls `disconnect` instead of failing the stream, which the HTTP server would log as an error.
  */
 export function streamOf(
   file: AsyncGenerator<string>,

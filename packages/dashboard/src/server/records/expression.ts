@@ -53,7 +53,9 @@ for (const [sign, apply] of Object.entries(arithmetic))
   for (const signature of [`double ${sign} int: double`, `int ${sign} double: double`])
     environment.registerOperator(signature, (a, b) => apply(Number(a), Number(b)))
 
-/** Compiles a condition in the Common Expression Language. Compiling and evaluating throw ExpressionErrors. */
+/**
+ * Compiles a condition in the Common Expression Language. Compiling and evaluating throw ExpressionErrors.
+ */
 export function compileExpression(typed: string): (record: ScannedRecord) => boolean {
   const source = withReservedWordsAsFields(typed)
   const nodes = nodesOf(checked(source).ast)
@@ -140,8 +142,9 @@ function nodesOf(part: unknown): ASTNode[] {
 }
 
 /**
- * Bounds the cost of an expression: `matches` uses RE2, as CEL specifies, instead of the library's backtracking RegExp, and loops
- * end at the deadline. Also lets names such as `type` and `bytes` mean fields instead of CEL's constants.
+ * Bounds the cost of an expression: `matches` uses RE2, as CEL specifies, instead of the library's
+ * backtracking RegExp, and loops end at the deadline. Also lets names such as `type` and `bytes` mean fields
+ * instead of CEL's constants.
  */
 function rewritten(source: string, nodes: readonly ASTNode[]): string {
   const insertions: [at: number, text: string][] = []

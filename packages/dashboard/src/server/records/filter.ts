@@ -8,9 +8,9 @@ type Test = (record: ScannedRecord) => boolean
 const expressionSigns = /[<>]|[=!]=|&&|\|\||\w\(|^\s*!|\sin\s+(\[|headers\b|value\b)/
 
 /**
- * Decides which records match a search. It is an expression in CEL if it has an operator. Otherwise, it is a list of words that
- * all must occur in key, value or headers, in any letter case: `path.to.field=value` looks into JSON, and quotes keep a phrase
- * together.
+ * Decides which records match a search. It is an expression in CEL if it has an operator. Otherwise, it is a
+ * list of words that all must occur in key, value or headers, in any letter case: `path.to.field=value` looks
+ * into JSON, and quotes keep a phrase together.
  */
 export class Filter {
   /** Texts that the bytes of every match contain. */
@@ -38,7 +38,8 @@ export class Filter {
       ...idTests,
       ...words.map(({ text, path }) => (path === null ? containing(text) : havingField(path, text))),
     ]
-    // The stars of a mask are not in the stored bytes. Looking for them there would tell something about the hidden value.
+    // The stars of a mask are not in the stored bytes. Looking for them there would tell something about the
+    // hidden value.
     this.requiredTexts = [...this.requiredTexts, ...words.flatMap(textsOf)].filter(
       text => !text.includes('*'),
     )
@@ -78,7 +79,10 @@ function wordsIn(search: string): Word[] {
   })
 }
 
-/** Texts that a record must contain to match. Numbers can be written in several ways, and punctuation can be escaped. */
+/**
+ * Texts that a record must contain to match. Numbers can be written in several ways, and punctuation can be
+ * escaped.
+ */
 function textsOf({ text, path }: Word): string[] {
   if (path === null) return [text]
   // Numbers in a path are indexes of lists.

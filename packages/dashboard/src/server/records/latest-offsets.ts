@@ -18,7 +18,10 @@ export class LatestOffsets {
     this.#maxKeys = maxKeys
   }
 
-  /** The records of a partition must come in order. If a key occurs in several partitions, the timestamps decide. */
+  /**
+   * The records of a partition must come in order. If a key occurs in several partitions, the timestamps
+   * decide.
+   */
   add(key: Buffer, { topic, partition, offset, ts }: Metadata): void {
     if (!this.#topics.has(topic)) this.#topics.set(topic, new Map())
     const byKey = this.#topics.get(topic)!

@@ -99,7 +99,10 @@ export function positionsIn(only: string): Position[] {
   })
 }
 
-/** Narrows stretches to the surroundings of some records. Each list of the result has at most one stretch for each partition. */
+/**
+ * Narrows stretches to the surroundings of some records. Each list of the result has at most one stretch for
+ * each partition.
+ */
 export function roundsAround(
   stretches: readonly OffsetRange[],
   positions: readonly Position[],

@@ -2,7 +2,9 @@ import { type Cluster, type PartitionOffset, ServerError } from '@vivarium/kafka
 import { RecordCursor } from '@vivarium/kafka-client/internal'
 import { errorCode, fetch } from '@vivarium/kafka-protocol'
 
-/** Reads some records from an offset on: about `maxBytes`, but at least one batch. There are none at the end. */
+/**
+ * Reads some records from an offset on: about `maxBytes`, but at least one batch. There are none at the end.
+ */
 export function readAt(
   cluster: Cluster,
   { topic, partition, offset }: PartitionOffset,

@@ -112,7 +112,10 @@ export const recordFields: ReadonlyMap<string, (record: ScannedRecord) => unknow
   }),
 )
 
-/** Returns a function that reads a path such as `customer.id`, `headers.trace` or `size`; undefined where it is missing. */
+/**
+ * Returns a function that reads a path such as `customer.id`, `headers.trace` or `size`; undefined where it
+ * is missing.
+ */
 export function fieldAt(path: string): (record: ScannedRecord) => unknown {
   const steps = path.split('.')
   const root = recordFields.get(steps[0]!)

@@ -70,7 +70,10 @@ export class Records {
     }
   }
 
-  /** Reads the records at some positions, without those that do not exist. Throws if one may exist but cannot be read. */
+  /**
+   * Reads the records at some positions, without those that do not exist. Throws if one may exist but cannot
+   * be read.
+   */
   async *readAt(
     topic: string,
     positions: readonly Position[],

@@ -119,7 +119,8 @@ export class Scan {
   #match(cursor: RecordCursor, metadata: Metadata): ScannedRecord | null | Promise<ScannedRecord | null> {
     const { buffer, keyStart, valueStart, valueEnd } = cursor
     const decoder = this.#decoders.get(metadata.topic)!
-    // The stored bytes of a masked record must not decide anything, or the progress would tell whether they contain a word.
+    // The stored bytes of a masked record must not decide anything, or the progress would tell whether they
+    // contain a word.
     const isMasked = decoder.isMasked(cursor)
     const mayMatch =
       isMasked || this.#finder.mayMatch(cursor) || decoder.mayTransform(buffer[keyStart], buffer[valueStart])

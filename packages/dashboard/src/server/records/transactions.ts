@@ -17,13 +17,15 @@ const lookAheadBytes = 1024 * 1024
 const outcomes: readonly Outcome[] = ['aborted', 'committed']
 
 /**
- * Finds out how the transactions in a partition ended, from their markers. The list of aborted transactions in a fetch response
- * would not do: it stops at the first open one, and that is when users look.
+ * Finds out how the transactions in a partition ended, from their markers. The list of aborted transactions
+ * in a fetch response would not do: it stops at the first open one, and that is when users look.
  */
 export class Transactions {
   readonly #cluster: Cluster
   readonly #partition: TopicPartition
-  /** The markers of each producer, in order. Consecutive ones with the same outcome are merged into the last. */
+  /**
+   * The markers of each producer, in order. Consecutive ones with the same outcome are merged into the last.
+   */
   readonly #markers = new Map<number, Marker[]>()
   #readTo = 0
   #logEndOffset: number | null = null

@@ -23,7 +23,10 @@ const deliveryTimeoutMs = 30_000
 /** The user who starts a transfer, with the topic that it is about. */
 export type Requester = Viewer & Owner
 
-/** Exports, imports and replays records. Each streams in batches, and reads no faster than its destination writes. */
+/**
+ * Exports, imports and replays records. Each streams in batches, and reads no faster than its destination
+ * writes.
+ */
 export class Transfers {
   readonly list: TransferList = new TransferList()
   readonly #records: Records
@@ -38,7 +41,10 @@ export class Transfers {
     this.list.demandRoom()
   }
 
-  /** The stream fails if the export does, and cancelling calls `disconnect`, so that a partial file is not taken for a complete one. */
+  /**
+   * The stream fails if the export does, and cancelling calls `disconnect`, so that a partial file is not
+   * taken for a complete one.
+   */
   async export(
     requester: Requester,
     query: Omit<ExportQuery, 'isPreview'>,
@@ -51,7 +57,10 @@ export class Transfers {
     return stream
   }
 
-  /** Resolves when the import has ended. The records before a bad line may have been produced; a preview finds it first. */
+  /**
+   * Resolves when the import has ended. The records before a bad line may have been produced; a preview finds
+   * it first.
+   */
   async import(
     requester: Requester,
     query: ImportQuery,
@@ -127,7 +136,10 @@ export class Transfers {
     if (request.where.search === '') transfer.skip('deleted', named.length - found)
   }
 
-  /** Copies a few records in the given order. Rejects before anything is produced if one of them no longer exists. */
+  /**
+   * Copies a few records in the given order. Rejects before anything is produced if one of them no longer
+   * exists.
+   */
   async copy(
     requester: Requester,
     request: RecordCopies,

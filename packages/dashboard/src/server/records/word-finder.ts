@@ -1,11 +1,15 @@
 import type { RecordCursor } from '@vivarium/kafka-client/internal'
 
-/** Parts of a word whose bytes differ in upper and lower case by one bit at most: ASCII letters, digits and signs. */
+/**
+ * Parts of a word whose bytes differ in upper and lower case by one bit at most: ASCII letters, digits and
+ * signs.
+ */
 const plainParts = /[ -~]+/g
 
 /**
- * Finds the records that may contain all words, a hundred times as fast as a test of each record, because it searches a whole
- * buffer of records at once. The exact test handles letters beyond ASCII, and matches that extend over two fields.
+ * Finds the records that may contain all words, a hundred times as fast as a test of each record, because it
+ * searches a whole buffer of records at once. The exact test handles letters beyond ASCII, and matches that
+ * extend over two fields.
  */
 export class WordFinder {
   readonly #words: readonly string[]

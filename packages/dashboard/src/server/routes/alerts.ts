@@ -7,7 +7,10 @@ import type { LiveState } from '../live/live-state.ts'
 import { may, visitOf } from '../users/permissions.ts'
 
 export function silenceRoutes(silences: Silences, live: LiveState) {
-  /** The name of a rule and a maintenance window cover the alerts of other users too, so restricted users need a fingerprint. */
+  /**
+   * The name of a rule and a maintenance window cover the alerts of other users too, so restricted users need
+   * a fingerprint.
+   */
   const checkScope = (c: Context, key: string) => {
     const { user } = visitOf(c)
     if (!isRestricted(user)) return

@@ -77,12 +77,18 @@ export function transferRoutes(transfers: Transfers) {
     })
 }
 
-/** Unlike the stream's own iterator, this does not cancel it when a loop ends early, which would close the connection. */
+/**
+ * Unlike the stream's own iterator, this does not cancel it when a loop ends early, which would close the
+ * connection.
+ */
 async function* chunksOf(reader: ReadableStreamDefaultReader<Uint8Array>): AsyncGenerator<Uint8Array> {
   for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
 }
 
-/** Reads the rest of an import that has ended early, because clients may not see a response before their upload is complete. */
+/**
+ * Reads the rest of an import that has ended early, because clients may not see a response before their
+ * upload is complete.
+ */
 async function drain(reader: ReadableStreamDefaultReader<Uint8Array>): Promise<void> {
   let bytes = 0
   for await (const chunk of chunksOf(reader)) {

@@ -19,8 +19,8 @@ const long = avsc.types.LongType.__with({
 })
 
 /**
- * Shows Avro in the JSON encoding of its specification, as other console tools do: a value of a union is `{"string": "a"}`.
- * `references` are the schemas that this one uses, each after those that it needs.
+ * Shows Avro in the JSON encoding of its specification, as other console tools do: a value of a union is
+ * `{"string": "a"}`. `references` are the schemas that this one uses, each after those that it needs.
  */
 export function avroCodec(schema: string, references: readonly string[]): Codec {
   const registry: Record<string, avsc.Type> = {}
@@ -48,8 +48,8 @@ export function avroCodec(schema: string, references: readonly string[]): Codec 
 }
 
 /**
- * Converts JSON to a value. If it does not match the schema, the error names the field, which the library's own error leaves
- * out.
+ * Converts JSON to a value. If it does not match the schema, the error names the field, which the library's
+ * own error leaves out.
  */
 function understand(type: avsc.Type, typed: unknown): unknown {
   try {

@@ -11,7 +11,10 @@ import { descriptorSetOf } from '@vivarium/registry/internal'
 import { type Codec, parseExactly } from './codec.ts'
 import { decodeToJson, encodeFromJson } from './protobuf-json.ts'
 
-/** Compiles a `.proto` file with the registry's parser. `references` are the files that it may import, by name. */
+/**
+ * Compiles a `.proto` file with the registry's parser. `references` are the files that it may import, by
+ * name.
+ */
 export function compileProto(
   source: string,
   references: ReadonlyMap<string, string>,

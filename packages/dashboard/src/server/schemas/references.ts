@@ -2,7 +2,10 @@ import type { RegistryClient, StoredSchema } from '@vivarium/kafka-client/format
 
 const maxReferences = 100
 
-/** Reads the texts of all schemas that this one uses, directly or not, by name. Each follows those that it needs. */
+/**
+ * Reads the texts of all schemas that this one uses, directly or not, by name. Each follows those that it
+ * needs.
+ */
 export async function referencesOf(
   registry: RegistryClient,
   { references = [] }: Pick<StoredSchema, 'references'>,

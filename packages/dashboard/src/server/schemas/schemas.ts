@@ -14,7 +14,10 @@ const retryMs = 10_000
 /** The codec of a schema; the reason why it cannot be used; or null if the registry has no such schema. */
 type Known = Codec | { readonly problem: string } | null
 
-/** Reads and writes keys and values that begin with a zero and the id of a schema, as Confluent's serialisers write them. */
+/**
+ * Reads and writes keys and values that begin with a zero and the id of a schema, as Confluent's serialisers
+ * write them.
+ */
 export class Schemas {
   readonly #registry: RegistryClient
   readonly #known = new Map<string, Known>()
@@ -23,7 +26,10 @@ export class Schemas {
     this.#registry = registry
   }
 
-  /** Whether `learn` has to be called before these bytes can be read. `subject` tells the context that their id is from. */
+  /**
+   * Whether `learn` has to be called before these bytes can be read. `subject` tells the context that their
+   * id is from.
+   */
   isNew(bytes: Buffer | null, subject = ''): boolean {
     const id = idOf(bytes)
     return id !== null && !this.#known.has(`${id} ${subject}`)
@@ -48,8 +54,8 @@ export class Schemas {
   }
 
   /**
-   * Converts the bytes to JSON and describes their schema. Bytes that cannot be decoded are returned as they are, with the
-   * reason. null: they have no schema.
+   * Converts the bytes to JSON and describes their schema. Bytes that cannot be decoded are returned as they
+   * are, with the reason. null: they have no schema.
    */
   read(bytes: Buffer, subject = ''): { bytes: Buffer; schema: string } | null {
     const id = idOf(bytes)

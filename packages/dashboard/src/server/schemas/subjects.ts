@@ -58,7 +58,10 @@ export class Subjects {
     return found.filter(schema => schema !== null)
   }
 
-  /** Compares a schema with all versions, in both directions: the subject's level may allow what breaks somebody. */
+  /**
+   * Compares a schema with all versions, in both directions: the subject's level may allow what breaks
+   * somebody.
+   */
   async check(subject: string, draft: SchemaDraft): Promise<SchemaVerdict> {
     const given = asStored(draft)
     const schema = await this.#parse(given)

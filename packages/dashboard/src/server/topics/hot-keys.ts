@@ -17,7 +17,10 @@ const maxReads = 64
 const shownKeys = 10
 const shownBytes = 100
 
-/** Counts the keys of a topic's newest records. Each partition has the same share in the sample as in the topic. */
+/**
+ * Counts the keys of a topic's newest records. Each partition has the same share in the sample as in the
+ * topic.
+ */
 export async function findHotKeys(
   cluster: Cluster,
   topic: string,

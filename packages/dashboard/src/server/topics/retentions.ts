@@ -5,7 +5,10 @@ import type { TopicRow } from '../../api/topics.ts'
 const names = ['cleanup.policy', 'retention.ms', 'retention.bytes']
 const freshForMs = 30_000
 
-/** Adds retention and cleanup policy to the visible rows of the topic list. Configurations rarely change, so they are cached. */
+/**
+ * Adds retention and cleanup policy to the visible rows of the topic list. Configurations rarely change, so
+ * they are cached.
+ */
 export class Retentions {
   readonly #admin: Admin
   #known = new Map<string, TopicRow['retention']>()

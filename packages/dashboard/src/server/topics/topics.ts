@@ -194,7 +194,9 @@ export class Topics {
     }
   }
 
-  /** Updates the list of topics. Only the numbers of very many topics may be those of the last measurement. */
+  /**
+   * Updates the list of topics. Only the numbers of very many topics may be those of the last measurement.
+   */
   async #refresh(): Promise<void> {
     await this.#refreshList()
     while (this.#now() >= this.#numbersStaleAtMs) {

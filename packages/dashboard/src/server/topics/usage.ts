@@ -44,7 +44,10 @@ export class TopicUsage {
     return this.#examine([await this.#cluster.topic(topic)])
   }
 
-  /** Says nothing about a topic of which a leader does not answer, and calls none unused while groups may be missing. */
+  /**
+   * Says nothing about a topic of which a leader does not answer, and calls none unused while groups may be
+   * missing.
+   */
   async #examine(all: readonly TopicInfo[]): Promise<Remark[]> {
     const cluster = this.#cluster
     const topics = all.filter(({ name, isInternal }) => !isInternal && !serviceTopics.has(name))

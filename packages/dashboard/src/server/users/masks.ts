@@ -9,8 +9,9 @@ export interface MaskRule {
   /** Patterns of the names of topics. */
   topics: readonly string[]
   /**
-   * Names of fields at any depth, or paths such as `card.number`, in any letter case. A path also matches with further steps in it,
-   * because Avro wraps an optional record in the name of its type. Headers of such a name are hidden, too.
+   * Names of fields at any depth, or paths such as `card.number`, in any letter case. A path also matches
+   * with further steps in it, because Avro wraps an optional record in the name of its type. Headers of such
+   * a name are hidden, too.
    */
   fields: readonly string[]
   /** Whether whole keys are hidden. */
@@ -28,7 +29,10 @@ const stars = '***'
 const hidden = Buffer.from(stars)
 /** A zero and the id of a schema. */
 const schemaHeaderBytes = 5
-/** Binary keys and headers up to this size are taken for numbers. Longer ones may hold fields in an unknown format. */
+/**
+ * Binary keys and headers up to this size are taken for numbers. Longer ones may hold fields in an unknown
+ * format.
+ */
 const numberBytes = 8
 
 /** The mask that hides what any of these topics hides; null if no rule applies to them. */
@@ -75,12 +79,18 @@ function isHidden(way: Path, paths: readonly Path[]): boolean {
   )
 }
 
-/** The error of a dead letter often quotes the value that could not be processed. Where the record came from is harmless. */
+/**
+ * The error of a dead letter often quotes the value that could not be processed. Where the record came from
+ * is harmless.
+ */
 function mayQuoteRecord(name: string): boolean {
   return isErrorHeader(name) && !/(topic|partition|offset|group|count|attempts|tries)$/i.test(name)
 }
 
-/** Masks the JSON in a text. Other text is hidden as a whole if it seems to assign a hidden field, as `email=…` or cut-off JSON does. */
+/**
+ * Masks the JSON in a text. Other text is hidden as a whole if it seems to assign a hidden field, as
+ * `email=…` or cut-off JSON does.
+ */
 function maskedText(text: string, way: Path, paths: readonly Path[]): string {
   const json = /^\s*["[{]/.test(text) ? maskedJson(text, way, paths, true) : null
   if (json !== null) return json
@@ -93,7 +103,10 @@ function maskedText(text: string, way: Path, paths: readonly Path[]): string {
   return paths.some(path => isAssigned(path.at(-1)!)) ? stars : text
 }
 
-/** The JSON with hidden fields; null if the text is not a JSON object or list, or is nested too deeply to be searched. */
+/**
+ * The JSON with hidden fields; null if the text is not a JSON object or list, or is nested too deeply to be
+ * searched.
+ */
 function maskedJson(text: string, way: Path, paths: readonly Path[], mayBeString = false): string | null {
   try {
     const content: unknown = parseLossless(text)

@@ -56,14 +56,16 @@ export type Declaration = MiddlewareHandler & { readonly role: Role }
  * Declares who may use a route, and what it does. The action names values of the path, the body or the query:
  *
  * - `{to}` is replaced by the value, `{to=}` by `to=` and the value; missing values are left out,
- * - `{topic:name}`, `{group:id}` and `{subject:subject}` also demand that the user may use what has this name,
- * - `{topics:also}` does so for a list of topics. It may have patterns, which the handler must match with open topics only.
+ * - `{topic:name}`, `{group:id}` and `{subject:subject}` also demand that the user may use what has this
+ *   name,
+ * - `{topics:also}` does so for a list of topics. It may have patterns, which the handler must match with
+ *   open topics only.
  *
- * A change that names no topic, group or subject affects the whole cluster, so restricted users may not make it, unless the handler
- * `checksScope` itself.
+ * A change that names no topic, group or subject affects the whole cluster, so restricted users may not make
+ * it, unless the handler `checksScope` itself.
  *
- * The audit log has all actions that need more than the role `read`, and those with `isNoted`. It leaves out a preview if the route
- * `hasPreview`, and the text of an error if that `quotesRecords`.
+ * The audit log has all actions that need more than the role `read`, and those with `isNoted`. It leaves out
+ * a preview if the route `hasPreview`, and the text of an error if that `quotesRecords`.
  */
 export function may(
   role: Role,

@@ -6,8 +6,8 @@ import { type UsersSettings, userIn } from './users-file.ts'
 export const sessionMs: number = 12 * 3_600_000
 
 /**
- * Signs who has logged in, so that the server stores nothing. A session ends after some hours, with a new password, and when the
- * user is no longer in the file.
+ * Signs who has logged in, so that the server stores nothing. A session ends after some hours, with a new
+ * password, and when the user is no longer in the file.
  */
 export class Sessions {
   readonly #secret: string

@@ -23,7 +23,10 @@ export const auditTopic = 'dashboard-audit'
 /** The monitor reads silences from this topic, so a record in it can silence any alert. */
 export const silencesTopic = 'alert-silences'
 
-/** Whether a user may use the topic, group or schema with this name. Says nothing about the role that an action needs. */
+/**
+ * Whether a user may use the topic, group or schema with this name. Says nothing about the role that an
+ * action needs.
+ */
 export function mayUse(user: User, kind: Kind, name: string): boolean {
   if (kind === 'group') return matchesAny(user.groups, name)
   // The schemas of a topic are called topic-key and topic-value.

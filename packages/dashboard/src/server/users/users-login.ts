@@ -23,8 +23,8 @@ export interface UsersLoginOptions {
 }
 
 /**
- * Lets in the users of the settings file: with the header of a proxy, a session in a cookie, or name and password in the header
- * `Authorization`, which programs send. All others get a page that asks for both.
+ * Lets in the users of the settings file: with the header of a proxy, a session in a cookie, or name and
+ * password in the header `Authorization`, which programs send. All others get a page that asks for both.
  */
 export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
   const { users, secret, isSecure, publicUrl, note, addressOf } = options

@@ -18,9 +18,10 @@ export interface GuardOptions {
 }
 
 /**
- * Accepts requests that the user of the dashboard makes, and refuses those that another site makes the browser send:
- * - On loopback, the Host header must name this machine or the public URL's host. This stops a site whose own name resolves to this machine (DNS
- *   rebinding).
+ * Accepts requests that the user of the dashboard makes, and refuses those that another site makes the
+ * browser send:
+ * - On loopback, the Host header must name this machine or the public URL's host. This stops a site whose own
+ *   name resolves to this machine (DNS rebinding).
  * - A request that changes something must not come from a page of another origin.
  */
 export function guard({

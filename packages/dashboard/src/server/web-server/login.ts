@@ -4,8 +4,8 @@ import { getCookie, setCookie } from 'hono/cookie'
 import { cookieOf, loginPage, withRetry } from './login-page.ts'
 
 /**
- * Accepts requests with the token: in the address, in the header `Authorization`, or typed into the login page. Browsers keep
- * it in a cookie.
+ * Accepts requests with the token: in the address, in the header `Authorization`, or typed into the login
+ * page. Browsers keep it in a cookie.
  */
 export function login(
   token: string,

@@ -6,7 +6,8 @@ import { brotliCompress, constants } from 'node:zlib'
 import type { Context } from 'hono'
 import { publicUrlHint } from './public-url.ts'
 
-// The Node of the single executable has both functions. An import would end older ones, which do not need them.
+// The Node of the single executable has both functions. An import would end older ones, which do not need
+// them.
 const { getAssetKeys, getRawAsset } = process.getBuiltinModule('node:sea')
 const compress = promisify(brotliCompress)
 

@@ -131,8 +131,8 @@ export class Znodes {
   }
 
   /**
-   * Yields an event for each change of a znode or its list of children, until `signal` aborts. After the first event,
-   * `Watching`, no change is missed.
+   * Yields an event for each change of a znode or its list of children, until `signal` aborts. After the
+   * first event, `Watching`, no change is missed.
    */
   async *watch(path: string, signal: AbortSignal): AsyncGenerator<string> {
     const client = await this.#connected()

@@ -33,7 +33,9 @@ export function useAlertChanges(): readonly Alert[] {
   return [...latest, ...(earlier ?? []).filter(({ id }) => !known.has(id))]
 }
 
-/** Lists the alerts that fired in the chosen time, day by day, each with its duration and a link to its log. */
+/**
+ * Lists the alerts that fired in the chosen time, day by day, each with its duration and a link to its log.
+ */
 export function AlertHistory() {
   const chosen = range.value
   const { value: past, error } = useAnswer(

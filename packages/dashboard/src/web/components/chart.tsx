@@ -7,7 +7,9 @@ import { count, dateTime, time, weekday } from '../format.ts'
 import { showBetween } from '../range.ts'
 import { colours } from '../theme.ts'
 
-/** The distances between the ticks of an axis that counts things. uPlot's default would label 2.5 partitions. */
+/**
+ * The distances between the ticks of an axis that counts things. uPlot's default would label 2.5 partitions.
+ */
 const wholeSteps = Array.from({ length: 16 }, (_, power) => [1, 2, 5].map(step => step * 10 ** power)).flat()
 
 const height = 150
@@ -207,7 +209,10 @@ function markKind({ kind }: ClusterEvent): 'alert' | 'restart' {
   return kind === 'alert' ? kind : 'restart'
 }
 
-/** Draws a faint line for each mark: with a triangle for an alert, with a dot for a process that stopped or started. */
+/**
+ * Draws a faint line for each mark: with a triangle for an alert, with a dot for a process that stopped or
+ * started.
+ */
 function drawMarks(
   self: uPlot,
   marks: readonly ClusterEvent[],
@@ -249,8 +254,8 @@ function lonely(values: ArrayLike<number | null | undefined>): number[] {
 }
 
 /**
- * Fits the time axis to the samples, but covers at least a minute. The end of a chosen range is kept unless it lies in
- * the future, because a line that stops early shows that samples are missing.
+ * Fits the time axis to the samples, but covers at least a minute. The end of a chosen range is kept unless
+ * it lies in the future, because a line that stops early shows that samples are missing.
  */
 function rangeOf(seconds: ArrayLike<number>, bounds: ChartProps['bounds']): [number, number] {
   const now = Date.now() / 1000

@@ -6,7 +6,10 @@ import { useMemo, useState } from 'preact/hooks'
 const maxLength = 100_000
 const token = /("(?:[^"\\]|\\.)*"?)(\s*:)?|-?\d[\d.eE+-]*|\b(?:true|false|null)\b/g
 
-/** Colours the keys and values of JSON, which may be cut off. Nothing is parsed, so numbers keep all their digits. */
+/**
+ * Colours the keys and values of JSON, which may be cut off. Nothing is parsed, so numbers keep all their
+ * digits.
+ */
 export function Coloured({ json }: { json: string }) {
   const parts = []
   let at = 0

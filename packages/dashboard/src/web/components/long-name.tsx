@@ -4,10 +4,11 @@ const endLength = 9
 const shortLength = 14
 
 /**
- * Shows a name on one line, with an ellipsis in the middle if the name does not fit. The names of topics and groups
- * often share a long prefix, so an ellipsis at the end would make them all look the same.
+ * Shows a name on one line, with an ellipsis in the middle if the name does not fit. The names of topics and
+ * groups often share a long prefix, so an ellipsis at the end would make them all look the same.
  *
- * A link around the name needs an `aria-label`, because screen readers would announce the two parts as two words.
+ * A link around the name needs an `aria-label`, because screen readers would announce the two parts as two
+ * words.
  */
 export function LongName({ name }: { name: string }) {
   const characters = [...name]

@@ -55,7 +55,8 @@ export function Palette({ pages }: { pages: readonly { name: string; href: strin
     closeDialog()
     go(destination.href)
   }
-  // A quick typist presses Enter before the server has answered. The first destination that is found then opens.
+  // A quick typist presses Enter before the server has answered. The first destination that is found then
+  // opens.
   useEffect(() => {
     if (!hasEntered) return
     open(found[at])

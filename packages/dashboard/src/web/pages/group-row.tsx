@@ -4,7 +4,10 @@ import { StatusBadge } from '../components/group-status.tsx'
 import { NameLink } from '../components/table.tsx'
 import { count } from '../format.ts'
 
-/** A consumer group in a table: its name, status and lag, the cells in `children`, and the number of its members. */
+/**
+ * A consumer group in a table: its name, status and lag, the cells in `children`, and the number of its
+ * members.
+ */
 export function GroupRow(props: {
   id: string
   look: GroupLook | null

@@ -133,7 +133,10 @@ function periodOf({ startsAt, durationMs, periods }: NonNullable<IncidentStatus[
   return `For a total of ${span(durationMs)}, in ${periods} periods since ${start}`
 }
 
-/** Warns of an outage that the headline does not state, so that a calm headline is not taken for a healthy cluster. */
+/**
+ * Warns of an outage that the headline does not state, so that a calm headline is not taken for a healthy
+ * cluster.
+ */
 function OtherOutage({ present, recurrence }: IncidentStatus) {
   if (live.value === null || freshness.value.kind !== 'live') return null
   const outage = outageIn(live.value)

@@ -23,7 +23,9 @@ export function useRebalance(): Asked<RebalanceStatus | null> {
   return useAnswer('rebalance', () => ask(api.moves.rebalance.$get()), 5_000)
 }
 
-/** A banner with the progress of the controller's rebalance or drain, or with the reason why it is waiting. */
+/**
+ * A banner with the progress of the controller's rebalance or drain, or with the reason why it is waiting.
+ */
 export function RebalanceNotice({ isRunning, drained, partitionsLeft, bytesLeft, problem }: RebalanceStatus) {
   if (!isRunning) return null
   const goal =

@@ -18,7 +18,10 @@ export function recordHref({ topic, partition }: Position, offset: number): stri
   return href(['topics', topic], query)
 }
 
-/** The committed offset may be that of a transaction marker or of a compacted record, so this reads on from there. */
+/**
+ * The committed offset may be that of a transaction marker or of a compacted record, so this reads on from
+ * there.
+ */
 export async function nextRecordIn({
   topic,
   partition,
@@ -71,7 +74,10 @@ function Excerpt({ record: { key, value } }: { record: RecordView }) {
   )
 }
 
-/** Waits until the members have been stopped, because Kafka accepts offsets from outside only for an empty group. */
+/**
+ * Waits until the members have been stopped, because Kafka accepts offsets from outside only for an empty
+ * group.
+ */
 export function SkipRecord({ group, position }: { group: GroupDetails; position: GroupPartition }) {
   const { id } = group
   const { topic, partition } = position

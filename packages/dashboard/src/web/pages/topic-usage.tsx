@@ -23,7 +23,9 @@ function useRemarks() {
   return useAnswer('remarks', () => ask(api.remarks.$get()), everyMs)
 }
 
-/** One line that leads to the skewed and unused topics, if there are any. The page behind it reports errors. */
+/**
+ * One line that leads to the skewed and unused topics, if there are any. The page behind it reports errors.
+ */
 export function RemarkCounts() {
   const { skewed = 0, unused = 0 } = useRemarks().value?.counts ?? {}
   const parts = [

@@ -13,7 +13,10 @@ import { ChangeAcl, CreateZnode, DeleteZnode, EditZnode, ImportZnodes } from './
 const to = (path: string) => href(['zookeeper', 'tree'], path === '/' ? {} : { path })
 const below = (path: string, name: string) => (path === '/' ? `/${name}` : `${path}/${name}`)
 
-/** The tree of znodes: the children of the open one on the left, its data on the right. Changes appear immediately. */
+/**
+ * The tree of znodes: the children of the open one on the left, its data on the right. Changes appear
+ * immediately.
+ */
 export function Znodes() {
   const path = param('path', '/')
   const { value: znode, error } = useAnswer(path, () => ask(api.znodes.$get({ query: { path } })))

@@ -15,7 +15,10 @@ const fileFormats = [
   ['lines', 'Plain lines: each is a value'],
 ] as const
 
-/** Produces the records of a file. The server checks the whole file first, so that a bad line causes no partial import. */
+/**
+ * Produces the records of a file. The server checks the whole file first, so that a bad line causes no
+ * partial import.
+ */
 export function ImportRecords({ topic }: { topic: string }) {
   const [file, setFile] = useState<File | null>(null)
   const [as, setAs] = useState('jsonl')

@@ -13,7 +13,10 @@ export interface Reading {
   scanned: number
   total: number | null
   bytes: number
-  /** `starting` until the server has found the first record; `end` and `limit` as the server reports; `stopped` by the user. */
+  /**
+   * `starting` until the server has found the first record; `end` and `limit` as the server reports;
+   * `stopped` by the user.
+   */
   state: 'starting' | 'reading' | 'end' | 'limit' | 'stopped'
   notice: string | null
   errors: readonly string[]

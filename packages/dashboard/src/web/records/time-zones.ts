@@ -21,14 +21,17 @@ function formatFor(timeZone: string): Intl.DateTimeFormat {
   return formats.get(timeZone)!
 }
 
-/** Formats a time as `2026-03-29 14:05:09`. Producers can set timestamps that are not dates; those stay numbers. */
+/**
+ * Formats a time as `2026-03-29 14:05:09`. Producers can set timestamps that are not dates; those stay
+ * numbers.
+ */
 export function wallTime(ts: number, zone: string): string {
   return ts < 0 || Number.isNaN(new Date(ts).getTime()) ? String(ts) : formatFor(zone).format(ts)
 }
 
 /**
- * Converts the value of a `datetime-local` input; null if it is incomplete. A time that occurs twice when the clocks go back means
- * the first, and one that they skip is moved forward.
+ * Converts the value of a `datetime-local` input; null if it is incomplete. A time that occurs twice when the
+ * clocks go back means the first, and one that they skip is moved forward.
  */
 export function instantOf(typed: string, zone: string): number | null {
   const asUtc = Date.parse(`${typed}Z`)

@@ -24,7 +24,9 @@ export function expectTransfer(): void {
 
 const marks = { running: 'unknown', done: 'good', cancelled: 'warn', failed: 'bad' } as const
 
-/** The user's exports, imports and replays in a topic. They are kept by the server, and so survive a reload. */
+/**
+ * The user's exports, imports and replays in a topic. They are kept by the server, and so survive a reload.
+ */
 export function Transfers({ topic }: { topic: string }) {
   const [transfers, setTransfers] = useState<readonly TransferView[]>([])
   const [error, setError] = useState<string | null>(null)

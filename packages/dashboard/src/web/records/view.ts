@@ -63,7 +63,9 @@ export function selection(): Record<string, string> {
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== ''))
 }
 
-/** The URL of a route of a topic. Colons and commas stay as they are, which keeps long lists of records short. */
+/**
+ * The URL of a route of a topic. Colons and commas stay as they are, which keeps long lists of records short.
+ */
 export function urlOf(topic: string, route: string, query: Record<string, string>): string {
   const given = Object.entries(query).filter(([, value]) => value !== '')
   const search = new URLSearchParams(given).toString().replaceAll('%3A', ':').replaceAll('%2C', ',')

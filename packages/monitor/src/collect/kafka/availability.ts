@@ -12,7 +12,10 @@ const warmUpMs = 30_000
  * two samples gives the availability in that period. Does no I/O.
  */
 export class Availability {
-  /** For each partition, the time since which the canary has waited for a record, or null if it is not waiting. */
+  /**
+   * For each partition, the time since which the canary has waited for a record, or null if it is not
+   * waiting.
+   */
   #waitingSinceMs: (number | null)[] = []
   #hasSeenRecord = false
   #checks = 0

@@ -4,8 +4,8 @@ import { Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client
 const timeoutMs = 3_000
 
 /**
- * One client per broker, which never retries or falls back to another broker. A cluster-wide client would make every probe wait
- * for hung brokers.
+ * One client per broker, which never retries or falls back to another broker. A cluster-wide client would
+ * make every probe wait for hung brokers.
  */
 export class BrokerClients {
   readonly #options: ClusterOptions
@@ -51,8 +51,8 @@ export function nullIfUnavailable(error: unknown): null {
 }
 
 /**
- * Returns the message of a failed request to one broker. The client of that broker knows no other broker, so its
- * claim that no broker is reachable would mislead.
+ * Returns the message of a failed request to one broker. The client of that broker knows no other broker, so
+ * its claim that no broker is reachable would mislead.
  */
 export function failureOfBroker({ message }: Error): string {
   return message.replace(/^No broker is reachable: /, '')

@@ -1,7 +1,9 @@
 import type { BrokerCounters } from '../../records.ts'
 import type { Labels, MetricsPage } from './metrics-page.ts'
 
-/** The broker metrics that rules and charts need, named as the JMX exporter names them for Apache's brokers. */
+/**
+ * The broker metrics that rules and charts need, named as the JMX exporter names them for Apache's brokers.
+ */
 const metricNames: Readonly<Record<keyof BrokerCounters, string>> = {
   idleRatio: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
   networkIdleRatio: 'kafka_network_socketserver_networkprocessoravgidle_percent',
@@ -37,7 +39,8 @@ export const counterMetrics: readonly string[] = Object.values(metricNames)
 export function readCounters(page: MetricsPage): BrokerCounters {
   const counters: BrokerCounters = {}
   for (const [key, name] of Object.entries(metricNames) as [keyof BrokerCounters, string][]) {
-    // The series without labels is the total. Metrics per directory or listener have no total, so we add them up.
+    // The series without labels is the total. Metrics per directory or listener have no total, so we add them
+    // up.
     const value = page.value(name) ?? page.sum(name, requiredLabels[key])
     if (value !== undefined) counters[key] = value
   }

@@ -22,7 +22,10 @@ interface Answer {
   controllerId: number
 }
 
-/** Finds out which brokers are up. Metadata lists a killed broker until its ZooKeeper session expires, so each one is probed. */
+/**
+ * Finds out which brokers are up. Metadata lists a killed broker until its ZooKeeper session expires, so each
+ * one is probed.
+ */
 export class BrokerProber {
   /** Last known address of each broker: metadata leaves out brokers that are down. */
   readonly addresses: Map<number, string>
@@ -98,8 +101,8 @@ export function absenceWith(quorumLeader: number | undefined): string {
 }
 
 /**
- * The metadata that most brokers agree on. A broker that is cut off from the controller keeps stale metadata. In a tie, the
- * shorter broker list wins, so that problems are not hidden.
+ * The metadata that most brokers agree on. A broker that is cut off from the controller keeps stale metadata.
+ * In a tie, the shorter broker list wins, so that problems are not hidden.
  */
 function majorityView(answers: ReadonlyMap<string, Answer | Error>): Answer | null {
   const given = [...answers.values()].flatMap(answer => (answer instanceof Error ? [] : [answer]))

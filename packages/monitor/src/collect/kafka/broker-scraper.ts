@@ -47,7 +47,10 @@ export interface BrokerScraperOptions {
   known?: BrokersRecord | null
 }
 
-/** Samples the brokers of a cluster and the state of all partitions. Never waits for more than a few timeouts, whatever is down. */
+/**
+ * Samples the brokers of a cluster and the state of all partitions. Never waits for more than a few timeouts,
+ * whatever is down.
+ */
 export class BrokerScraper implements AsyncDisposable {
   /** Why the metrics of brokers that are up cannot be read, by `broker-<id>`. */
   readonly problems = new Map<string, string>()

@@ -19,9 +19,9 @@ const concurrency = 32
 const deadlineMs = 15_000
 
 /**
- * Reads members and committed offsets of all groups whose coordinators respond. `known`: the groups of earlier scrapes, the one
- * with the oldest sample first. Such a group counts as deleted only if its coordinator says so, because ListGroups omits the groups
- * of a broker that is down.
+ * Reads members and committed offsets of all groups whose coordinators respond. `known`: the groups of
+ * earlier scrapes, the one with the oldest sample first. Such a group counts as deleted only if its
+ * coordinator says so, because ListGroups omits the groups of a broker that is down.
  */
 export async function readGroups(
   cluster: Cluster,
@@ -67,7 +67,10 @@ export async function readGroups(
   return { groups, deleted }
 }
 
-/** The topics that the members subscribe to; null if that is not known, as during a rebalance or without members. */
+/**
+ * The topics that the members subscribe to; null if that is not known, as during a rebalance or without
+ * members.
+ */
 export function subscribedTopics({ state, members }: GroupOffsets): Set<string> | null {
   if (state !== 'Stable' || members.every(({ partitions }) => partitions.length === 0)) return null
   try {

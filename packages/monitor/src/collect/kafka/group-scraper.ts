@@ -14,8 +14,8 @@ const minuteMs = 60_000
 const maxStuckNamed = 5
 const maxLaggingNamed = 20
 /**
- * The first sample of a group looks up the end offsets of its partitions this long ago, to learn how long its records have
- * waited: 1, 2, 4, 8 … minutes, and 6 days.
+ * The first sample of a group looks up the end offsets of its partitions this long ago, to learn how long its
+ * records have waited: 1, 2, 4, 8 … minutes, and 6 days.
  */
 const earlierMs = Array.from({ length: 14 }, (_, power) => 2 ** power * minuteMs).reverse()
 
@@ -46,8 +46,8 @@ export interface GroupScraperOptions {
 }
 
 /**
- * Samples the consumer lag of all groups and evaluates their progress. Reads the offsets of each partition once, however many groups
- * there are.
+ * Samples the consumer lag of all groups and evaluates their progress. Reads the offsets of each partition
+ * once, however many groups there are.
  */
 export class GroupScraper {
   readonly #cluster: Cluster
@@ -69,7 +69,10 @@ export class GroupScraper {
     for (const record of options.known ?? []) this.#watched.set(record.group, watch(record))
   }
 
-  /** The groups that can be sampled now, and the ids of those that were deleted. Rejects if no broker responds. */
+  /**
+   * The groups that can be sampled now, and the ids of those that were deleted. Rejects if no broker
+   * responds.
+   */
   async scrape(): Promise<{ groups: GroupRecord[]; deleted: string[] }> {
     const ts = this.#clock.wallMs()
     const nowMs = this.#awakeMs()
@@ -153,9 +156,9 @@ export class GroupScraper {
   }
 
   /**
-   * The committed offsets. An assigned partition without one counts from its end offset when it was first seen, so that a member
-   * that fails on its very first record has a lag. This does not apply to a group that never commits, which keeps its offsets
-   * elsewhere.
+   * The committed offsets. An assigned partition without one counts from its end offset when it was first
+   * seen, so that a member that fails on its very first record has a lag. This does not apply to a group that
+   * never commits, which keeps its offsets elsewhere.
    */
   #positionsOf({ groupId, type, committed, members }: GroupOffsets, ends: Ends['ends']): PartitionOffset[] {
     if (committed.length === 0 || type === 'share') return [...committed]

@@ -12,7 +12,10 @@ export function countsJobs(page: string): boolean {
   return page.includes(`# TYPE ${metric} `)
 }
 
-/** Sums the unacknowledged records of each share group over the brokers' Prometheus metrics pages, in any order. */
+/**
+ * Sums the unacknowledged records of each share group over the brokers' Prometheus metrics pages, in any
+ * order.
+ */
 export function jobCounts(pages: readonly string[]): ReadonlyMap<string, readonly Attempts[]> {
   const groups = new Map<string, Map<number, { held: number; released: number }>>()
   for (const { labels, value } of pages.flatMap(page => new MetricsPage(page).series(metric))) {

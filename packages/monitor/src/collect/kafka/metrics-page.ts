@@ -9,10 +9,12 @@ export interface Series {
 }
 
 /**
- * A page in Prometheus' text exposition format, in which each line is `name{label="text",…} value [timestamp]`.
+ * A page in Prometheus' text exposition format, in which each line is
+ * `name{label="text",…} value [timestamp]`.
  *
- * The page of a large broker has tens of thousands of lines, and the monitor needs few of them. The constructor
- * therefore only groups the lines by metric name; labels and values are parsed when a metric is requested.
+ * The page of a large broker has tens of thousands of lines, and the monitor needs few of them. The
+ * constructor therefore only groups the lines by metric name; labels and values are parsed when a metric is
+ * requested.
  */
 export class MetricsPage {
   readonly #linesByName = new Map<string, string[]>()

@@ -12,7 +12,10 @@ export interface Partition {
 }
 
 const maxNamed = 20
-/** With fewer brokers, a replication factor of 1 is deliberate: a two-broker cluster is a test, or is being resized. */
+/**
+ * With fewer brokers, a replication factor of 1 is deliberate: a two-broker cluster is a test, or is being
+ * resized.
+ */
 const enoughForReplicas = 3
 /** Healthy followers fetch a record within milliseconds. */
 const stalledAfterMs = 10_000
@@ -29,9 +32,10 @@ type Health = Pick<
 >
 
 /**
- * Evaluates the health of partitions by their metadata and by the brokers that are really up. `brokers` includes those that
- * are down. `addingReplicas` has the number of replicas that a reassignment is adding, by the name of the partition. As
- * in Apache Kafka (KIP-352), a partition is not under-replicated merely because these replicas are still copying.
+ * Evaluates the health of partitions by their metadata and by the brokers that are really up. `brokers`
+ * includes those that are down. `addingReplicas` has the number of replicas that a reassignment is adding, by
+ * the name of the partition. As in Apache Kafka (KIP-352), a partition is not under-replicated merely because
+ * these replicas are still copying.
  */
 export function healthOf(
   partitions: readonly Partition[],
@@ -60,7 +64,10 @@ export function healthOf(
   }
 }
 
-/** Counts the affected partitions, and names some of them. The users' topics come first, because they show who is affected. */
+/**
+ * Counts the affected partitions, and names some of them. The users' topics come first, because they show who
+ * is affected.
+ */
 export function trouble(partitions: readonly { name: string }[]): Trouble {
   const { user = [], system = [] } = Object.groupBy(partitions, ({ name }) =>
     isSystemTopic(name.replace(/-\d+$/, '')) ? 'system' : 'user',
@@ -68,11 +75,17 @@ export function trouble(partitions: readonly { name: string }[]): Trouble {
   return { count: partitions.length, names: [...user, ...system].slice(0, maxNamed).map(({ name }) => name) }
 }
 
-/** Finds partitions whose leader has records that it cannot acknowledge, while their metadata still looks healthy. */
+/**
+ * Finds partitions whose leader has records that it cannot acknowledge, while their metadata still looks
+ * healthy.
+ */
 export class StalledPartitions {
   #waiting = new Map<string, { highWatermark: number | null; sinceMs: number }>()
 
-  /** `earlier`: partitions that an earlier run of the monitor has found stalled. They count as stalled immediately. */
+  /**
+   * `earlier`: partitions that an earlier run of the monitor has found stalled. They count as stalled
+   * immediately.
+   */
   constructor(earlier: readonly string[] = []) {
     for (const name of earlier)
       this.#waiting.set(name, { highWatermark: null, sinceMs: Number.NEGATIVE_INFINITY })

@@ -86,7 +86,8 @@ export class QuorumProber {
     if (leader === undefined) return `${address} knows no leader`
     const nowMs = this.#clock.monotonicMs()
     const voters = currentVoters.map(({ replicaId: id, logEndOffset, lastFetchTimestamp }) => {
-      // Both timestamps are from the leader's clock. DescribeQuorum v0 has no timestamps, so both are −1 then.
+      // Both timestamps are from the leader's clock. DescribeQuorum v0 has no timestamps, so both are −1
+      // then.
       const silentMs = Math.max(0, leader.lastFetchTimestamp - lastFetchTimestamp)
       if (logEndOffset >= 0) this.#heardMs.set(id, nowMs - silentMs)
       else if (!this.#heardMs.has(id)) this.#heardMs.set(id, nowMs)

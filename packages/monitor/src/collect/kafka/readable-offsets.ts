@@ -7,12 +7,16 @@ const maxFetches = 500
 const fetchBytes = 16 * 1024
 
 /**
- * Finds the first record that a consumer would receive at or after a committed offset. Some clients, such as kafkajs, commit the
- * offset after the last record, rather than after the transaction marker that follows it: their lag would never reach 0.
+ * Finds the first record that a consumer would receive at or after a committed offset. Some clients, such as
+ * kafkajs, commit the offset after the last record, rather than after the transaction marker that follows it:
+ * their lag would never reach 0.
  */
 export class ReadableOffsets {
   readonly #cluster: Cluster
-  /** By `topic partition offset`. `isFinal`: there is a record at `next`, or the monitor may not read the topic. */
+  /**
+   * By `topic partition offset`. `isFinal`: there is a record at `next`, or the monitor may not read the
+   * topic.
+   */
   #known = new Map<string, { next: number; isFinal: boolean }>()
 
   constructor(cluster: Cluster) {

@@ -22,23 +22,26 @@ interface Topic {
 }
 
 /**
- * Finds topics that receive no records although they did at this time on each of the last days. The topics themselves provide the
- * baseline, so it is available as soon as the monitor starts.
+ * Finds topics that receive no records although they did at this time on each of the last days. The topics
+ * themselves provide the baseline, so it is available as soon as the monitor starts.
  */
 export class SilentTopics {
   readonly #cluster: Cluster
   readonly #awakeMs: (() => number) | undefined
   readonly #topics = new Map<string, Topic>()
 
-  /** Silence is measured with `awakeMs`, so that it does not include the time in which the machine was suspended. */
+  /**
+   * Silence is measured with `awakeMs`, so that it does not include the time in which the machine was
+   * suspended.
+   */
   constructor(cluster: Cluster, awakeMs?: () => number) {
     this.#awakeMs = awakeMs
     this.#cluster = cluster
   }
 
   /**
-   * Takes the end offsets of partitions by `topic-partition`. Partitions whose leader does not respond are missing. Returns
-   * the names.
+   * Takes the end offsets of partitions by `topic-partition`. Partitions whose leader does not respond are
+   * missing. Returns the names.
    */
   async find(
     partitions: readonly (TopicPartition & { name: string })[],

@@ -18,7 +18,10 @@ const listedForMs = 70 * 60_000
 /** Keeps a sample below the default `max.message.bytes`, even with the longest names. */
 const maxTopics = 2_000
 const minIntervalMs = 10_000
-/** The interval grows with the samples, so that a week of them takes about 200 MB, and with the work for the brokers. */
+/**
+ * The interval grows with the samples, so that a week of them takes about 200 MB, and with the work for the
+ * brokers.
+ */
 const msPerTopic = 100
 const msPerPartition = 3
 
@@ -37,7 +40,10 @@ interface Listed {
   changedMs: number
 }
 
-/** Adds up the traffic of each topic over all brokers, across their restarts. Idle topics are left out, so they cost no storage. */
+/**
+ * Adds up the traffic of each topic over all brokers, across their restarts. Idle topics are left out, so
+ * they cost no storage.
+ */
 export class TopicTraffic {
   readonly #sinceMs: number
   readonly #listed = new Map<string, Listed>()

@@ -34,12 +34,15 @@ const maxProbeLength = 1_000
 const pieceBytes = 8 * 1024
 
 /**
- * Assembles the bytes of a log file into entries, and parses each line once. The bytes arrive in order, in chunks that may end anywhere.
+ * Assembles the bytes of a log file into entries, and parses each line once. The bytes arrive in order, in
+ * chunks that may end anywhere.
  *
- * An entry ends where the next begins, or when `finish` is called because nothing followed for a while. A line without its
- * newline yet is never part of an entry: its writer has not finished it. Memory is bounded by twice `maxEntryBytes`.
+ * An entry ends where the next begins, or when `finish` is called because nothing followed for a while. A
+ * line without its newline yet is never part of an entry: its writer has not finished it. Memory is bounded
+ * by twice `maxEntryBytes`.
  *
- * Lines end in LF or CRLF. A CR alone is part of its message, unless the text before the first LF has entries that end in CR alone.
+ * Lines end in LF or CRLF. A CR alone is part of its message, unless the text before the first LF has entries
+ * that end in CR alone.
  */
 export class EntryAssembler {
   readonly #parser: LineParser
@@ -102,7 +105,9 @@ export class EntryAssembler {
     return entries
   }
 
-  /** Returns the open entry, because nothing has followed it for a while. A line without its newline stays. */
+  /**
+   * Returns the open entry, because nothing has followed it for a while. A line without its newline stays.
+   */
   finish(): Entry[] {
     const open = this.#open
     this.#open = null

@@ -1,4 +1,7 @@
-/** Recognises a log file by its inode and its first bytes: renaming keeps both, and rewriting changes the bytes. */
+/**
+ * Recognises a log file by its inode and its first bytes: renaming keeps both, and rewriting changes the
+ * bytes.
+ */
 import type { LogFile } from '@vivarium/platform/internal'
 import { hashOf } from '../../rules/hash.ts'
 

@@ -1,8 +1,8 @@
 /**
  * Follows one log through growth, rotation, compression, truncation and rewriting in place.
  *
- * The follower reads one file to its end through a descriptor. Only then, or when the file turns out to have other
- * content, does it search the log's files for its place (`log-search.ts`):
+ * The follower reads one file to its end through a descriptor. Only then, or when the file turns out to have
+ * other content, does it search the log's files for its place (`log-search.ts`):
  *
  *     its file or a copy has unread bytes     continue there, at the same offset
  *     a later file has a line                 report a gap if the source knows of one, and begin that file
@@ -10,10 +10,11 @@
  *     its file is gone                        report the loss, and begin the current file
  *
  * Invariants:
- * - Bytes are used only if the file still has its first line after they were read. So a truncation never mixes the
- *   lines of two files.
+ * - Bytes are used only if the file still has its first line after they were read. So a truncation never
+ *   mixes the lines of two files.
  * - A file keeps its id when the follower moves to a copy, so an entry has one position wherever it was read.
- * - The follower never skips lines without calling `onGap`, or `onNote` where it cannot know whether there were any.
+ * - The follower never skips lines without calling `onGap`, or `onNote` where it cannot know whether there
+ *   were any.
  *
  * The cost is per chunk, not per line, and a log that does not change costs one `stat` per poll.
  */
@@ -24,8 +25,8 @@ import { fingerprintIn, inodeIn, isCopyOf } from './file-identity.ts'
 import { findPlace, look, type Opener, type Place, type Seen } from './log-search.ts'
 
 /**
- * Position at which reading resumes. `file` is inode, length and hash of the first bytes: it stays the same when the file is
- * renamed, but not when it is rewritten.
+ * Position at which reading resumes. `file` is inode, length and hash of the first bytes: it stays the same
+ * when the file is renamed, but not when it is rewritten.
  */
 export interface Position {
   file: string
@@ -71,7 +72,10 @@ const chunkBytes = 64 * 1024
 const pollAgain: Polled = { batch: null, isCaughtUp: false }
 const pollLater: Polled = { batch: null, isCaughtUp: true }
 
-/** `poll` is called repeatedly; each call reads at most one chunk, so that a large backlog is read incrementally. */
+/**
+ * `poll` is called repeatedly; each call reads at most one chunk, so that a large backlog is read
+ * incrementally.
+ */
 export class LogFollower {
   readonly #options: FollowerOptions
   readonly #buffer = Buffer.alloc(chunkBytes)

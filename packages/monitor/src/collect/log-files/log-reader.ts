@@ -39,12 +39,14 @@ const liveMs = 5_000
 /**
  * Turns one log file into records, each with its position in the file.
  *
- * The age of an entry never depends on a time zone or on the clock of its server. An entry that appears while the reader waits at
- * the end of the file is new. In a backlog, the last entry is as old as the file's modification time, and the others are older by
- * the difference of their timestamps.
+ * The age of an entry never depends on a time zone or on the clock of its server. An entry that appears while
+ * the reader waits at the end of the file is new. In a backlog, the last entry is as old as the file's
+ * modification time, and the others are older by the difference of their timestamps.
  */
 export class LogReader {
-  /** Position of the last entry that was returned. A reader that starts there neither misses nor repeats one. */
+  /**
+   * Position of the last entry that was returned. A reader that starts there neither misses nor repeats one.
+   */
   position: Position | null
   readonly #source: LogSource
   readonly #world: { files: LogFiles; clock: Clock }

@@ -4,7 +4,10 @@ import type { LogRecord } from '../../records.ts'
 import type { Position } from './log-follower.ts'
 import { isParsed, LogReader, type LogSource } from './log-reader.ts'
 
-/** At the very first start, the rules get only this much of each log, so that they do not wait for gigabytes of history. */
+/**
+ * At the very first start, the rules get only this much of each log, so that they do not wait for gigabytes
+ * of history.
+ */
 const maxBacklogBytes = 1024 * 1024
 /** Several lines in a row without a known layout are not just a stray line, such as a JVM banner. */
 export const strayLines = 3
@@ -45,7 +48,9 @@ export class LogWatcher {
     return this.#reader.position
   }
 
-  /** Emits all new entries, and calls `onGrowth` after each batch. Never rejects for a problem with the file. */
+  /**
+   * Emits all new entries, and calls `onGrowth` after each batch. Never rejects for a problem with the file.
+   */
   async read(
     onEntry: (record: LogRecord, ageMs: number) => void,
     onGrowth: () => void = () => {},

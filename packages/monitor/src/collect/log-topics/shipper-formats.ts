@@ -106,7 +106,10 @@ function described(text: string, json: JsonObject): ShippedText {
   }
 }
 
-/** Reads a time in ISO 8601, or a number of seconds, milliseconds, microseconds or nanoseconds since the Unix epoch. */
+/**
+ * Reads a time in ISO 8601, or a number of seconds, milliseconds, microseconds or nanoseconds since the Unix
+ * epoch.
+ */
 export function microsecondsOf(time: unknown): number | null {
   if (typeof time !== 'string' && typeof time !== 'number') return null
   let count = Number(time)

@@ -7,7 +7,10 @@ export function isAuditEntry(record: LogRecord): boolean {
   return record.class.endsWith('Slf4jAuditLogger') || record.class.endsWith('Log4jAuditLogger')
 }
 
-/** Replaces the password hashes in the ACL of such an entry by `x`, as `getAcl` does for those who may not see them. */
+/**
+ * Replaces the password hashes in the ACL of such an entry by `x`, as `getAcl` does for those who may not see
+ * them.
+ */
 export function withoutHashes(record: LogRecord): LogRecord {
   const message = record.message.replace(/(?<=\tacl=)[^\t]*/, acl =>
     acl.replace(/(digest:[^:]*:)[^:]*/g, '$1x'),

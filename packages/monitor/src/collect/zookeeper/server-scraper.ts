@@ -21,7 +21,10 @@ interface World {
   tls: (TlsOptions & PageTls) | undefined
 }
 
-/** Samples one ZooKeeper server. Between scrapes, a cheap probe with `srvr` shows whether it still has the same role. */
+/**
+ * Samples one ZooKeeper server. Between scrapes, a cheap probe with `srvr` shows whether it still has the
+ * same role.
+ */
 export class ServerScraper {
   readonly #server: Server
   readonly #address: Address
@@ -38,7 +41,10 @@ export class ServerScraper {
     this.#settings = new SettingsReader(world)
   }
 
-  /** Unless `isDue`, scrapes only if the role has changed. Otherwise the record repeats the last values, and `isScraped` is false. */
+  /**
+   * Unless `isDue`, scrapes only if the role has changed. Otherwise the record repeats the last values, and
+   * `isScraped` is false.
+   */
   async sample(isDue: boolean): Promise<{ record: MetricsRecord; isScraped: boolean }> {
     const probed = isDue ? null : await this.#probe()
     const last = this.#last?.record

@@ -51,7 +51,10 @@ interface Letter {
 
 export interface DeadLetterSettings {
   readonly topic: string
-  /** Whether the dead-letter topic gets copies of the records. Otherwise it gets only headers that identify them. */
+  /**
+   * Whether the dead-letter topic gets copies of the records. Otherwise it gets only headers that identify
+   * them.
+   */
   readonly copies: boolean
 }
 

@@ -49,7 +49,10 @@ export interface Acknowledgement {
 export interface ReadBatch {
   readonly first: number
   readonly last: number
-  /** Whether the batch is deliverable: not a control batch and, with `read_committed`, not part of an aborted transaction. */
+  /**
+   * Whether the batch is deliverable: not a control batch and, with `read_committed`, not part of an aborted
+   * transaction.
+   */
   readonly isWanted: boolean
 }
 
@@ -131,7 +134,10 @@ export class Deliveries {
     return this.#end
   }
 
-  /** Number of records from the start offset on that are accepted or archived, counting changes that are not yet stored. */
+  /**
+   * Number of records from the start offset on that are accepted or archived, counting changes that are not
+   * yet stored.
+   */
   get completeCount(): number {
     return doneIn(this.#runs)
   }
@@ -165,9 +171,12 @@ export class Deliveries {
     return earliest === Infinity ? null : earliest
   }
 
-  // ---- acquiring ------------------------------------------------------------------------------------------------------------
+  // ---- acquiring ------------------------------------------------------------------------------------------
 
-  /** Acquires records for a member. The batches must cover the log without gaps, from `readFrom` to the end of the last one. */
+  /**
+   * Acquires records for a member. The batches must cover the log without gaps, from `readFrom` to the end of
+   * the last one.
+   */
   acquire(
     memberId: string,
     readFrom: number,
@@ -218,11 +227,11 @@ export class Deliveries {
       if (isFree(this.#runs[at]!)) this.#runs[at]!.state = archived
   }
 
-  // ---- acknowledging ----------------------------------------------------------------------------------------------------------
+  // ---- acknowledging --------------------------------------------------------------------------------------
 
   /**
-   * Validates a member's acknowledgements, in offset order. Returns the change to store, or an error, in which case none of them
-   * applies. Lock renewals apply immediately.
+   * Validates a member's acknowledgements, in offset order. Returns the change to store, or an error, in
+   * which case none of them applies. Lock renewals apply immediately.
    */
   acknowledge(
     memberId: string,
@@ -263,8 +272,8 @@ export class Deliveries {
   }
 
   /**
-   * Returns the records that must be written to the dead-letter topic, and the change to store afterwards; null if there are none.
-   * If that cannot be stored, they are returned again.
+   * Returns the records that must be written to the dead-letter topic, and the change to store afterwards;
+   * null if there are none. If that cannot be stored, they are returned again.
    */
   sendToDeadLetters(): { letters: DeadLetters[]; change: Change } | null {
     const batches: StateBatch[] = []
@@ -296,8 +305,8 @@ export class Deliveries {
   }
 
   /**
-   * Applies a change once it is stored. If storing failed, the records stay with their holder. Returns the records that reached the
-   * delivery limit and go to no dead-letter topic.
+   * Applies a change once it is stored. If storing failed, the records stay with their holder. Returns the
+   * records that reached the delivery limit and go to no dead-letter topic.
    */
   settle(change: Change, isStored: boolean): StateBatch[] {
     const exhausted: StateBatch[] = []
@@ -328,7 +337,10 @@ export class Deliveries {
     return batches
   }
 
-  /** Drops the records before this offset, because they are no longer in the log. Returns how many were unfinished. */
+  /**
+   * Drops the records before this offset, because they are no longer in the log. Returns how many were
+   * unfinished.
+   */
   moveStart(offset: number): number {
     if (offset <= this.#start) return 0
     const count = offset - this.#start - doneIn(this.#runs.splice(0, this.#cut(offset)))
@@ -338,7 +350,7 @@ export class Deliveries {
     return count
   }
 
-  // ---- runs ---------------------------------------------------------------------------------------------------------------------
+  // ---- runs -----------------------------------------------------------------------------------------------
 
   #extend(last: number, state: number, deliveryCount: number): void {
     const first = this.#end
@@ -416,8 +428,8 @@ function batchOf({ first, last, deliveryCount }: Run, deliveryState: number): St
 }
 
 /**
- * Limits how many records a member acquires per fetch. A poison record fails everything delivered with it, so records with a high
- * delivery count are delivered in ever smaller batches, and alone on the last attempt.
+ * Limits how many records a member acquires per fetch. A poison record fails everything delivered with it, so
+ * records with a high delivery count are delivered in ever smaller batches, and alone on the last attempt.
  */
 class Portion {
   readonly limits: AcquireLimits

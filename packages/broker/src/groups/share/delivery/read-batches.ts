@@ -8,8 +8,8 @@ export interface PositionedBatch extends ReadBatch {
 }
 
 /**
- * Finds the batches in records that were read from an offset. Control batches are never delivered, nor are the batches of the
- * transactions in `aborted`, which is in marker order.
+ * Finds the batches in records that were read from an offset. Control batches are never delivered, nor are
+ * the batches of the transactions in `aborted`, which is in marker order.
  */
 export function batchesIn(
   records: Buffer,

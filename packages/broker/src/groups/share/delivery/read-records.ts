@@ -12,8 +12,8 @@ export interface Wanted {
 }
 
 /**
- * Reads whole batches with the aborted transactions among them, from the disk or from remote storage. Returns null if there are none, or
- * fewer than `minBytes`.
+ * Reads whole batches with the aborted transactions among them, from the disk or from remote storage. Returns
+ * null if there are none, or fewer than `minBytes`.
  */
 export async function readRecords(
   log: PartitionLog,
@@ -24,8 +24,8 @@ export async function readRecords(
   if (isRemote()) return (await remote?.tryToRead(log, fromOffset, { maxBytes, wantsAborted })) ?? null
   const slice = await log.slice(fromOffset, maxBytes, upTo)
   if (slice === null) return null
-  // The local segment may have been deleted in the meantime. These records then follow a gap, and the next fetch reads remote
-  // storage.
+  // The local segment may have been deleted in the meantime. These records then follow a gap, and the next
+  // fetch reads remote storage.
   if (slice.length < minBytes || isRemote()) {
     slice.release()
     return null

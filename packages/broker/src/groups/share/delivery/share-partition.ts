@@ -65,12 +65,15 @@ const outdated: ReadonlySet<number> = new Set([
   errorCode.INVALID_REQUEST,
 ])
 const retryMs = 1_000
-/** How long the first fetch waits for the stored state. A new group starts with the records that arrive afterwards. */
+/**
+ * How long the first fetch waits for the stored state. A new group starts with the records that arrive
+ * afterwards.
+ */
 const openingMs = 2_000
 
 /**
- * A share partition, on the broker that leads it. `deliveries.ts` decides who gets which records; this class reads them, persists
- * acknowledgements before they take effect, and expires acquisition locks.
+ * A share partition, on the broker that leads it. `deliveries.ts` decides who gets which records; this class
+ * reads them, persists acknowledgements before they take effect, and expires acquisition locks.
  */
 export class SharePartition {
   readonly id: SharePartitionId
@@ -82,7 +85,9 @@ export class SharePartition {
   /** Null until the stored state has been read. */
   #deliveries: Deliveries | null = null
   #isReading = false
-  /** Where the last read found nothing to deliver. Reading there again is useful only once the log has grown. */
+  /**
+   * Where the last read found nothing to deliver. Reading there again is useful only once the log has grown.
+   */
   #lastEmptyRead: { offset: number; end: number } | null = null
   #deadLetterWrite: Promise<void> | null = null
   #isEnded = false
@@ -144,7 +149,9 @@ export class SharePartition {
       await task
   }
 
-  /** Closes the share partition, because another broker leads it or no member of the group fetches from it. */
+  /**
+   * Closes the share partition, because another broker leads it or no member of the group fetches from it.
+   */
   end(): void {
     if (this.#isEnded) return
     this.#isEnded = true
@@ -163,13 +170,15 @@ export class SharePartition {
       let { errorCode: code, startOffset } = answer
       if (code === errorCode.NONE && startOffset < 0) {
         startOffset = await settingsOf(this.id.groupId).firstOffset(this.partition)
-        // Stored immediately: another leader would look up the latest offset again and miss the records that arrived in between.
+        // Stored immediately: another leader would look up the latest offset again and miss the records that
+        // arrived in between.
         code = await this.#write(startOffset, 0, [])
       }
       let { stateBatches } = answer
       const end = this.partition.log.logEndOffset
       if (code === errorCode.NONE && (stateBatches.at(-1)?.lastOffset ?? startOffset - 1) >= end) {
-        // An unclean leader election has lost records. The records that reuse their offsets must be delivered.
+        // An unclean leader election has lost records. The records that reuse their offsets must be
+        // delivered.
         log.warn(`${this} ends at ${end}, before records that its members have acknowledged`)
         startOffset = Math.min(startOffset, end)
         stateBatches = stateBatches
@@ -201,7 +210,7 @@ export class SharePartition {
     return code || this.#write(startOffset, 0, stateBatches)
   }
 
-  // ---- fetching -------------------------------------------------------------------------------------------------------------
+  // ---- fetching -------------------------------------------------------------------------------------------
 
   /** End of the records that the group may see, exclusive. */
   get #readableEnd(): number {
@@ -278,7 +287,10 @@ export class SharePartition {
     return () => this.#waiting.delete(wake)
   }
 
-  /** Wakes only the fetch that has waited longest. When it has its records, the next one is woken if there are more. */
+  /**
+   * Wakes only the fetch that has waited longest. When it has its records, the next one is woken if there are
+   * more.
+   */
   serveNext(): void {
     if (this.#waiting.size === 0) return
     if (!this.isCurrent) return this.end()
@@ -290,7 +302,7 @@ export class SharePartition {
     wake!()
   }
 
-  // ---- acknowledging ----------------------------------------------------------------------------------------------------------
+  // ---- acknowledging --------------------------------------------------------------------------------------
 
   /** Resolves to the error code when the acknowledgements are stored. */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<number> {
@@ -332,7 +344,10 @@ export class SharePartition {
     }
   }
 
-  /** Writes records in the archiving state to the dead-letter topic. They are archived once the write succeeds. */
+  /**
+   * Writes records in the archiving state to the dead-letter topic. They are archived once the write
+   * succeeds.
+   */
   #sendToDeadLetters(): void {
     if (this.#deadLetterWrite !== null || !this.isCurrent) return
     const deliveries = this.#deliveries!
@@ -372,7 +387,7 @@ export class SharePartition {
     this.#timer = { atMs, timer }
   }
 
-  // ---- storing ------------------------------------------------------------------------------------------------------------------
+  // ---- storing --------------------------------------------------------------------------------------------
 
   /** Stores changes sequentially. Those that arrive during a write are batched into the next one. */
   #store(batches: readonly StateBatch[]): Promise<number> {

@@ -57,8 +57,8 @@ export class SharePartitions {
   }
 
   /**
-   * Closes a group's share partitions that no member reads any more. The next reader reloads the stored state, and so sees any
-   * offset reset.
+   * Closes a group's share partitions that no member reads any more. The next reader reloads the stored
+   * state, and so sees any offset reset.
    */
   closeUnused(groupId: string, isUsed: () => boolean): void {
     for (const [key, partition] of this.#open) {

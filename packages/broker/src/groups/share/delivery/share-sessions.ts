@@ -37,7 +37,9 @@ export class ShareSessions {
     this.#maxCount = maxCount
   }
 
-  /** Returns the session after the request, or an error. Epoch 0 opens a new session, replacing the old one. */
+  /**
+   * Returns the session after the request, or an error. Epoch 0 opens a new session, replacing the old one.
+   */
   next(request: SessionRequest): ShareSession | number {
     const { groupId, memberId, epoch, added, removed } = request
     const key = keyOf(request)

@@ -30,7 +30,10 @@ export class Sharing {
   readonly #broker: SharingBroker
   readonly #log: Log
   readonly partitions: SharePartitions
-  /** Cache keyed by a group's configuration object, which is replaced on change. The broker-level defaults are static. */
+  /**
+   * Cache keyed by a group's configuration object, which is replaced on change. The broker-level defaults are
+   * static.
+   */
   readonly #settings = new WeakMap<ReadonlyMap<string, string>, SharingSettings>()
   readonly sessions: ShareSessions
   /** @internal */

@@ -19,8 +19,9 @@ import {
 import { replayedShare, shareChangesBetween, shareDeletionOf } from './stored-share-group.ts'
 
 /**
- * Where a share partition starts. An offset replaces any progress. The other values keep it; without progress, the group starts at
- * offset 0 (`beginning`) or according to `share.auto.offset.reset` (`configured`).
+ * Where a share partition starts. An offset replaces any progress. The other values keep it; without
+ * progress, the group starts at offset 0 (`beginning`) or according to `share.auto.offset.reset`
+ * (`configured`).
  */
 type Start = number | 'beginning' | 'configured'
 
@@ -45,8 +46,8 @@ export interface ShareGroupHost {
 }
 
 /**
- * Serves a share group (KIP-932). `share-group.ts` decides; this class persists each decision before a member sees it, initializes
- * share partitions before they are assigned, and expires sessions.
+ * Serves a share group (KIP-932). `share-group.ts` decides; this class persists each decision before a member
+ * sees it, initializes share partitions before they are assigned, and expires sessions.
  */
 export class LiveShareGroup {
   readonly type = 'share'
@@ -81,8 +82,8 @@ export class LiveShareGroup {
   }
 
   /**
-   * Returns the member after its heartbeat and whether its assignment has changed, or an error code. `topicsVersion` changes
-   * whenever the results of `find` may change.
+   * Returns the member after its heartbeat and whether its assignment has changed, or an error code.
+   * `topicsVersion` changes whenever the results of `find` may change.
    */
   async beat(
     request: ShareHeartbeat,
@@ -149,11 +150,11 @@ export class LiveShareGroup {
     return code
   }
 
-  // ---- share-partition state -------------------------------------------------------------------------------------------------
+  // ---- share-partition state ------------------------------------------------------------------------------
 
   /**
-   * Initializes share partitions, or resets their start offsets. The group records them first, so that they can be deleted with it
-   * even if this coordinator crashes in between.
+   * Initializes share partitions, or resets their start offsets. The group records them first, so that they
+   * can be deleted with it even if this coordinator crashes in between.
    */
   async initialize(
     topics: ReadonlyMap<string, SharedTopic>,
@@ -191,7 +192,7 @@ export class LiveShareGroup {
     return this.forget(unsettled(current, current.initialized).unsettled)
   }
 
-  // ---- time -------------------------------------------------------------------------------------------------------------------
+  // ---- time -----------------------------------------------------------------------------------------------
 
   /** Removes members whose session has expired. */
   elapse(nowMs: number): void {
@@ -199,7 +200,10 @@ export class LiveShareGroup {
       if (endsAtMs <= nowMs) void this.#remove(memberId, 'missed its session timeout')
   }
 
-  /** Call when this coordinator takes over the group. Each member then has one session timeout to send a heartbeat. */
+  /**
+   * Call when this coordinator takes over the group. Each member then has one session timeout to send a
+   * heartbeat.
+   */
   resume(nowMs: number): void {
     const endsAtMs = nowMs + this.#host.sessionTimeoutMs(this.id)
     for (const memberId of this.current.members.keys()) this.#sessions.set(memberId, endsAtMs)

@@ -26,7 +26,8 @@ export interface SharedTopic {
 }
 
 /**
- * A share group (KIP-932). Several members can be assigned the same partition, so there is no revocation to wait for. Immutable.
+ * A share group (KIP-932). Several members can be assigned the same partition, so there is no revocation to
+ * wait for. Immutable.
  */
 export interface ShareGroup {
   /** The group epoch. Bumped whenever a new assignment is needed. */
@@ -63,7 +64,10 @@ export interface ShareHeartbeat {
   readonly topicNames: readonly string[] | null
 }
 
-/** Returns the member if its heartbeat changes nothing and it already has its target assignment; otherwise null. */
+/**
+ * Returns the member if its heartbeat changes nothing and it already has its target assignment; otherwise
+ * null.
+ */
 export function unchangedMember(group: ShareGroup, request: ShareHeartbeat): ShareMember | null {
   const { memberId, memberEpoch, rackId, clientId, clientHost, topicNames } = request
   const known = group.members.get(memberId)
@@ -146,7 +150,7 @@ export function withoutMember(group: ShareGroup, memberId: string): ShareGroup {
   return { ...group, epoch: group.epoch + 1, members, targets }
 }
 
-// ---- share-partition state -----------------------------------------------------------------------------------------------------
+// ---- share-partition state --------------------------------------------------------------------------------
 
 /** The subscribed partitions that have no share-partition state yet. */
 export function uninitialized(group: ShareGroup, find: FindTopic): Map<string, SharedTopic> {
@@ -162,8 +166,9 @@ export function uninitialized(group: ShareGroup, find: FindTopic): Map<string, S
 }
 
 /**
- * Whether the group already consumes a topic of this name. If so, partitions without state were added, or re-created with their
- * topic, after the group started, and all their records are delivered regardless of `share.auto.offset.reset`.
+ * Whether the group already consumes a topic of this name. If so, partitions without state were added, or
+ * re-created with their topic, after the group started, and all their records are delivered regardless of
+ * `share.auto.offset.reset`.
  */
 export function isReading({ initialized }: ShareGroup, topicName: string): boolean {
   return initialized.values().some(({ name }) => name === topicName)
@@ -207,7 +212,7 @@ function union(
   return all
 }
 
-// ---- members ------------------------------------------------------------------------------------------------------------------
+// ---- members ----------------------------------------------------------------------------------------------
 
 const none: Partitions = new Set()
 

@@ -43,8 +43,8 @@ type StatePartition = Coordinated<ProgressOfPartition>
 const pruneIntervalMs = 5 * 60_000
 
 /**
- * The share coordinator: keeps the progress of share groups in the partitions of `__share_group_state` that this broker leads.
- * Every response waits until the state that it reports has reached all in-sync replicas.
+ * The share coordinator: keeps the progress of share groups in the partitions of `__share_group_state` that
+ * this broker leads. Every response waits until the state that it reports has reached all in-sync replicas.
  */
 export class ShareStateCoordinator {
   readonly #broker: ShareStateHost
@@ -88,8 +88,8 @@ export class ShareStateCoordinator {
   }
 
   /**
-   * Initializes a share partition, or resets its start offset. A start offset of −1 leaves existing progress alone, because the
-   * group coordinator may retry the request.
+   * Initializes a share partition, or resets its start offset. A start offset of −1 leaves existing progress
+   * alone, because the group coordinator may retry the request.
    */
   async initialize(
     id: SharePartitionId,
@@ -110,7 +110,10 @@ export class ShareStateCoordinator {
     })
   }
 
-  /** Returns the progress for the partition's leader in this epoch, or an error. Earlier leaders are fenced from then on. */
+  /**
+   * Returns the progress for the partition's leader in this epoch, or an error. Earlier leaders are fenced
+   * from then on.
+   */
   async read(id: SharePartitionId, leaderEpoch: number): Promise<ShareProgress | number> {
     const found = this.#find(id, { leaderEpoch, stateEpoch: -1 })
     if (typeof found === 'number') return found
@@ -153,7 +156,7 @@ export class ShareStateCoordinator {
     return { statePartition, known }
   }
 
-  // ---- records ----------------------------------------------------------------------------------------------------------------
+  // ---- records --------------------------------------------------------------------------------------------
 
   /** Writes an update, or a snapshot if there have been many updates since the last one. */
   #update(
@@ -200,11 +203,11 @@ export class ShareStateCoordinator {
     return coordinatorErrors.get(code) ?? code
   }
 
-  // ---- pruning --- --------------------------------------------------------------------------------------------------------------
+  // ---- pruning --- ----------------------------------------------------------------------------------------
 
   /**
-   * Prunes the records before the oldest snapshot that is still needed, and writes fresh snapshots of idle share partitions so that
-   * the next pass can prune more. Drops the state of deleted topics.
+   * Prunes the records before the oldest snapshot that is still needed, and writes fresh snapshots of idle
+   * share partitions so that the next pass can prune more. Drops the state of deleted topics.
    */
   async #prune(statePartition: StatePartition): Promise<void> {
     const { replicas, metadata, earlyRequests, keptTopics } = this.#broker

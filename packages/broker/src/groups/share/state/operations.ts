@@ -18,7 +18,10 @@ export type PartitionRequest<A extends Api> =
 export type PartitionResponse<A extends Api> =
   Infer<A['response']> extends { results: { partitions: (infer P)[] }[] } ? P : never
 
-/** An inter-broker request to the share coordinator. All such requests identify group, topics and partitions in the same way. */
+/**
+ * An inter-broker request to the share coordinator. All such requests identify group, topics and partitions
+ * in the same way.
+ */
 export interface StateOperation<A extends Api> {
   readonly api: A
   perform(

@@ -43,7 +43,8 @@ export class ProgressOfPartition implements CoordinatorState {
 
   update(id: SharePartitionId, change: ProgressChange): void {
     const known = this.get(id)
-    // The snapshot before it was deleted together with the oldest records, so the state has been deleted, too.
+    // The snapshot before it was deleted together with the oldest records, so the state has been deleted,
+    // too.
     if (known === null) return
     const progress = progressAfter(known.progress, change)
     this.#known.set(shareKey(id), { ...known, progress, updateCount: known.updateCount + 1 })

@@ -15,8 +15,8 @@ export interface SharePartitionId {
 }
 
 /**
- * The states of a record, with their codes in `__share_group_state`. Acquired records are not stored. Archiving ones are on their
- * way to the group's dead-letter topic.
+ * The states of a record, with their codes in `__share_group_state`. Acquired records are not stored.
+ * Archiving ones are on their way to the group's dead-letter topic.
  */
 export const recordState = { available: 0, acquired: 1, accepted: 2, archiving: 3, archived: 4 } as const
 
@@ -40,7 +40,10 @@ export interface ShareProgress {
   readonly startOffset: number
   /** Number of records from the start offset on that are accepted or archived; −1 if unknown. */
   readonly deliveryCompleteCount: number
-  /** In the order of their offsets, without overlaps. Records between them have not been delivered, as far as is known. */
+  /**
+   * In the order of their offsets, without overlaps. Records between them have not been delivered, as far as
+   * is known.
+   */
   readonly stateBatches: readonly StateBatch[]
 }
 
@@ -62,8 +65,8 @@ export function progressAfter(before: ShareProgress, change: ProgressChange): Sh
 }
 
 /**
- * Combines two lists of batches. Where both cover a record, the later state wins: the one with the higher delivery count, or the
- * terminal one. So a write that arrives late, or twice, does no harm.
+ * Combines two lists of batches. Where both cover a record, the later state wins: the one with the higher
+ * delivery count, or the terminal one. So a write that arrives late, or twice, does no harm.
  *
  *     0–9 available, 1 delivery    +    5–6 accepted, 1 delivery    =    0–4 available, 5–6 accepted, 7–9 available
  */
@@ -113,7 +116,7 @@ export function push(list: StateBatch[], next: StateBatch): void {
   else list.push(next)
 }
 
-// ---- records ------------------------------------------------------------------------------------------------------------------
+// ---- records ----------------------------------------------------------------------------------------------
 
 export interface StoredChange {
   readonly key: Buffer
@@ -141,7 +144,10 @@ export function deletionOf(id: SharePartitionId): StoredChange {
   return { key: encodeStored(shareSnapshotKey, 0, id), value: null }
 }
 
-/** A record of `__share_group_state`; null if its type is unknown. A snapshot without progress deletes the state. */
+/**
+ * A record of `__share_group_state`; null if its type is unknown. A snapshot without progress deletes the
+ * state.
+ */
 export function readChange(
   key: Buffer,
   value: Buffer | null,
