@@ -6,6 +6,7 @@ export interface BrokerView extends $monitor.BrokerStatus {
 }
 export interface BrokersView extends $monitor.BrokersRecord {
     brokers: BrokerView[];
+    lastBackupMs?: number | undefined;
 }
 export declare class Dashboard {
     constructor(config: DashboardConfig, world: DashboardWorld);

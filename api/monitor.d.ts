@@ -79,6 +79,7 @@ export interface BrokerStatus {
     error?: string;
     isFenced?: true;
     hasLeft?: true;
+    isRegistered?: true;
     isController: boolean;
     written?: number;
     canaryMs?: number;

@@ -140,6 +140,7 @@ export declare abstract class Member<Request extends string = string> implements
 }
 export interface ModuleOptions<Exports> {
     instances?: number;
+    cwd?: URL | string;
     env?: Environment | ((context: ProcessContext) => Environment);
     mocks?: Readonly<Record<string, unknown>>;
     start?: (exports: Exports, context: ProcessContext) => unknown;
