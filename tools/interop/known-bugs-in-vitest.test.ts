@@ -16,7 +16,7 @@ const suite = `
   import { producerBugs } from ${inTesting('test/known-bugs/producers.ts')}
   test.each(Object.entries({ ...consumerBugs, ...producerBugs, ...coordinationBugs }))('%s', async (_, bug) => {
     const failure = await simulate({ brokers: bug.brokers }, sim => bug.test(sim, false)).catch(error => error)
-    expect(failure.message).toMatch(/failed with [123] fault/)
+    expect(failure.message).toMatch(bug.needsNoFault ? /without any fault: Expected/ : /failed with [123] fault/)
     expect(failure.message).not.toMatch(/went differently|top of a module/)
   })`
 

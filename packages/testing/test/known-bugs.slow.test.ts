@@ -23,7 +23,8 @@ for (const [name, bug] of all.filter(([name]) => twinRuns > 0 || sample.test(nam
         t.diagnostic(
           `${/^.*? faults?/.exec(message)}, after ${((user + system) / 1e6).toFixed(1)} CPU seconds`,
         )
-        assert.match(message, /^run \d+ of 100 failed with [123] faults? \(!\): (Expected|timed out)/)
+        if (bug.needsNoFault) assert.match(message, /^run \d+ of 100 failed without any fault: Expected/)
+        else assert.match(message, /^run \d+ of 100 failed with [123] faults? \(!\): (Expected|timed out)/)
         assert.doesNotMatch(message, /went differently/)
         return true
       },
@@ -33,6 +34,15 @@ for (const [name, bug] of all.filter(([name]) => twinRuns > 0 || sample.test(nam
   test(`not accused: the twin of "${name}"`, () =>
     simulate({ brokers, runs: twinRuns || 5 }, sim => bug.test(sim, true)))
 }
+
+test('the rebalance that exposes a stale cache does not fail the corrected program', async () => {
+  const bug = consumerBugs['a cache outlives the assignment of its partition']!
+  await assert.rejects(
+    simulate({ seed: '6' }, sim => bug.test(sim, false)),
+    /without any fault: Expected/,
+  )
+  await simulate({ seed: '6' }, sim => bug.test(sim, true))
+})
 
 // Regression tests: with these seeds, a corrected program exposed a bug in Vivarium's consumer.
 for (const [title, name, seed] of [

@@ -36,6 +36,7 @@ export interface Site {
 }
 
 export type Sites = ReadonlyMap<string, Site>
+type SiteEntry = readonly [hash: string, site: Site]
 
 /** Returns a short hash that identifies a place for faults, such as "billing, before OffsetCommit". */
 export function siteOf(program: string, { name, phase }: Step): string {
@@ -95,6 +96,8 @@ const faultCounts = [1, 1, 1, 2, 2, 3]
 export class Planner {
   /** For each entry of `paces`, the places for faults that the latest run with those timings reached. */
   readonly #sites: Sites[] = []
+  /** How often each kind of fault has been planned at each place. */
+  readonly #attempts = new Map<string, number>()
 
   learn({ number }: Plan, sites: Sites): void {
     this.#sites[number % paces.length] = sites
@@ -111,11 +114,27 @@ export class Planner {
     const faults = Array.from({ length: chance.pick(faultCounts) }, () => {
       const name = weighted(chance, possible, fault => weights[fault])
       const fitting = sites.filter(([, { faults }]) => faults.includes(name))
-      const [site, { count }] = weighted(chance, fitting, ([, { isWork }]) => (isWork ? workWeight : 1))
+      const drawn = weighted(chance, fitting, ([, { isWork }]) => (isWork ? workWeight : 1))
+      const [site, { count }] = this.#takeLeastTried(name, drawn, fitting)
       const permille = chance.happens(0.5) ? shared : chance.below(1_000)
       return { name, site, nth: 1 + Math.floor((count * permille) / 1_000) }
     })
     return { number, faults }
+  }
+
+  /**
+   * Returns the place that was drawn at random, unless this kind of fault has been tried less often at another
+   * of the program's operations. With random draws alone, a hundred runs would leave some combinations untried,
+   * such as a kill before a Produce request.
+   */
+  #takeLeastTried(name: FaultName, drawn: SiteEntry, fitting: readonly SiteEntry[]): SiteEntry {
+    const keyOf = ([site]: SiteEntry) => `${name} ${site}`
+    const attemptsAt = (entry: SiteEntry) => this.#attempts.get(keyOf(entry)) ?? 0
+    let chosen = drawn
+    for (const entry of fitting.filter(([, { isWork }]) => isWork))
+      if (attemptsAt(entry) < attemptsAt(chosen)) chosen = entry
+    this.#attempts.set(keyOf(chosen), attemptsAt(chosen) + 1)
+    return chosen
   }
 }
 

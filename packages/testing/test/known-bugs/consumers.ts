@@ -174,6 +174,7 @@ export const consumerBugs: Record<string, KnownBug> = {
 
   'a cache outlives the assignment of its partition': {
     source: 'https://github.com/microsoft/FluidFramework/pull/9404',
+    needsNoFault: true,
     async test(sim, isFixed) {
       const row = { count: 0, offset: -1 }
       const database = sim.wrap('database', {

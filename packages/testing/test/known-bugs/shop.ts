@@ -8,6 +8,8 @@ export interface KnownBug {
   source: string
   /** The program needs only ZooKeeper. */
   brokers?: 0
+  /** An ordinary rebalance exposes the bug, so the simplest failing run has no fault. */
+  needsNoFault?: true
   test(sim: Simulation, isFixed: boolean): Promise<void>
 }
 
