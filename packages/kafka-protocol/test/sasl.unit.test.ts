@@ -49,7 +49,7 @@ test('SCRAM authentication proves that both sides know the password', async () =
   assert.equal(await logIn(scram()), 'logged in as an=n,a')
   assert.match(await logIn(scram(), { password: 'wrong' }), /invalid credentials/)
   assert.match(await logIn(scram(), { username: 'stranger' }), /invalid credentials/)
-  const forged = { reply: (text: string) => text.replace(/^v=./, 'v=A') }
+  const forged = { reply: (text: string) => text.replace(/^v=./, start => (start === 'v=A' ? 'v=B' : 'v=A')) }
   assert.match(await logIn(scram(), {}, forged), /signature is invalid/)
 })
 
