@@ -4,8 +4,8 @@ import { makeCertificate } from '@vivarium/platform/certificates'
 import { type EmbeddedServer, startServer, temporaryFolder } from './embedded-server.ts'
 
 /**
- * Files with which a server rejects clients that have neither credentials nor a certificate, and those with
- * which clients can connect.
+ * The configuration of a ZooKeeper server that requires a password or a certificate, and the credentials that
+ * its clients need.
  */
 export interface Protection {
   /** Settings in `zoo.cfg`. `secureClientPort` is missing. */

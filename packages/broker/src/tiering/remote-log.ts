@@ -134,10 +134,7 @@ export class RemoteLog {
     return earlier === 0 ? null : (own[earlier] ?? null)
   }
 
-  /**
-   * Returns the end of the part from `offset` on that is in remote storage without a gap; `offset` if it is
-   * not there.
-   */
+  /** Returns the first offset at or after `offset` that remote storage does not have. */
   endFrom(
     offset: number,
     epochs: LeaderEpochs,

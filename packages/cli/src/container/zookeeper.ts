@@ -139,8 +139,9 @@ export function planZooKeeper(container: Container): Plan {
 }
 
 /**
- * A volume at another image's path is meant for the data. Data that is already in the image's own volume
- * stays there.
+ * Chooses the data directories. If a volume is mounted where another vendor's ZooKeeper image keeps its data,
+ * the server uses that volume. Vivarium's own directory takes precedence if it already has data, or if
+ * `VIVARIUM_DATA` is set.
  */
 function chooseFolders(container: Container, config: PropertiesFile, notes: string[]): void {
   const own = dataFolder(container)

@@ -4,10 +4,10 @@ import type { DiskFile } from '@vivarium/platform'
 const usualChunkBytes = 1024 * 1024
 
 /**
- * Visits the batches of a file between two positions, one after another. Stops before the first one that is
- * torn, corrupt or (if `visit` returns false) unwanted, and returns that position. A batch is valid during
- * its visit, and until `afterChunk` has finished, which is called when all batches of a chunk have been
- * visited.
+ * Visits the batches of a file between two positions, in order. Stops before the first batch that is torn or
+ * corrupt, or for which `visit` returns false, and returns that position. The file is read in chunks, and
+ * `afterChunk` is called after the last batch of each chunk. The memory of a batch may be reused once
+ * `afterChunk` has finished.
  */
 export async function scanBatches(
   file: Pick<DiskFile, 'read'>,

@@ -143,8 +143,8 @@ export class Outbox {
   }
 
   /**
-   * Resets the list of alerts that the receiver has been told are firing. The new list is `notified`, without
-   * the alerts that are not routed to this receiver or whose firing notification is still queued.
+   * Resets the list of firing alerts that the receiver knows about. An alert in `notified` counts as known if
+   * it is routed to this receiver, and its firing notification has left the queue.
    */
   assume(notified: readonly AlertRecord[]): void {
     const queued = this.#queue.alerts.filter(({ state, isReminder }) => state === 'firing' && !isReminder)

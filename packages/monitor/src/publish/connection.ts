@@ -140,8 +140,8 @@ export class Connection {
   }
 
   /**
-   * Resolves when every in-sync replica has the records. If it rejects, some of them may be stored. Each
-   * `lane` has its own producer, which a failure replaces.
+   * Resolves when every in-sync replica has the records. Some records may be stored even if the call fails.
+   * Each `lane` has its own producer, and gets a new producer after a failure.
    */
   async send(lane: string, records: readonly Sendable[]): Promise<void> {
     if (records.length === 0) return

@@ -31,7 +31,7 @@ export const faultRules: readonly Rule[] = [
       // transaction again.
       keepSeconds: 60,
       advice:
-        'Consumers with read_committed are blocked by this transaction. A broker has lost records, so the transaction may be committed in other partitions. Save its records with a read_uncommitted consumer, run the command in the summary, and produce them again if the application had committed them; see docs/concepts/exactly-once.md.',
+        'Consumers with read_committed are blocked by this transaction. A broker has lost records, perhaps including the commit marker, so the transaction may be committed in other partitions. Save its records with a read_uncommitted consumer, abort the transaction with the command in the summary, and produce the records again if the application had committed them; see docs/concepts/exactly-once.md.',
     },
     ({ topic = '', partition = '', producer_id: producer = '', start_offset: offset }) => ({
       labels: { topic, partition, producer },

@@ -63,7 +63,7 @@ export const logSourceRules: readonly Rule[] = [
     severity: 'warning',
     thresholds: { withinSeconds: 900 },
     advice:
-      "The topic has a gap. A log's own files are its only buffer, so they must outlast an outage of Kafka or the monitor: keep more rotated files in the log's directory, uncompressed or with gzip. Our servers keep 256 MiB.",
+      "The topic has a gap. While Kafka or the monitor is down, a server's log lines are stored only in its log files. To survive a longer outage, keep more rotated files in the log's directory, uncompressed or with gzip. Our servers keep 256 MiB.",
     find: ({ own, wallMs }, { withinSeconds }) =>
       Object.entries(own.logLosses ?? {}).flatMap(([log, { count, last, atMs }]) => {
         const summary = `The log of ${log} has ${count === 1 ? 'a gap' : `${count} gaps`}: ${last}`

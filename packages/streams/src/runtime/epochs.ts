@@ -17,8 +17,8 @@ const headerName = 'e'
 const epochBytes = 5
 
 /**
- * An epoch above all known ones. It follows the clock in seconds, so that it also grows when offsets and
- * records have expired.
+ * Returns an epoch above all known epochs. The result is at least the current Unix time in seconds, so epochs
+ * still grow after the offsets and records that carried the earlier epochs have expired.
  */
 export function nextEpoch(known: readonly number[], wallClockMs: number): number {
   return Math.max(Math.floor(wallClockMs / 1000), ...known.map(epoch => epoch + 1))

@@ -20,8 +20,9 @@ export function notesText(notes: Iterable<readonly [name: string, value: number]
 }
 
 /**
- * `1700000000000 8Pkl2aQ=0 …`: each number as its difference from the greatest one, which is small for steps
- * of one task.
+ * Encodes named numbers compactly, as in `1700000000000 8Pkl2aQ=0 …`. The greatest number comes first. Each
+ * entry then has a hash of its name, and its distance from the greatest number in base 36. The numbers of one
+ * task are close together, so the distances are short.
  */
 function shortText(notes: readonly (readonly [string, number])[]): string {
   const greatest = Math.max(...notes.map(([, value]) => value))

@@ -37,8 +37,9 @@ export function gssapiServer(
 }
 
 /**
- * The name of a Kerberos principal in ACLs: the rules shorten it, and then host and realm are appended again.
- * A principal to which no rule applies keeps its whole name. Source: SaslServerCallbackHandler.
+ * Returns the name of a Kerberos principal in ACLs. The `auth_to_local` rules map the principal to a user
+ * name. The host and the realm are appended to that name, unless the settings remove them. A principal to
+ * which no rule applies keeps its whole name. Source: SaslServerCallbackHandler.
  */
 export function aclName(
   { principal, defaultRealm }: KerberosPeer,

@@ -119,8 +119,8 @@ export class Scan {
   #match(cursor: RecordCursor, metadata: Metadata): ScannedRecord | null | Promise<ScannedRecord | null> {
     const { buffer, keyStart, valueStart, valueEnd } = cursor
     const decoder = this.#decoders.get(metadata.topic)!
-    // The stored bytes of a masked record must not decide anything, or the progress would tell whether they
-    // contain a word.
+    // A masked record skips the prefilter on its stored bytes. Otherwise, the progress of a search would
+    // reveal whether the masked content contains the search term.
     const isMasked = decoder.isMasked(cursor)
     const mayMatch =
       isMasked || this.#finder.mayMatch(cursor) || decoder.mayTransform(buffer[keyStart], buffer[valueStart])

@@ -50,7 +50,8 @@ function reportAtNextPromise(actor: Actor): void {
 function terminateMicrotasks(): void {
   const session = new (process.getBuiltinModule('node:inspector').Session)()
   session.connect()
-  // This turn of the event loop also runs the `nextTick` callbacks that the termination has left behind.
+  // Disconnect in the next turn of the event loop. Scheduling that turn also makes Node run the `nextTick`
+  // callbacks that the termination leaves behind.
   context.run(undefined, () => setImmediate(() => session.disconnect()))
   session.post('Runtime.terminateExecution')
   // Spin until V8 acts on the termination request, which it checks for in loops. Terminating later, inside
