@@ -70,7 +70,10 @@ export class EntityConfigs {
     return this.#notices.catchUp()
   }
 
-  /** The topic's config overrides, as strings by key; empty if it has none. */
+  /**
+   * The topic's config overrides, as strings by key; empty if it has none. The creation of a topic sends no
+   * notification, so call `loadTopic` first unless this broker has a replica of the topic.
+   */
   topicTexts(name: string): ReadonlyMap<string, string> {
     return this.#topics.get(name) ?? none
   }

@@ -357,6 +357,7 @@ export class Rebalancer {
    */
   async #revert({ topic, partition, from }: Move): Promise<boolean> {
     const { controller, settings, configs } = this.#broker
+    await configs.loadTopic(topic)
     const view = await ControllerView.of(controller)
     const isr = view.partition(topic, partition)?.isr ?? []
     const minIsr = Math.min(from.length, minInSyncReplicas(settings.values, configs.topicTexts(topic)))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { errorCode } from '@vivarium/kafka-protocol'
+import { createTopics, errorCode } from '@vivarium/kafka-protocol'
 import { rebalance } from '@vivarium/kafka-protocol/internal'
 import { during, SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
 import { clusterWithOrders } from './orders.ts'
@@ -146,4 +146,33 @@ test("a rebalance keeps the replication factor although the metadata of the cont
   await done()
   await world.pass(100)
   assert.ok(added.broker!.metadata.partitions().every(({ replicas }) => replicas.length === 2))
+})
+
+test("cancelling keeps a topic's own min.insync.replicas, also if the controller has no replica of the topic", async () => {
+  const { world, client, brokers, added, ask, controller } = await scene()
+  const { id: controllerId } = controller()
+  const [drained, dying] = brokers.filter(broker => broker !== controller() && broker !== added)
+  const topic = {
+    name: 'strict',
+    numPartitions: -1,
+    replicationFactor: -1,
+    assignments: [{ partitionIndex: 0, brokerIds: [drained!.id, dying!.id] }],
+    configs: [{ name: 'min.insync.replicas', value: '2' }],
+  }
+  await during(
+    world,
+    'it is created',
+    client.ask(controllerId, createTopics, 5, { topics: [topic], timeoutMs: 5_000 }),
+  )
+  await world.pass(200)
+  const write = () => during(world, 'it is written', client.write(drained!.id, 'strict', 0, 'x'.repeat(900)))
+  for (let i = 0; i < 4; i++) await write()
+  const state = () => controller().broker!.metadata.partition('strict', 0)!
+  await ask({ action: 'start', brokers: [drained!.id, controllerId], throttle: 2_000 })
+  await world.until('the partition is being reassigned', 60_000, () => state().replicas.includes(added.id))
+  dying!.kill()
+  await world.until('the new replica is in sync', 60_000, () => state().isr.includes(added.id))
+  await ask({ action: 'cancel' })
+  await world.pass(2_000)
+  assert.equal(await write(), errorCode.NONE)
 })
