@@ -373,7 +373,7 @@ export class KafkaBroker implements Broker {
     this.#listeners.open()
     await this.earlyRequests.start()
     await this.#registration.register()
-    this.replicas.control.registered()
+    this.replicas.registered()
   }
 
   async #takeRoles(): Promise<void> {

@@ -27,6 +27,7 @@ import { Isolation } from './isolation.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LedPartitions } from './led-partitions.ts'
 import { LostRecords } from './lost-records.ts'
+import { MissingLogs } from './missing-logs.ts'
 import { Partition } from './partition.ts'
 import { PartitionMap } from './partition-map.ts'
 import type { FetcherOptions, FindRemotePart } from './replica-fetcher.ts'
@@ -101,10 +102,7 @@ export class ReplicaManager implements ControlledReplicas {
   readonly #offline = new Set<string>()
   #logs!: LogManager
   #replicaLogs!: ReplicaLogs
-  /** Partitions whose logs should have been here. */
-  readonly #missing = new Set<string>()
-  /** Partitions whose log was missing when this broker became their leader, so that they restarted empty. */
-  lostLogs = 0
+  readonly #missing: MissingLogs
   /** Null if tiered storage is disabled. */
   findRemotePart: FindRemotePart | null = null
   readonly #listeners = new Set<(change: LeaderChange) => void>()
@@ -115,6 +113,7 @@ export class ReplicaManager implements ControlledReplicas {
     this.#broker = broker
     this.#log = broker.log.named('state.change.logger')
     this.#onFailure = onFailure
+    this.#missing = new MissingLogs(broker, this.#log)
     this.disks = new DiskWatch(broker)
     this.losses = new LostRecords(broker)
     this.losses.reserves = this.disks.reserves
@@ -299,6 +298,20 @@ export class ReplicaManager implements ControlledReplicas {
     return Math.max(...this.directories().map(({ progress }) => progress.stalledMs))
   }
 
+  /** The number of partitions that lost their records, because this broker had to lead them without a log. */
+  get lostLogs(): number {
+    return this.#missing.lostCount
+  }
+
+  /**
+   * Call when the broker has registered, and therefore has an epoch.
+   * @internal
+   */
+  registered(): void {
+    this.#missing.registered()
+    this.control.registered()
+  }
+
   /** Replicas that are being moved to another log directory, with their incomplete copies. */
   get moves(): ReadonlyMap<PartitionLog, LogMove> {
     return this.#logs.moves
@@ -351,26 +364,13 @@ export class ReplicaManager implements ControlledReplicas {
       )
       if (role === 'leader') this.#lead(partition)
       else await this.#follow(partition)
-      // A follower does not lose records, because it copies them from its leader.
-      const isLost = state.leader !== -1 && this.#missing.delete(log.name) && role === 'leader'
-      if (isLost && leaderEpoch > 0) this.#reportLostLog(log.name)
+      if (state.leader !== -1) this.#missing.roleTaken(partition, this.#logs.directories)
       this.#tell({ topic, partition: index, role, leaderEpoch })
       return log.failure === null ? errorCode.NONE : errorCode.KAFKA_STORAGE_ERROR
     } catch (error) {
       this.#log.error(`[Broker id=${id}] ${topic}-${index} could not take its role`, error)
       return errorCode.KAFKA_STORAGE_ERROR
     }
-  }
-
-  /**
-   * The controller counts on the last in-sync replica. It cannot know that the disk with the log has been
-   * replaced.
-   */
-  #reportLostLog(name: string): void {
-    this.lostLogs++
-    this.#log.error(
-      `[Broker id=${this.#broker.id}] leads ${name} with an empty log: this was the last in-sync replica, and its disk has none of its data. Other replicas will truncate their logs to match`,
-    )
   }
 
   #lead(partition: Partition): void {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
   apiVersions,
+  createTopics,
   decodeRecords,
   errorCode,
   findCoordinator,
@@ -338,6 +339,11 @@ test('a broker logs that it leads a partition whose log was lost with its disk',
     10_000,
     () => last.broker?.replicas.partition('orders', 0)?.isLeader === true,
   )
+  await world.until(
+    'it has looked up the age of the partition',
+    1_000,
+    () => last.broker!.replicas.lostLogs > 0,
+  )
   assert.equal(last.broker!.replicas.lostLogs, 1)
   assert.match(last.log, /leads orders-0 with an empty log/)
 })
@@ -381,4 +387,28 @@ test('a group coordinator that was replaced unnoticed returns no stale offsets',
   const asked = client.ask(old, offsetFetch, 7, { groupId: 'readers', topics, requireStable: true })
   const answer = await during(world, 'the old coordinator is asked', asked)
   assert.notEqual(answer?.topics[0]?.partitions[0]?.committedOffset, 1)
+})
+
+test('a broker that missed the creation of a partition does not report its empty log as a loss', async () => {
+  const { world, cluster: made, client } = await cluster(8, [[1, 2, 3]])
+  const controller = made.brokers.find(({ broker }) => broker!.controller.isActive)!
+  const others = made.brokers.filter(broker => broker !== controller)
+  for (const { host } of others) world.network.block(controller.host, host)
+  const assignments = [{ partitionIndex: 0, brokerIds: [controller.id, ...others.map(({ id }) => id)] }]
+  const topic = { name: 'young', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
+  void client.ask(controller.id, createTopics, 5, { topics: [topic], timeoutMs: 1_000 })
+  await world.until(
+    'only the controller has a log',
+    1_000,
+    () => controller.broker!.replicas.partition('young', 0)?.isLeader === true,
+  )
+  controller.losePower()
+  await world.until('another broker leads', 20_000, () =>
+    others.some(({ broker }) => broker!.replicas.partition('young', 0)?.isLeader),
+  )
+  await world.pass(1_000)
+  for (const { broker, log } of others) {
+    assert.equal(broker!.replicas.lostLogs, 0)
+    assert.doesNotMatch(log, /with an empty log/)
+  }
 })
