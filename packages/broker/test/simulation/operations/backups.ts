@@ -184,7 +184,7 @@ export class Backups {
 
   /** Whether a restore has closed a topic to producers. */
   #isClosed(name: string): boolean {
-    return this.#scene.fleet.controller?.broker?.configs.topicTexts(name).get('max.message.bytes') === '0'
+    return this.#scene.fleet.configOf(name)['max.message.bytes'] === '0'
   }
 
   async #storedIds(): Promise<string[]> {

@@ -6,7 +6,7 @@ import {
 } from '../../../../test-support/src/simulation/cluster.ts'
 import { configFor, serverLine } from '../../../../test-support/src/simulation/ensemble.ts'
 import { SimulatedStore } from '../../../../test-support/src/simulation/remote-store.ts'
-import { paths, readTopic } from '../../../src/metadata/zookeeper-layout.ts'
+import { paths, readConfig, readTopic } from '../../../src/metadata/zookeeper-layout.ts'
 import { unprovokedFailures } from '../failures.ts'
 import type { Features } from './features.ts'
 import { settingsOf } from './settings.ts'
@@ -84,9 +84,19 @@ export class Fleet {
 
   /** The id of the topic that has a name in ZooKeeper. Null if there is none, or if ZooKeeper is down. */
   topicIdOf(name: string): string | null {
-    const [member] = this.cluster.ensemble.members
-    const znode = member!.isServing ? member!.server!.database.tree.named(paths.topic(name)) : undefined
+    const znode = this.#znode(paths.topic(name))
     return znode === undefined ? null : readTopic(name, znode.data).topicId
+  }
+
+  /** The config overrides of a topic in ZooKeeper. Empty if there is no such topic, or if ZooKeeper is down. */
+  configOf(name: string): Record<string, string> {
+    const path = paths.config('topics', name)
+    return readConfig(path, this.#znode(path)?.data ?? null)
+  }
+
+  #znode(path: string) {
+    const [member] = this.cluster.ensemble.members
+    return member!.isServing ? member!.server!.database.tree.named(path) : undefined
   }
 
   putInService(broker: SimulatedBroker): void {
