@@ -30,8 +30,8 @@ export const zooKeeperHome: string = kind === 'clone' ? clone : resolve()
 export const defaultConfigDirectory: string = kind === 'clone' ? configFolder : resolve('vivarium-config')
 
 /**
- * The installation's own file with alert rules and receivers. Beside the single executable, there need not be
- * one.
+ * The path of the installation's own file with alert rules and receivers. If Vivarium runs as a single
+ * executable, this file may not exist.
  */
 export const installedAlertsFile: string =
   kind === 'executable' ? resolve('alerts.json') : join(configFolder, 'alerts.json')

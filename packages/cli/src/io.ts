@@ -6,8 +6,9 @@ export interface CommandIo {
   /** Whether `stdout` is a terminal. Only then use colours and progress bars. */
   readonly isTty: boolean
   /**
-   * Whether the command was called by its short name, such as `topics`. It then has friendlier defaults than
-   * Apache's tool: above all, it asks the cluster on this machine if no address is given.
+   * Whether the command was called by its short name, such as `topics` for `kafka-topics`. The command then
+   * has friendlier defaults than Apache's tool. Most importantly, it connects to the cluster on this machine
+   * if no address is given.
    */
   readonly isShortName?: boolean
   /**

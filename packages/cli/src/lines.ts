@@ -3,8 +3,8 @@ import { StringDecoder } from 'node:string_decoder'
 import { splitLines } from '@vivarium/platform'
 
 /**
- * The lines of a stream. As in Java, they end at LF, CR or CRLF; Node's own reader also ends them at U+2028,
- * which JSON may hold.
+ * Splits a stream into lines. As in Java, a line ends at LF, CR or CRLF. Node's readline is not used, because
+ * it also ends a line at U+2028, which may occur inside JSON.
  */
 export class Lines implements AsyncIterable<string> {
   readonly #input: NodeJS.ReadableStream

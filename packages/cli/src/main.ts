@@ -20,8 +20,8 @@ const io: CommandIo = {
 }
 
 // The reader of a pipe may stop early, as in `… | head`. That must not change a command's exit code, which
-// may be a verdict such as "not safe to stop". So the command goes on without a reader, unless it would print
-// forever.
+// may carry a result such as "not safe to stop". So a command keeps running after its output pipe has closed,
+// unless it is a command that would print forever.
 for (const stream of [process.stdout, process.stderr])
   stream.on('error', (error: NodeJS.ErrnoException) => {
     // Windows reports a closed pipe as EOF, and a pipe that is a socket may be reset.

@@ -30,14 +30,14 @@ export async function runWithNewerNode(): Promise<number | null> {
 }
 
 /**
- * Advice for users without a newer Node. The package fits one system, so it must not become a dependency that
- * colleagues install.
+ * Advice for users who have no newer Node installed. It includes `--no-save` because the Node package is
+ * specific to one platform, and so must not become a dependency that colleagues on other platforms install.
  */
 export const howToGetOne = `Fix: upgrade Node, or run: npm install --no-save ${nodePackage}@26`
 
 /**
- * The programs named `node` in npm's packages near this file and near the working directory, and in the
- * directories in PATH.
+ * Returns the paths of other `node` executables. Searches the npm packages that can be resolved from this
+ * file or from the working directory, and the directories in PATH.
  */
 function installedNodes(): string[] {
   const name = process.platform === 'win32' ? 'node.exe' : 'node'

@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url'
 const memoryFlag = '--max-semi-space-size=4'
 
 /**
- * The arguments for `process.execPath` that start the server of a package. Its configuration file comes next.
- * A guarded server stops when this process dies.
+ * Returns the arguments for `process.execPath` that start the server in the package `name`. The caller
+ * appends the path of the configuration file. With `isGuarded`, the server stops when this process dies.
  */
 export function serverArguments(name: string, isGuarded = false): string[] {
   // The single executable contains the servers.

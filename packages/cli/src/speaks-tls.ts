@@ -3,8 +3,8 @@ import type { Address } from '@vivarium/platform'
 const timeoutMs = 2_000
 
 /**
- * Whether a server that did not understand a client expects TLS. It may refuse the handshake, as long as it
- * responds in TLS.
+ * Whether the server at this address expects TLS. Use it to diagnose a failed plaintext connection. A server
+ * that rejects the handshake also counts, as long as its response is a TLS message.
  */
 export function speaksTls({ host, port }: Address): Promise<boolean> {
   // Loaded only here, so that commands start faster.

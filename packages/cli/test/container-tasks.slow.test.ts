@@ -30,7 +30,7 @@ function contextFor(bootstrapServers: string, podCount: number, env: Record<stri
   return { ...context, lines }
 }
 
-test('declared topics are created and grown, and brokers are removed only after they were drained', async () => {
+test('the Helm tasks create declared topics and add partitions, and drain brokers before their removal', async () => {
   await using servers = await startCluster({ brokers: 3 })
   const bootstrapServers = servers.bootstrapServers.join()
   await using cluster = await connectTo({ bootstrapServers })

@@ -181,7 +181,7 @@ test('the whole page weighs less than 120 KB', { skip }, async () => {
   await page.close()
 })
 
-test('a topic is created, written to, deleted and undeleted from the page, each after a confirmation', {
+test('a topic is created, written to, deleted and undeleted in the dashboard, each after a confirmation', {
   skip,
 }, async () => {
   const { page, problems } = await open('topics')

@@ -165,7 +165,7 @@ const tours: Record<string, (reader: Reader) => Promise<void>> = {
 
 for (const readme of globSync('*/README.md', { cwd: join(root, 'examples') })) {
   const example = dirname(readme)
-  test(`every command in the README of the example ${example} does what it says`, async t => {
+  test(`every command in the README of the example ${example} works as documented`, async t => {
     assert.ok(Object.hasOwn(tours, example), `add the steps of ${example} to this test`)
     const reader = await readerOf(t, example)
     await tours[example]!(reader)

@@ -317,7 +317,7 @@ const order = (name: string) => lastCommands.indexOf(name)
 const skip =
   process.platform !== 'linux' && 'needs /proc to find the servers that it leaves in the background'
 for (const [name, { aliases }] of [...commands].sort(([a], [b]) => order(a) - order(b)))
-  test(`the examples of ${name} run`, { skip }, async t => {
+  test(`the examples in the help of ${name} work`, { skip }, async t => {
     for (const called of [name, ...aliases]) {
       const { stdout } = await runCommand(called, ['--help'], '', { isShortName: called !== name })
       const examples = stdout

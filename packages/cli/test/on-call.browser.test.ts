@@ -170,7 +170,9 @@ test('a long name keeps its end visible in a list, and does not widen the Alerts
   await admin.deleteConsumerGroups([groupId])
 })
 
-test('the page of a past incident reports a repeated failure', { skip }, async () => {
+test('the page of a past incident says when the same problem has returned, and links to the current incident', {
+  skip,
+}, async () => {
   cluster.kill('server-3')
   await page.goto(origin)
   await page.getByRole('link', { name: /server-3 does not answer/ }).click()

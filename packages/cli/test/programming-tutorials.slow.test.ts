@@ -20,7 +20,7 @@ after(() => cluster[Symbol.asyncDispose]())
 const pidOf = (worker: Terminal) => /runs as process (\d+)/.exec(worker.output)![1]!
 const tokenOf = (worker: Terminal) => BigInt(/fencing token (\d+)/.exec(worker.output)![1]!)
 
-test('the coordination tutorial changes settings atomically, and its election survives two kills', async t => {
+test('in the coordination tutorial, settings change atomically, and the election survives a killed server and a killed leader', async t => {
   const reader = new TutorialReader(t, cluster, 'coordination.md', webhookPort)
   const alice = reader.start()
   await reader.sees(alice)
@@ -45,7 +45,7 @@ test('the coordination tutorial changes settings atomically, and its election su
   reader.assertFinished()
 })
 
-test('the streams tutorial shares partitions in a group, and its counts survive a restart', async t => {
+test('in the streams tutorial, the members of a group share the partitions, and the counts survive a restart', async t => {
   const reader = new TutorialReader(t, cluster, 'streams.md', webhookPort)
   await reader.sees(await reader.run())
   await reader.sees(await reader.run())

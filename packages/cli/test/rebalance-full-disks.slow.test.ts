@@ -70,7 +70,7 @@ function leaveFree(broker: number, leftBytes: number): void {
   appendFileSync(join(path, 'filler'), Buffer.alloc(Math.max(0, freeBytes - leftBytes)))
 }
 
-test('drain and rebalance on disks that are nearly full', { skip }, async t => {
+test('drain and rebalance respect the free space of nearly full disks', { skip }, async t => {
   const [clientPort, ...ports] = await freePorts(5)
   start('zookeeper-server', [
     `dataDir=${join(folder, 'zookeeper')}`,

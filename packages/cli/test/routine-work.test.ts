@@ -6,7 +6,7 @@ import { InspectableCluster } from '../../test-support/src/inspectable-cluster.t
 import { until } from '../../test-support/src/until.ts'
 import { runCommand } from './run-command.ts'
 
-test('ok-to-stop, drain, rebalance and doctor on a cluster', async t => {
+test('ok-to-stop, drain, rebalance and doctor work on a cluster of three brokers', async t => {
   await using servers = await InspectableCluster.start(3)
   const bootstrapServers = formatAddress(servers.address(0))
   await using cluster = new Cluster({ bootstrapServers })

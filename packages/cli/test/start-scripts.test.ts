@@ -106,7 +106,7 @@ test('in an installed package, the stop commands ignore a program that only has 
   assert.ok(!isBroker('node', 'lint.js', args.at(-1)!))
 })
 
-test('the completion script finds the command, whatever the path of the clone', {
+test('the bash completion script works wherever the repository is cloned', {
   skip: spawnSync('bash', ['--version']).error && 'needs bash',
 }, () => {
   const script =

@@ -64,7 +64,7 @@ test('Ctrl-C during a start stops all processes, without waiting until the clust
   assert.match(output(), /Stopped\. Your data is kept for the next start\./)
 })
 
-test('a single process can be restarted gracefully, even if it was stopped before', async t => {
+test('vivarium restart restarts one process gracefully, and also starts a process that has been stopped', async t => {
   const data = ['--data', join(folder, 'my restarts')]
   const typedData = `--data '${data[1]}'`
   const { child, says, ended, output } = await start(...data, '--no-dashboard')

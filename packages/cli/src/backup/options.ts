@@ -59,7 +59,7 @@ export async function openRepository(
 ): Promise<Repository> {
   const place = parsePlace(options.filled('backup') ?? options.required('backup'), warn)
   if ('directory' in place) {
-    const problem = `--s3-endpoint needs a place such as s3://bucket/prefix, but ${place.directory} is a local directory`
+    const problem = `--s3-endpoint needs a backup location such as s3://bucket/prefix, but ${place.directory} is a local directory`
     if (options.has('s3-endpoint')) {
       if (!existsSync(join(place.directory, markerName))) throw new UsageError(problem)
       warn(problem)
@@ -75,8 +75,9 @@ export async function openRepository(
 }
 
 /**
- * Connects to the ensemble of `--zookeeper`, or else of `--cluster` or the local cluster. A chroot in the
- * address, as in `zk:2181/kafka`, is returned separately: the client's paths start at the ensemble's root.
+ * Connects to the ensemble that `--zookeeper` names, or else to the ensemble of `--cluster` or of the local
+ * cluster. If the address has a chroot, as in `zk:2181/kafka`, the chroot is returned separately and is not
+ * applied to the client, whose paths start at the ensemble's root.
  */
 export async function openEnsemble(
   options: Options<EnsembleOption>,

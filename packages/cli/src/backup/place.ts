@@ -21,7 +21,9 @@ export function parsePlace(text: string, warn: (message: string) => void): Place
   if (mistake === null) return { directory }
   if (!existsSync(join(directory, markerName)))
     throw new UsageError(`${text} ${mistake}. For a local directory with this name, write ./${text}`)
-  warn(`${text} is the local directory ${directory}. If you meant another place, the backups are not there`)
+  warn(
+    `${text} is the local directory ${directory}. If you meant another location, note that the backups are not stored there`,
+  )
   return { directory }
 }
 
@@ -30,8 +32,8 @@ function mistakeIn(text: string): string | null {
   if (/^s3[an]?(:|;?\/\/)/i.test(text))
     return 'is not the address of a bucket. Fix: write s3://bucket/prefix, and name another provider with --s3-endpoint'
   if (/^[^/\\]*:/.test(text) || (text.startsWith('\\\\') && process.platform !== 'win32'))
-    return 'looks like a place on another machine. Fix: mount that file system and give its path, or use s3://bucket/prefix'
+    return 'looks like a location on another machine. Fix: mount that file system and give its path, or use s3://bucket/prefix'
   if (/^(~|\$[\w{(]|%\w+%)/.test(text))
-    return 'begins with a shorthand that no shell has expanded. Fix: write the full path'
+    return 'begins with a ~ or a variable that the shell has not expanded. Fix: write the full path'
   return null
 }

@@ -19,8 +19,8 @@ const server = async (name: keyof typeof import('./servers/servers.ts')) => ({
 })
 
 /**
- * All commands of `vivarium`, in the order of `vivarium commands`, grouped by purpose. Apache's tools have
- * their own names, without `.sh`.
+ * All commands of `vivarium`, grouped by purpose, in the order in which `vivarium commands` lists them.
+ * Apache's tools are listed under their Apache names, without `.sh`.
  */
 export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
   'The cluster on this machine': {

@@ -50,8 +50,8 @@ export const run = tool(spec, async (options, io, out) => {
 })
 
 /**
- * Formats a line such as `Fetch(1): 0 to 17 [usable: 17]`. Usable is the newest version that both sides
- * support.
+ * Formats a line such as `Fetch(1): 0 to 17 [usable: 17]`. The `usable` version is the newest version that
+ * both the broker and this tool support.
  */
 function line(key: number, theirs: readonly [number, number] | undefined): string {
   const ours = apis.get(key)

@@ -78,7 +78,7 @@ async function printDryRun(
     const [start, end] = [starts.get(name)!, ends.get(name)!]
     const firstKept = offset === -1 ? end : offset
     let text = `Would delete offsets ${start} to ${firstKept - 1} of ${name}.`
-    if (firstKept <= start) text = `Would delete nothing of ${name}, which starts at offset ${start}.`
+    if (firstKept <= start) text = `Would delete no records of ${name}, whose log starts at offset ${start}.`
     if (firstKept > end || firstKept < 0) {
       text = `Could not delete records of ${name}: offset ${offset} is outside its log, which ends at ${end}.`
       exitCode = 1

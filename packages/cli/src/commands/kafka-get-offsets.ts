@@ -64,8 +64,8 @@ const namedTimes: ReadonlyMap<string, number> = new Map([
 ])
 
 /**
- * Apache's kafka-get-offsets. Prints `topic:partition:offset` lines. The offset is empty if all records are
- * older.
+ * Apache's kafka-get-offsets. Prints `topic:partition:offset` lines. The offset is empty if all records of
+ * the partition are older than `--time`.
  */
 export const run = tool<Name>(spec, async (options, io, out) => {
   const time = timeOf(options.value('time') ?? 'latest')
@@ -104,8 +104,8 @@ function timeOf(text: string): number {
 }
 
 /**
- * Reads rules such as `orders:0,orders:2-4,:7`: a topic pattern and a partition or range. Either may be
- * missing.
+ * Parses a list of rules such as `orders:0,orders:2-4,:7`. Each rule has a topic pattern, a colon, and a
+ * partition or a range of partitions. A rule may omit either the topic or the partitions.
  */
 function partitionFilter(list: string | null, numbers: string | null): (tp: TopicPartition) => boolean {
   if (list === null && numbers === null) return () => true

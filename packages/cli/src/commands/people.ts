@@ -35,7 +35,10 @@ const spec = {
     'Prompts for the password, or reads it from standard input. The dashboard requires a login from the next start of the cluster on; later changes take effect immediately.',
 } as const
 
-/** The part of the file that this command changes. docs/guides/dashboard-logins.md describes the rest. */
+/**
+ * The part of the dashboard's users file that this command changes. docs/guides/dashboard-logins.md describes
+ * the rest.
+ */
 interface People {
   people: Record<string, { role: string; password?: string; topics?: string[]; groups?: string[] }>
 }

@@ -25,7 +25,8 @@ const spec = {
     'dry-run': { about: 'Print the plan, and change nothing.' },
     throttle: {
       ...takesRate,
-      about: 'Rate at which each broker may receive. Default: vivarium.rebalance.throttled.rate.',
+      about:
+        'Maximum rate at which each broker receives replicas. Default: vivarium.rebalance.throttled.rate.',
     },
     'no-wait': { about: 'Exit once the controller has begun.' },
     status: { about: 'Print the progress, and change nothing.' },

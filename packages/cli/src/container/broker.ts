@@ -129,7 +129,10 @@ export function planBroker(container: Container): BrokerPlan {
   }
 }
 
-/** The id in the data directory has priority, because a broker refuses data that has another id. */
+/**
+ * Chooses the broker id if none is configured. An id that is stored in the data directory has priority,
+ * because a broker refuses to start on data with a different id.
+ */
 function defaultId(container: Container, config: PropertiesFile, generatesId: boolean): number {
   const generated = -1
   for (const directory of config.get('log.dirs')!.split(',')) {
@@ -161,8 +164,9 @@ function addIdToPorts(config: PropertiesFile): void {
 }
 
 /**
- * A volume at another image's path is meant for the data. Data that is already in the image's own volume
- * stays there.
+ * Chooses the default for `log.dirs`. If a volume is mounted where another vendor's Kafka image keeps its
+ * data, the broker uses that volume. Vivarium's own directory takes precedence if it already exists, or if a
+ * variable sets the data directory.
  */
 function logDirectory(container: Container, notes: string[]): string {
   // Not the root of the volume, which also holds the generated configuration.

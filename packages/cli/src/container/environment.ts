@@ -35,9 +35,11 @@ export function httpPort({ env }: Container): string {
 }
 
 /**
- * Returns the number at the end of a pod's name in a Kubernetes StatefulSet, and null for any other host. The
- * kubelet sets KUBERNETES_SERVICE_HOST in every container. A pod on the host's network has the node's name,
- * such as ip-10-0-3-17, and the pod of a Deployment ends in five random characters, which may be digits.
+ * Returns the ordinal at the end of the host name if this container is in a pod of a Kubernetes StatefulSet,
+ * and otherwise null. Kubernetes is detected by KUBERNETES_SERVICE_HOST, which the kubelet sets in every
+ * container. Two other kinds of pod have host names that can end in digits, and must not match: a pod on the
+ * host's network has the node's name, such as ip-10-0-3-17, and a pod of a Deployment ends in five random
+ * characters.
  */
 export function ordinalOf({ env, hostname }: Container): number | null {
   const name = hostname.split('.')[0]!
@@ -87,8 +89,8 @@ export function variablesIn(
 }
 
 /**
- * Reads the first of these configuration files that is mounted, and notes that. Returns no entries if there
- * is none.
+ * Reads the first configuration file in `paths` that exists in the container, and adds a note that names the
+ * file to `notes`. Returns an empty map if none of the files exists.
  */
 export function mountedConfig(
   container: Container,
@@ -99,7 +101,7 @@ export function mountedConfig(
   if (path === undefined) return new Map()
   notes.push(
     `Reading ${path}; variables override its settings`,
-    ...others.map(other => `${other} has no effect beside it`),
+    ...others.map(other => `${other} has no effect, because only one file is read`),
   )
   return parseProperties(container.read(path)!.replace(/^\uFEFF/, ''), path)
 }
@@ -121,8 +123,8 @@ export function isOff(value: string): boolean {
 }
 
 /**
- * A properties file whose lines remember their variables, so that the server's errors and warnings name
- * those.
+ * A generated properties file. Each entry records the environment variable that it came from, so that the
+ * server's errors and warnings can name that variable.
  */
 export class PropertiesFile {
   readonly #entries = new Map<string, { value: string; variable: string | undefined }>()

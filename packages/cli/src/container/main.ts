@@ -10,8 +10,8 @@ import { type Container, dataFolder, EnvironmentError } from './environment.ts'
 import { roleOf, roles } from './roles.ts'
 import { followTlsSecret } from './tls-secret.ts'
 
-// The first process of a container ignores signals that it does not handle. The server takes over once it can
-// shut down gracefully.
+// The first process of a container (PID 1) ignores signals for which it has no handler, so install handlers
+// that exit. The server replaces them with its own once it can shut down gracefully.
 for (const signal of ['SIGINT', 'SIGTERM']) {
   // An interrupted task has not done its work, so its Kubernetes Job must not count as complete.
   const stop = () => process.exit(process.argv[2] === 'task' ? 1 : 0)
@@ -36,8 +36,8 @@ const container: Container = {
 }
 
 /**
- * Runs a command that is not a server, and does not return then. Otherwise returns the role that it names, if
- * any.
+ * Returns the server role that the command line names, or undefined if the command line is empty. Any other
+ * command is run instead, and this function then never returns.
  */
 async function roleOrRun([command, ...args]: string[]): Promise<string | undefined> {
   if (command === undefined || Object.hasOwn(roles, command)) return command

@@ -6,8 +6,8 @@ const watcher = (name: 'planMonitor' | 'planDashboard') => async () =>
   (await import('./watchers.ts')).withAccess((await import('./services.ts'))[name])
 
 /**
- * The servers of the image. `sign` matches variables that only this role has; the first role with a match is
- * meant.
+ * The server roles that the image can run. `sign` matches the names of environment variables that only this
+ * role uses. If no role is named, the container runs the first role whose `sign` matches a variable.
  */
 export const roles = {
   registry: {

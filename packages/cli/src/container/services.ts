@@ -19,8 +19,8 @@ import {
 } from './environment.ts'
 
 /**
- * The key of the entry `*=…` in BROKER_METRICS and BROKER_LOGS, which stands for all brokers without an
- * entry.
+ * The key for the wildcard entry `*=…` in BROKER_METRICS and BROKER_LOGS. That entry applies to every broker
+ * that has no entry of its own.
  */
 const anyBroker = 'broker-*'
 
@@ -49,7 +49,7 @@ export function planMonitor(container: Container, access: object = {}): Plan {
   const serverLogs = container.env.ZOOKEEPER_LOGS ? list(container, 'ZOOKEEPER_LOGS') : []
   if (serverLogs.length > 0 && serverLogs.length !== servers.length)
     throw new EnvironmentError(
-      'ZOOKEEPER_LOGS and ZOOKEEPER_SERVERS differ in length. Fix: give one address for each server',
+      'ZOOKEEPER_LOGS and ZOOKEEPER_SERVERS have different numbers of entries. Fix: give one address for each server',
     )
   const [metrics, logs] = [
     byBroker(container, 'BROKER_METRICS', 'url'),
@@ -73,8 +73,8 @@ export function planMonitor(container: Container, access: object = {}): Plan {
     stateDirectory: dataFolder(container),
     alertsFile: ALERTS_FILE,
     // The port is not 8080, because the dashboard may use that port in the same pod. The token gives access
-    // to the collected logs. Without a configured secret, anybody can compute the token, so it is then set
-    // only if the logs come from servers that serve them without authentication anyway.
+    // to the collected logs. If no secret is configured, anybody can compute the token. In that case, set the
+    // token only if the logs come from servers that serve them without authentication anyway.
     http: { host: '0.0.0.0', port: 9080, ...((isSecret || serverLogs.length > 0) && { token }) },
     ...(MONITOR_PAIR && { pair: { listen: ':9183', addresses: list(container, 'MONITOR_PAIR') } }),
     ...(DASHBOARD_URL && { dashboardUrl: DASHBOARD_URL }),
@@ -133,7 +133,10 @@ function byBroker(container: Container, name: string, form: string): Map<string,
   return new Map(entries)
 }
 
-/** CONFIG_EXTRA is a JSON object with the settings that have no variable. Its keys replace the image's. */
+/**
+ * Merges CONFIG_EXTRA, a JSON object for the settings that have no environment variable, into the generated
+ * configuration. Its keys replace generated keys of the same name.
+ */
 function withExtra({ env }: Container, config: object): string {
   const text = env.CONFIG_EXTRA?.trim() || '{}'
   try {

@@ -7,8 +7,8 @@ import { type Container, EnvironmentError } from './environment.ts'
 const refreshMs = 2_000
 
 /**
- * Writes VIVARIUM_TLS_KEYSTORE from the directory VIVARIUM_TLS_SECRET, and again whenever the Secret is
- * renewed.
+ * Builds the key store file that VIVARIUM_TLS_KEYSTORE names from the Secret that is mounted at
+ * VIVARIUM_TLS_SECRET. Rewrites the file whenever the Secret is renewed.
  */
 export function followTlsSecret(container: Container): void {
   const { VIVARIUM_TLS_SECRET: directory, VIVARIUM_TLS_KEYSTORE: keyStore } = container.env

@@ -1,4 +1,5 @@
-// The credentials of monitor, dashboard and tasks, from client properties in a file or in variables.
+// Reads the credentials of the monitor, the dashboard and the tasks from Kafka client properties, which come
+// from a file or from environment variables.
 import { clientProperties } from '../kafka-tools/client-properties.ts'
 import { securityKeys } from '../kafka-tools/client-security.ts'
 import { ToolError } from '../tool/tool-error.ts'

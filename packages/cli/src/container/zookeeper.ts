@@ -42,8 +42,8 @@ const switches = new Set([
 ])
 
 /**
- * A variable with one of these words in its name decides who may connect, or who is a member. It must not be
- * ignored.
+ * Matches the names of variables that control who may connect, or which servers are members of the ensemble.
+ * The image must never silently ignore such a variable.
  */
 const critical = /AUTH|SASL|SSL|TLS|ACL|USER|PASSWORD|SECURE|SERVERS|(^|_)ID$|PEER|QUORUM/
 
@@ -58,8 +58,8 @@ const volumes = [
 const configFiles = ['/conf/zoo.cfg', '/opt/bitnami/zookeeper/conf/zoo.cfg']
 
 /**
- * A file overrides the JVM's flags, so it leaves out the defaults that those set, as in
- * `-Dzookeeper.4lw.commands.whitelist=*`.
+ * Returns the image's default settings for zoo.cfg. Omits any setting that a JVM flag sets, such as
+ * `-Dzookeeper.4lw.commands.whitelist=*`, because the value in the file would override the flag.
  */
 function defaultsFor(container: Container): Record<string, string | number> {
   const flags = readJvmFlags(container.env, ['KAFKA_OPTS', 'SERVER_JVMFLAGS', 'JVMFLAGS']).properties
@@ -155,8 +155,10 @@ function chooseFolders(container: Container, config: PropertiesFile, notes: stri
 }
 
 /**
- * Reads `server.1=host:2888:3888;2181 server.2=…` (official image), or `host:2888:3888` separated by
- * semicolons, commas or spaces, numbered from 1 or by `::id` at the end. Returns the values of the lines.
+ * Parses a list of ensemble members, adds a `server.N` entry to `members` for each, and returns the values of
+ * these entries. The list is either `server.1=host:2888:3888;2181 server.2=…`, as in the official image, or
+ * `host:2888:3888` addresses separated by semicolons, commas or spaces. Such addresses are numbered from 1,
+ * unless they end in `::id`.
  */
 function addMembers(members: PropertiesFile, name: string, text: string): string[] {
   const entries = text.includes('=')
@@ -185,7 +187,8 @@ function myId(
 }
 
 /**
- * The id in the data directory has priority: with another id, the server would vote as a different member.
+ * Chooses the server id if none is configured. An id that is stored in the data directory has priority,
+ * because with another id the server would vote as a different member.
  */
 function defaultId(container: Container, members: PropertiesFile, dataDir: string): string {
   const stored = container.read(join(dataDir, 'myid'))?.trim()

@@ -30,15 +30,18 @@ export async function connectTo(options: ClusterOptions & { bootstrapServers: st
   }
 }
 
-/** Returns the metadata of some topics, or of all, with their error codes. Does not create topics. */
+/**
+ * Returns the metadata of the named topics, or of all topics if `names` is null, including their error codes.
+ * Does not auto-create topics.
+ */
 export function metadataOf(cluster: Cluster, names: readonly string[] | null): Promise<MetadataResponse> {
   const topics = names?.map(name => ({ name })) ?? null
   return cluster.any(metadata, { topics, allowAutoTopicCreation: false })
 }
 
 /**
- * Throws an error that says how to reach the brokers, if the server at this address is not a plaintext
- * broker.
+ * Diagnoses a failed connection. Throws an error with advice if the server at this address expects TLS or is
+ * a ZooKeeper server.
  */
 async function explain(address: Address): Promise<void> {
   const name = formatAddress(address)

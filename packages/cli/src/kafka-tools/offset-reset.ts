@@ -86,9 +86,9 @@ export function parseDuration(text: string): number {
 }
 
 /**
- * Parses lines of `topic,partition,offset`, or `group,topic,partition,offset` for several groups.
- * Spreadsheets also write semicolons or tabs, empty cells at the end of a line, and a first line that names
- * the separator.
+ * Parses lines of `topic,partition,offset`, or of `group,topic,partition,offset` for several groups. Also
+ * accepts the variants that spreadsheets write: semicolons or tabs as separators, empty cells at the end of a
+ * line, and a first line such as `sep=;`.
  */
 export function parseCsv(text: string, groups: readonly string[]): Map<string, PartitionOffset[]> {
   const result = new Map<string, PartitionOffset[]>()

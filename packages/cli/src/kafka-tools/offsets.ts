@@ -39,8 +39,9 @@ export async function leadersOf(cluster: Cluster, topics: Iterable<string>): Pro
 }
 
 /**
- * Returns the first offset at or after a timestamp for each partition, by `topic-partition`; −1 if all
- * records are older. Also takes `latest` and `earliest`. Retries while leaders change.
+ * Returns each partition's first offset at or after `timestamp`, keyed by `topic-partition`. The offset is −1
+ * if all records are older. `timestamp` may also be the special value `latest` or `earliest`. Retries during
+ * leader changes.
  */
 export async function offsetsAt(
   cluster: Cluster,

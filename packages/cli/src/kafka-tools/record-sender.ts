@@ -24,7 +24,8 @@ export function senderTo(topic: string, cluster: Cluster, producer: Producer): R
 }
 
 /**
- * Counts the partitions of a topic. Like Apache's tools, sends a request that lets brokers create the topic.
+ * Returns the number of partitions of a topic. As in Apache's tools, the metadata request allows the brokers
+ * to auto-create the topic.
  */
 export async function countPartitions(cluster: Cluster, topic: string): Promise<number> {
   const known = (await cluster.refresh([topic]))[0]

@@ -40,7 +40,7 @@ export function failureText(error: Error): string {
   return error instanceof ServerError ? error.detail || errorText(error.code) : error.message
 }
 
-/** Resolves to the explanation if the brokers reject a request, and to null if it succeeds. */
+/** Resolves to the error message if the brokers reject the request, and to null if the request succeeds. */
 export async function rejectionOf(request: Promise<unknown>): Promise<string | null> {
   try {
     await request

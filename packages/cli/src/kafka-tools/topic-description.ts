@@ -40,7 +40,8 @@ export function topicLine(topic: TopicDescription): string {
 }
 
 /**
- * `withElr` adds the columns for eligible leader replicas (KIP-966), which are always empty with ZooKeeper.
+ * Formats the line that describes one partition. `withElr` adds the columns for eligible leader replicas
+ * (KIP-966), which are always empty in a ZooKeeper-based cluster.
  */
 export function partitionLine(
   topic: TopicDescription,

@@ -16,8 +16,8 @@ export function mayCollide(name: string): boolean {
 }
 
 /**
- * Returns the filter for `--topic`, a regular expression for whole names in which a comma means "or". Null
- * matches all topics.
+ * Returns a filter for topic names. `pattern`, the value of `--topic`, is a regular expression that must
+ * match the whole name, and in which a comma means "or". A null pattern matches all topics.
  */
 export function topicFilter(pattern: string | null, excludesInternal: boolean): (name: string) => boolean {
   const matcher = pattern === null ? null : wholeName(pattern)

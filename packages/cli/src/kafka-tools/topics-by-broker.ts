@@ -108,7 +108,8 @@ async function reassignments(cluster: Cluster, names: readonly string[]): Promis
 }
 
 /**
- * Increases the number of partitions to `count`. `assignment` has the replicas of all partitions, or is null.
+ * Increases the number of partitions to `count`. `assignment` lists the replicas of all partitions, including
+ * the existing partitions. If it is null, the brokers choose the replicas.
  */
 export async function addPartitions(
   cluster: Cluster,

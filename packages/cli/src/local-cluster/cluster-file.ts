@@ -37,8 +37,8 @@ function pathIn(dataDirectory: string): string {
 const writeAgainMs = 1_000
 
 /**
- * The supervisor's own entry in the data directory. While the disk is full, the old entry stays, and the new
- * one is retried.
+ * Writes cluster.json, in which the supervisor records its state in the data directory. If a write fails, for
+ * example on a full disk, the old file stays in place and the write is retried.
  */
 export class ClusterRecord {
   readonly #path: string
@@ -106,8 +106,9 @@ function lastCluster(dataDirectory: string): ClusterFile | null {
 }
 
 /**
- * Checks an entry; null if it is corrupt. A library for that would take more time than all the rest of a
- * command such as `vivarium topics list`.
+ * Validates the content of cluster.json, and returns null if it is corrupt. The checks are written out,
+ * because a validation library would take more time than all the rest of a command such as
+ * `vivarium topics list`.
  */
 function clusterIn(entry: Partial<ClusterFile> | null): ClusterFile | null {
   const { supervisorPid, startedAt, isProtected = false, stopping, watch, processes } = entry ?? {}

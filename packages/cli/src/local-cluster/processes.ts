@@ -1,5 +1,5 @@
-// Tells whether the process ids in `cluster.json` still mean what they meant. After a kill or a reboot, other
-// programs get them.
+// Checks whether the process ids in `cluster.json` still belong to the cluster's processes. After a kill or a
+// reboot, the system may have given these ids to other programs.
 import { closeSync, existsSync, openSync, readdirSync, realpathSync, rmSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isLocked } from '@vivarium/platform/internal'
@@ -9,8 +9,9 @@ import { readProc } from '../process-list.ts'
 const lockOf = (dataDirectory: string, pid: number) => join(dataDirectory, `.supervisor-${pid}`)
 
 /**
- * Locks a file that is named after this process, until it exits. Call it only while no other supervisor can
- * use the directory.
+ * Marks this process as the supervisor of a data directory, by locking a file that is named after its process
+ * id. The lock is held until the process exits. Call this function only while no other supervisor can use the
+ * directory.
  */
 export async function becomeSupervisor(dataDirectory: string): Promise<void> {
   for (const name of readdirSync(dataDirectory))
@@ -27,8 +28,9 @@ export function isSupervisor(dataDirectory: string, pid: number): boolean {
   if (access === 'none') return false
   const isHolder = isLocked(lockOf(dataDirectory, pid))
   if (isHolder !== null) return isHolder
-  // The supervisor is another user's, or of a version without that lock. Without /proc, trust only an id that
-  // we cannot signal anyway.
+  // The lock file is unreadable or missing, so the supervisor belongs to another user, or to a release
+  // without that lock. Without /proc, the process cannot be identified. Accept it then only if we may not
+  // signal it, so that a mistake cannot kill an unrelated program.
   if (!existsSync('/proc/self')) return access === 'denied'
   // Identify the supervisor by its child processes. Its command line is not enough: any program can have
   // "vivarium" in its path, and the supervisor of another cluster looks the same.

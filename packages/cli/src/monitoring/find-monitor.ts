@@ -1,10 +1,10 @@
 /**
- * Finds the monitor that a command line means, for `alerts`, `logs` and `maintenance`.
+ * Finds the monitor that the commands `alerts`, `logs` and `maintenance` should use.
  *
- * A command reaches a monitor over HTTP or through Kafka, and sometimes only one of the two works. Its HTTP
- * port works while Kafka is down, but only the monitor's settings name that port. Its topics are reachable
- * from every machine, but under `vivarium watch` they are on a broker of their own, which again only the
- * settings name. So a command looks for the settings first, in this order:
+ * A command reaches a monitor over HTTP or through Kafka, and sometimes only one of the two works. HTTP works
+ * while Kafka is down, but the HTTP port is known only from the monitor's settings. The monitor's topics are
+ * reachable from every machine, but under `vivarium watch` they are on a separate broker, whose address is
+ * also known only from the settings. So a command looks for the settings first, in this order:
  *
  * 1. `--monitor` or `--data`;
  * 2. if a cluster is named, the `vivarium up` or `vivarium watch` on this machine that monitors this cluster;

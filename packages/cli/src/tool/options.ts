@@ -9,7 +9,7 @@ export interface OptionSpec {
   about: string
   /** Second name, for which one dash is enough, such as `d` for `-d`. */
   short?: string
-  /** Older names that Apache's tool still accepts. They cannot be shortened. */
+  /** Older names of the option that Apache's tool still accepts. These names cannot be abbreviated. */
   deprecatedNames?: readonly string[]
   /**
    * Set on a newer option whose name begins with the same letters as an older option. An abbreviation that
@@ -34,7 +34,8 @@ export interface OptionSpec {
 }
 
 /**
- * Bare words that stand for options. Without them, and without `words`, a positional argument is an error.
+ * Declares positional arguments that stand for options, as in `topics list` for `topics --list`. If a tool
+ * declares neither these nor `words`, any positional argument is an error.
  */
 export interface PlainWords<Name extends string = string> {
   /** Switches that may be given as a word. The first such word counts. */
@@ -59,13 +60,14 @@ export interface ToolSpec<Name extends string = string> {
   /** Whether the tool does something when it is started without options. Others print their help. */
   runsBare?: boolean
   /**
-   * The cluster to ask if none is named. `local`: the one of `vivarium up` on this machine. `own choice`: the
-   * tool reads `--cluster` itself. Without it, as for Apache's tools, a missing address is an error.
+   * The cluster to use if the command line names none. `local`: the cluster that `vivarium up` runs on this
+   * machine. `own choice`: the tool reads `--cluster` itself. If this field is not set, as for Apache's
+   * tools, a missing address is an error.
    */
   defaultCluster?: 'local' | 'own choice'
   /**
-   * Whether a repeated option replaces the earlier one, as scripts with defaults need it. Apache's tools
-   * reject it.
+   * Whether the last value wins if an option is repeated, so that a caller can override a wrapper script's
+   * defaults. Apache's tools reject a repeated option.
    */
   lastOptionWins?: boolean
   /** Exit code after invalid options. Default: 1, as for Apache's tools. */
@@ -85,7 +87,7 @@ export interface ToolSpec<Name extends string = string> {
   endsWithReader?: boolean
   /** Three command lines to copy. */
   examples: readonly string[]
-  /** The name and the examples in the help of an Apache tool that was called by its short name. */
+  /** The name and the examples that the help shows when an Apache tool is called by its short name. */
   short?: { name: string; examples: readonly string[]; runsBare?: boolean }
   /** Text for the end of the help. */
   notes?: string
@@ -324,8 +326,8 @@ function fullWord(word: string, specs: Record<string, OptionSpec>): string {
 }
 
 /**
- * Completes a shortened name. Options that only our tools have do not make a name ambiguous that is unique in
- * Apache's tools.
+ * Expands an abbreviated option name. The tool's `own` options are matched first, so that the options that
+ * Vivarium adds to every tool cannot make an abbreviation ambiguous that is unique in Apache's tool.
  */
 function fullName(given: string, own: object, specs: Record<string, OptionSpec>): string {
   if (Object.hasOwn(specs, given)) return given

@@ -5,8 +5,8 @@ import { formatSize } from './quantities.ts'
 import { type Row, terminalTable } from './tables.ts'
 
 /**
- * The results of a command. Each has a text for users and for scripts written for Apache's tools. With
- * `--json`, the command prints the data instead of the texts.
+ * Prints the results of a command. Each result has both data and a text. The text is for users, and for
+ * scripts that were written for Apache's tools. With `--json`, the data is printed instead of the text.
  */
 export class Output {
   readonly isJson: boolean
@@ -20,8 +20,9 @@ export class Output {
   #hasLostReader = false
   readonly #results: unknown[] = []
   /**
-   * Whether results are printed one by one, as soon as they are known. Set by `event`, and by commands that
-   * may have no results.
+   * Whether results are printed one by one as soon as they are known, instead of as one JSON array at the
+   * end. `event` sets this flag. A command that may produce no events sets it itself, so that no empty array
+   * is printed.
    */
   printsEvents = false
 

@@ -90,7 +90,8 @@ async function localProfile(): Promise<Profile> {
 }
 
 /**
- * Options that take the addresses of brokers, and those that take the file with the properties of the client.
+ * The names of the options that take the brokers' addresses, and of the options that take a client properties
+ * file.
  */
 export const optionsOf = {
   bootstrapServers: ['bootstrap-server', 'broker-list'],
@@ -101,9 +102,10 @@ export const optionsOf = {
 const addressOptions = [...optionsOf.bootstrapServers, 'zookeeper']
 
 /**
- * Adds the addresses of the cluster that `--cluster` or the environment variable VIVARIUM_CLUSTER names, or,
- * if `asksLocalCluster`, of the one on this machine. Does nothing for a command line that has addresses,
- * unless it also has `--cluster`, which is an error.
+ * Adds a cluster's addresses to the options. The cluster is named by `--cluster` or by the environment
+ * variable VIVARIUM_CLUSTER. If neither is set and `asksLocalCluster` is true, the cluster on this machine is
+ * used. A command line that already has addresses is left unchanged, but combining addresses with `--cluster`
+ * is an error.
  */
 export async function addProfile<Name extends string>(
   spec: ToolSpec<Name>,

@@ -49,8 +49,8 @@ export function parseSize(text: string): number | null {
 }
 
 /**
- * Reads a time: a distance from now such as `10m`, or a date with or without a time of day, in this machine's
- * time zone.
+ * Parses a time: either an age such as `10m` (ten minutes ago), or a date with an optional time of day, in
+ * this machine's time zone.
  */
 export function parseTime(text: string, nowMs: number): number | null {
   const ageMs = parseDuration(text)

@@ -7,8 +7,8 @@ import Table from 'cli-table3'
 import type { CommandIo } from '../io.ts'
 
 /**
- * Shortens a path relative to the working directory for users. Programs that read the output get the whole
- * path.
+ * In a terminal, shows a path below the working directory as a relative path. Piped output, which programs
+ * may read, always gets the full path.
  */
 export function shownPath(path: string, { isTty }: CommandIo): string {
   const fromHere = relative(process.cwd(), path)

@@ -23,8 +23,8 @@ const config: ShellCommand = {
 }
 
 /**
- * Turns lines such as `server.1=h:2888:3888:participant;0.0.0.0:2181` into the version and a connect string,
- * such as `h:2181`.
+ * Converts a dynamic configuration, with lines such as `server.1=h:2888:3888:participant;0.0.0.0:2181`, to
+ * its version number followed by a client connect string such as `h:2181`.
  */
 function connectString(text: string): string {
   const addresses: string[] = []

@@ -20,8 +20,8 @@ export function splitLine(line: string): string[] {
 }
 
 /**
- * Parses options, which may be anywhere. Switches may be joined, as in `-sw`. After `--`, everything is a
- * word.
+ * Parses the arguments of a shell command. Options may appear at any position, and switches may be combined,
+ * as in `-sw`. Everything after `--` is a positional argument.
  */
 export function parseArguments(
   given: readonly string[],

@@ -18,8 +18,8 @@ interface Quota {
 const keyOf = { n: 'count', b: 'bytes', N: 'countHardLimit', B: 'byteHardLimit' } as const
 
 /**
- * Formats a quota as Apache's StatsTrack does. The `=` after the bytes allows servers before 3.7 to read the
- * first part.
+ * Formats a quota as Apache's StatsTrack does. The extra `=` after the byte limit lets servers before 3.7,
+ * which have no hard limits, parse the `count` and `bytes` fields.
  */
 function quotaText(quota: Quota): string {
   return `count=${quota.count},bytes=${quota.bytes}=;byteHardLimit=${quota.byteHardLimit};countHardLimit=${quota.countHardLimit}`

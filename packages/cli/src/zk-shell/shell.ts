@@ -129,8 +129,8 @@ export class Shell {
   }
 
   /**
-   * Waits for the watch that these words have set, if any: until it fires or, if it is persistent, forever.
-   * Resolves to false if the session ends first.
+   * If this command line has set a watch, waits until the watch fires. For a persistent watch, waits
+   * indefinitely. Resolves to false if the session ends first.
    */
   async awaitWatch([name, ...rest]: readonly string[]): Promise<boolean> {
     const isPersistent = name === 'addWatch'

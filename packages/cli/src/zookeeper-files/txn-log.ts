@@ -24,8 +24,8 @@ export interface TxnLog {
 }
 
 /**
- * Opens a transaction log. Its transactions end at the padding, or with an error if the last one is
- * incomplete.
+ * Opens a transaction log. Iteration over its transactions ends at the zero padding after the last
+ * transaction, and throws if the last transaction is incomplete.
  */
 export async function openTxnLog(path: string): Promise<TxnLog> {
   const stream = ByteStream.open(path)

@@ -154,7 +154,7 @@ after(async () => {
   await rm(folder, { recursive: true })
 })
 
-test('a whole cluster is restored under another chroot, and clients continue', async () => {
+test('a whole cluster is restored under another chroot, and clients continue where they left off', async () => {
   await using ensemble = await startCluster({ brokers: 0 })
   await using target = await open({ zookeeper: `${ensemble.zookeeperConnect}/kafka` })
   const znodes = await ensemble.znodes()
@@ -447,7 +447,7 @@ test('--prune-only prunes the backups that its dry run lists, and takes no backu
   assert.deepEqual(await manifests(), newer)
 })
 
-test('a comparison finds the offsets and znodes of a restored cluster equal, and lists later changes', async () => {
+test('verify --compare finds no differences in offsets and znodes after a restore, and lists later changes', async () => {
   await using ensemble = await startCluster({ brokers: 0 })
   await using target = await open({ zookeeper: `${ensemble.zookeeperConnect}/new` })
   const compare = async () => ok(await target.run('backup', place, '--verify --compare'))

@@ -69,7 +69,7 @@ test('a queue of sequential znodes is backed up with its sequence counter while 
   assert.deepEqual([numbers.length, numbers.at(-1)! - numbers[0]!], [size + 1, size])
 })
 
-test('backups of format version 1 are restored, continued and pruned', async () => {
+test('backups in format version 1 can be restored, extended by a new backup, and pruned', async () => {
   // Commit ceadb523 wrote this cluster and its two backups, each after one record for every topic.
   const fixture = await readFile(new URL('../fixtures/backup-1-with-cluster.json.gz', import.meta.url))
   await using folder = await mkdtempDisposable(join(tmpdir(), 'backup-'))

@@ -54,7 +54,7 @@ test('the history lists each successful change with its session and a diff, and 
   assert.ok(!stdout.includes('\u001b'))
 })
 
-test('a subtree is written back with its ACLs, and ephemeral znodes stay as they are', async () => {
+test('zk restore restores a subtree with its ACLs, and leaves ephemeral znodes unchanged', async () => {
   const acl = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }]
   await zk.createRecursive('/app/a/b', 'deep')
   await zk.create('/app/fixed', 'x', { acl })

@@ -5,7 +5,7 @@ const maxMessageLength = 140
 
 const assumptions: Readonly<Record<LogReport['assumed'][number], string>> = {
   date: 'its timestamps have no date; the first entry is taken to be from around the time when the file was written',
-  year: 'its timestamps have no year; the nearest is assumed',
+  year: 'its timestamps have no year; the nearest year is assumed',
   order:
     'the order of day, month and year is ambiguous, and the nearest date is assumed; specify the order with --pattern',
   time: 'the log has entries without a timestamp; the rules count them as if they were written at the same moment',

@@ -73,8 +73,9 @@ function valuesOf(name: string, option: OptionSpec | undefined): Candidates {
 }
 
 /**
- * The alternatives in a usage text such as `<preferred|unclean>`. Placeholders among them, as in
- * `<a|number>`, are rare.
+ * Returns the alternatives in a usage text such as `<preferred|unclean>`. A placeholder among the
+ * alternatives, such as `number` in `<a|number>`, is returned like a literal word, but such placeholders are
+ * rare.
  */
 function wordsIn(usage: string): string[] {
   // In a usage string such as `[list|add] [<name>]`, only the first argument provides completions.

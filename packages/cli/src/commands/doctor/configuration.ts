@@ -150,8 +150,8 @@ async function examinePort({ host, port, key }: Needs['listens'][number]): Promi
 }
 
 /**
- * Examines the hosts of the server.N lines. `own` is the server that listens only at the address in its own
- * line, if there is one.
+ * Examines the hosts in the server.N lines of a zoo.cfg. `own` identifies this server if it listens only at
+ * the address in its own server.N line. It is null for a standalone server, and with quorumListenOnAllIPs.
  */
 async function examineMembers(path: string, own: { sid: bigint } | null): Promise<Finding[]> {
   const hosts = new Map<string, string>()

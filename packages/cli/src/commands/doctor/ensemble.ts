@@ -82,8 +82,9 @@ export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
 const maxRegistrationGapMs = 5_000
 
 /**
- * Compares clocks: a broker writes its own time into its registration, and ZooKeeper records the time at
- * which it stored that. `registeredMs` and `storedMs` are these two times.
+ * Detects clock skew between brokers and ZooKeeper. `registeredMs` is the time that a broker wrote into its
+ * registration znode, by the broker's clock. `storedMs` is the time at which ZooKeeper stored that znode, by
+ * ZooKeeper's clock.
  */
 export function examineClocks(
   brokers: readonly { id: number; registeredMs: number; storedMs: number }[],

@@ -3,8 +3,8 @@ import type { BrokerFacts } from './brokers.ts'
 import { countedWithVerb, type Finding, problem } from './finding.ts'
 
 /**
- * Topics that brokers create for themselves, with the setting for their replication factor and the clients
- * that need them.
+ * The internal topics that brokers create. Each row has the topic, the setting for its replication factor,
+ * and the effect on clients while the topic cannot be created.
  */
 const internalTopics = [
   ['__consumer_offsets', 'offsets.topic.replication.factor', 'consumer groups wait'],

@@ -4,9 +4,10 @@ import { type ClientAccess, parseConnectString } from '@vivarium/zookeeper-clien
 import { type Finding, ok, problem } from './finding.ts'
 
 /**
- * Examines a server's keytab by using it to authenticate the server to itself. That needs the library, the
- * KDC, the principal and the current key version. It also reveals clock skew: the library gives the client
- * the KDC's time, and the server this machine's.
+ * Examines a server's keytab by using it to authenticate the server to itself. This succeeds only if the
+ * GSSAPI library loads, the KDC responds, and the keytab has the current key version of the principal. The
+ * check also reveals clock skew, because the library uses the KDC's time for the client side and this
+ * machine's time for the server side.
  */
 export function examineKeytab(subject: string, options: KerberosOptions): Promise<Finding> {
   return examine(subject, async () => {
@@ -27,7 +28,8 @@ export function examineKeytab(subject: string, options: KerberosOptions): Promis
 }
 
 /**
- * Examines whether a client gets a ticket for each of some servers. `defaults` are those of their protocol.
+ * Examines whether a client can get a Kerberos service ticket for each of `hosts`. `defaults` holds the
+ * default Kerberos settings of the servers' protocol (Kafka or ZooKeeper).
  */
 export async function examineTickets(
   subject: string,
@@ -50,7 +52,8 @@ export async function examineTickets(
 }
 
 /**
- * Examines whether a client gets tickets for the servers in a connect string. Finds nothing without Kerberos.
+ * Examines whether a client can get Kerberos tickets for the servers in a ZooKeeper connect string. Returns
+ * no findings if the client does not use Kerberos.
  */
 export async function examineZooKeeperTickets(
   subject: string,

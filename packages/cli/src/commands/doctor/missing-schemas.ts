@@ -5,8 +5,8 @@ import type { ClientSecurity } from '../../kafka-tools/client-security.ts'
 import { type Finding, problem, some, warning } from './finding.ts'
 
 /**
- * Maximum number of partitions to examine, and of records in each: the oldest ones, whose schemas are the
- * most likely to be gone, and the newest.
+ * Limits of the search. In each of up to `maxPartitions` partitions, it examines the oldest `maxRecords`
+ * records, whose schemas are the most likely to be gone, and the newest `maxRecords` records.
  */
 const maxPartitions = 1_000
 const maxRecords = 100
@@ -14,8 +14,8 @@ const timeoutMs = 5_000
 const headBytes = 5
 
 /**
- * Finds records that begin with the id of a schema that the registry no longer has. Only clusters with the
- * topic of a registry are examined.
+ * Finds records whose key or value begins with the id of a schema that the schema registry no longer has.
+ * Does nothing unless the cluster has the topic in which a registry stores its schemas.
  */
 export async function examineSchemas(bootstrapServers: string, security: ClientSecurity): Promise<Finding[]> {
   await using cluster = new Cluster({ bootstrapServers, retryForMs: timeoutMs, ...security })
@@ -90,7 +90,9 @@ async function missingIn(
 }
 
 /**
- * Returns the leading schema id, if it belonged to a schema that is gone. Other data rarely looks like that.
+ * Returns the schema id at the start of a key or value if the registry once assigned that id but no longer
+ * has the schema; otherwise null. Data that was written without a schema rarely begins with such an id by
+ * chance.
  */
 function missingId(bytes: Buffer | null, { ids, highest }: StoredIds): number | null {
   // 8-byte numbers often start with zeros.

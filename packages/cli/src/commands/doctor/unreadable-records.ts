@@ -26,8 +26,8 @@ interface Position extends TopicPartition {
 }
 
 /**
- * Finds groups that are stuck, because no consumer can read the next records. Current brokers reject such
- * records, but earlier ones stored them.
+ * Finds consumer groups that are stuck because their next records are invalid, so that no consumer can read
+ * them. Brokers now reject such records, but earlier releases stored them.
  */
 export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
   try {

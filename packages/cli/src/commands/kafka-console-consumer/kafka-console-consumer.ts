@@ -50,8 +50,8 @@ export const run = tool<Name>(spec, async (options, io, out) => {
 })
 
 /**
- * Returns the topics to read. Waits for a missing one, because a broker that is asked for it might create a
- * misspelt topic.
+ * Returns the topics to read. If the topic of `--topic` does not exist, waits until it does. Fetching it
+ * right away could make a broker auto-create a topic with a misspelt name.
  */
 async function topicsOf(
   cluster: Cluster,
@@ -154,7 +154,8 @@ async function printLast(
 }
 
 /**
- * Skips records that were invalid when they were written: nobody can read them, and waiting does not help.
+ * Yields the fetched records, but skips records that were already invalid when they were written. No consumer
+ * can ever read such records, so a retry would not help.
  */
 function* soundRecords(
   { topic, partition, records }: Fetched,

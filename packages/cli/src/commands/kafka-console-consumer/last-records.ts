@@ -12,8 +12,8 @@ export interface Extent {
 const wider = 10
 
 /**
- * Returns the newest `count` records of some partitions, the oldest first. Compaction and transactions leave
- * offsets without a record, so this looks further back until it has enough.
+ * Returns the newest `count` records of the given partitions, oldest first. Compaction and transactions leave
+ * offsets without a record, so this function reads further back until it has found enough records.
  */
 export async function lastRecords(
   cluster: Cluster,

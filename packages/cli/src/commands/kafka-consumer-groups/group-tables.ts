@@ -47,7 +47,8 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
 }
 
 /**
- * Returns the log end offset of each partition. Those that have been deleted or have no leader are missing.
+ * Returns the log end offset of each partition. The result omits partitions that have been deleted or have no
+ * leader.
  */
 async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]): Promise<Map<string, number>> {
   const ends = new Map<string, number>()

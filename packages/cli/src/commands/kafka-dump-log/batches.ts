@@ -11,8 +11,8 @@ export interface StoredBatch {
 }
 
 /**
- * Reads the batches of a log file in order, but at most `maxBytes` of it. Ends at the first incomplete batch,
- * and returns the number of remaining bytes.
+ * Yields the batches in the first `maxBytes` of a log file, in order. Stops at the first incomplete batch,
+ * and returns the number of bytes that remain.
  */
 export async function* batchesIn(path: string, maxBytes = Infinity): AsyncGenerator<StoredBatch, number> {
   const file = await open(path)

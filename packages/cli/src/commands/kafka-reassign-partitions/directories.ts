@@ -7,7 +7,8 @@ import { ToolError } from '../../tool/tool.ts'
 import type { DirectoryMove } from './plan.ts'
 
 /**
- * Moves replicas to their log directories. Waits until the brokers know the replicas, at most `timeoutMs`.
+ * Moves replicas to the requested log directories. A broker rejects the move of a replica that it does not
+ * know yet, so each move is retried for up to `timeoutMs`.
  */
 export async function moveDirectories(
   cluster: Cluster,

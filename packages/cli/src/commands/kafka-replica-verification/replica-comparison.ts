@@ -15,7 +15,8 @@ export interface Difference extends TopicPartition {
 }
 
 /**
- * Batches that one replica has from an offset on, by their first offset, and the end of the replicated log.
+ * The result of one fetch from one replica: the checksums of the fetched batches, keyed by base offset, and
+ * the high watermark.
  */
 interface Stored {
   broker: number
@@ -24,9 +25,9 @@ interface Stored {
 }
 
 /**
- * Reads the next batches from every replica, compares their checksums, and advances `partitions` past those
- * that all replicas have. Returns the differences, and the partition with the most records still to be
- * compared.
+ * Reads the next batches from every replica and compares their checksums. Advances the offset of each entry
+ * in `partitions` past the batches that all its replicas have. Returns the differences, and the partition
+ * with the most records still to be compared.
  */
 export async function compareReplicas(cluster: Cluster, partitions: ReplicatedPartition[], maxBytes: number) {
   const differences: Difference[] = []

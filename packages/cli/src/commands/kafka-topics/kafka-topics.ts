@@ -186,7 +186,8 @@ function shape(options: Given) {
 }
 
 /**
- * Throws a ToolError that suggests a similar name if no topic was found, unless `--if-exists` allows that.
+ * Throws a ToolError if no topic matches `--topic`, unless `--if-exists` was given. The message suggests an
+ * existing topic with a similar name.
  */
 async function checkExists(
   found: readonly unknown[],

@@ -27,7 +27,7 @@ export async function printTopicTable(all: Topics, hidesSystem: boolean, out: Ou
   else if (rows.length === 0) out.notice('There is no such topic.')
 }
 
-/** Says that topics were deleted, and whether they can be brought back. */
+/** Tells the user that the topics were deleted, and whether `vivarium undelete` can bring them back. */
 export async function reportDeletion(cluster: Cluster, names: readonly string[], out: Output): Promise<void> {
   const keptMs = await retentionOfDeletedTopics(cluster)
   for (const name of names) {

@@ -33,8 +33,8 @@ const connectTimeoutMs = 15_000
 export class ZooKeeperTopics {
   readonly #zk: ZooKeeper
   /**
-   * Whether new znodes get ACLs for the user, as the brokers' znodes do with zookeeper.set.acl. Apache's
-   * tools do so if they authenticate.
+   * Whether new znodes are protected by ACLs for the authenticated user, as the brokers' znodes are with
+   * zookeeper.set.acl. Apache's tools set these ACLs whenever they authenticate.
    */
   readonly #isSecure: boolean
 
@@ -148,8 +148,8 @@ export class ZooKeeperTopics {
   }
 
   /**
-   * Chooses brokers for partitions. New partitions of a topic continue the rotation that began with the
-   * leader of its first one.
+   * Assigns brokers to the replicas of new partitions. If partitions are added to an existing topic, the
+   * round-robin assignment continues as if it had started at the leader of the topic's first partition.
    */
   async #assign(
     count: number,

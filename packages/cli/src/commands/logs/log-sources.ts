@@ -23,8 +23,8 @@ export interface LogSource {
 }
 
 /**
- * The search reads each partition backwards in steps. The first step has this size, and the size then doubles
- * up to a maximum.
+ * The search reads each partition backwards in steps. The first step covers this many offsets, and each
+ * further step is twice as large, up to `largestStep`.
  */
 const firstStep = 1_000
 const largestStep = 64_000

@@ -116,8 +116,9 @@ function chooseTopicId(
 }
 
 /**
- * `live`: the lineages that the source topic still has. `end`: the log end offset of the target; null if it
- * lacks the partition.
+ * Plans the restore of one partition. `live` holds the lineages (versions of the partition's log in remote
+ * storage) that the source topic still uses. `end` is the log end offset of the target partition, or null if
+ * that partition does not exist.
  */
 function planPartition(
   { partition, lineages, unreadable }: RemoteLog,

@@ -25,7 +25,7 @@ const spec = {
     ...clusterOptions,
     topic: {
       argument: '<topic>',
-      about: 'The topic to restore, or with --backup a list of them. It need not exist any more.',
+      about: 'The topic to restore, even if it was deleted. With --backup, a list of topics.',
     },
     to: {
       argument: '<topic>',

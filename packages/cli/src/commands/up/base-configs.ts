@@ -15,9 +15,10 @@ import type { BaseConfigs } from './plan/cluster.ts'
 const names = ['zoo.cfg', 'server.properties', 'alerts.json'] as const
 
 /**
- * Reads the user's configuration from the directory of `--config`, or from the default one. The installation
- * supplies the files that the folder lacks, with any edits that were made there. A missing directory of
- * `--config` is created with copies of them.
+ * Reads the user's configuration files from the directory that `--config` names, or else from the default
+ * directory. A file that is missing there is read from the installation instead, including any edits that
+ * were made to the installed file. If the `--config` directory does not exist, it is created with copies of
+ * the installed files.
  */
 export function readBaseConfigs(chosen: string | null, say: (text: string) => void): BaseConfigs {
   const directory = chosen ?? defaultConfigDirectory

@@ -1,6 +1,6 @@
-// The supervisor loads this file into every process it starts, and closes the IPC channel to stop it: Windows
-// has no SIGTERM. The channel also closes if the supervisor dies, so no process runs on unnoticed and keeps
-// its ports.
+// The supervisor loads this file into every process that it starts. To stop a process, the supervisor closes
+// the IPC channel, because Windows has no SIGTERM. The channel also closes if the supervisor dies, so that no
+// orphaned process keeps running and holds its ports.
 import { isMainThread } from 'node:worker_threads'
 
 function stop(): void {

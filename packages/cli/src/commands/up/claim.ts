@@ -11,8 +11,8 @@ import { takeRequests } from './requests.ts'
 import { dataFlag } from './running-cluster.ts'
 
 /**
- * Locks a data directory for this supervisor until its process exits. Throws a ToolError if another
- * supervisor holds the lock, even if that one is only starting, or if the directory is not writable.
+ * Locks a data directory for this supervisor until its process exits. Throws a ToolError if the directory is
+ * not writable, or if another supervisor holds the lock, even a supervisor that is still starting.
  */
 export async function claimDirectory(dataDirectory: string): Promise<void> {
   const problem = writeProblem(dataDirectory)
@@ -32,8 +32,9 @@ export async function claimDirectory(dataDirectory: string): Promise<void> {
     const pid = error.holder === 'pid unknown' ? readClusterFile(dataDirectory)?.supervisorPid : undefined
     throw inUse(pid === undefined ? error.holder.replace('pid', 'process') : `process ${pid}`)
   }
-  // Earlier versions did not lock the directory. Only /proc tells such a supervisor from a program that has
-  // inherited its id.
+  // Supervisors of earlier releases did not lock the directory, so also check the process id in cluster.json.
+  // That check needs /proc, to distinguish such a supervisor from an unrelated program that has reused its
+  // id.
   const running = existsSync('/proc/self') ? readClusterFile(dataDirectory) : null
   if (running !== null) throw inUse(`process ${running.supervisorPid}`)
   // Requests that an earlier supervisor has not seen are out of date.

@@ -38,7 +38,10 @@ export function writeProblem(folder: string): string | null {
   }
 }
 
-/** Returns a function that checks whether a directory is writable, and reports each change once. */
+/**
+ * Returns a function that checks whether a directory is writable. The function calls `say` only when the
+ * result changes.
+ */
 export function roomCheck(folder: string, say: (text: string, isGood: boolean) => void): () => boolean {
   let isWritable = true
   return () => {

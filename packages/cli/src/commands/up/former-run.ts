@@ -5,8 +5,9 @@ const pollMs = 200
 const timeoutMs = 60_000
 
 /**
- * Waits until the processes of a run whose supervisor was killed have stopped. They do so on their own, but
- * keep their ports and directories until then. Gives up if no process exits for a minute.
+ * Waits until the processes that a killed supervisor has left behind have exited. These processes shut down
+ * on their own, but hold their ports and directories until they exit. Gives up if no process exits for a
+ * minute.
  */
 export async function awaitFormerRun(dataDirectory: string, say: (text: string) => void): Promise<void> {
   let count = Number.POSITIVE_INFINITY

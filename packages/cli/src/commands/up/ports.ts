@@ -9,7 +9,8 @@ interface Wanted extends PlannedPort {
 const highestPort = 65_535
 
 /**
- * Returns the reason why the cluster cannot listen on its ports, and the options that help; null if it can.
+ * Returns a message that says why the cluster cannot listen on its ports, and which options fix that. Returns
+ * null if the cluster can listen on all its ports.
  */
 export async function portProblem(
   host: string,
@@ -46,8 +47,8 @@ export async function portProblem(
 }
 
 /**
- * The first port from `wanted` on that is free, and that none of the processes will use. For a port that no
- * option sets.
+ * Returns the first port, starting at `wanted`, that is free and that none of the planned processes will use.
+ * Use it for ports that no command-line option sets.
  */
 export async function sparePort(
   host: string,

@@ -32,8 +32,8 @@ export interface StoredProtection {
 }
 
 /**
- * Reads the protection that an earlier start has made, or creates one. Passwords and CA stay the same, even
- * if the host changes. Only the current user can read the files.
+ * Reads the passwords and certificates that an earlier start with `--secure` has stored, or creates them. The
+ * passwords and the CA stay the same even if the host changes. Only the current user can read the files.
  */
 export async function protectionIn(dataDirectory: string, host: string): Promise<StoredProtection> {
   const folder = protectionFolder(dataDirectory)
@@ -54,8 +54,9 @@ export async function protectionIn(dataDirectory: string, host: string): Promise
 }
 
 /**
- * Decides whether the cluster is protected. A protected one is opened only on request, so this throws a
- * ToolError if it was protected before and `isSecure` is null.
+ * Decides whether the cluster runs with TLS and authentication. `isSecure` is null if neither `--secure` nor
+ * `--open` was given. In that case, throws a ToolError if the cluster was secured before, because security
+ * must be turned off only on explicit request.
  */
 export async function chosenProtection(
   { dataDirectory, host }: { dataDirectory: string; host: string },

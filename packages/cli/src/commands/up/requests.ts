@@ -1,5 +1,5 @@
-// Other commands ask the supervisor with an empty file for each request, so that simultaneous requests all
-// count.
+// Other commands send requests to the supervisor by creating empty files in the data directory. Each request
+// has its own file, so that simultaneous requests do not overwrite each other.
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 

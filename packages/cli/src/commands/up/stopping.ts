@@ -7,8 +7,8 @@ export interface StopOptions {
   /** A process is killed when it has made no progress for this time. */
   timeoutMs: number
   /**
-   * Describes the progress of a stopping process; null if it does not report any. A new text counts as
-   * progress.
+   * Returns the progress text of a process that is shutting down, or null if the process reports none. The
+   * process is considered to make progress whenever this text changes.
    */
   progressOf(process: PlannedProcess): Promise<string | null>
   /** Called every few seconds with the newest text of a process that is slow to stop. */

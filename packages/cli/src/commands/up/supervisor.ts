@@ -17,7 +17,8 @@ export interface SupervisorEvents {
 export interface SupervisorOptions {
   restartDelayMs: number
   /**
-   * Whether a crashed process may start again now. While it is false, the supervisor calls it once a second.
+   * Returns whether a crashed process may be restarted now. While it returns false, the supervisor calls it
+   * again once a second.
    */
   mayRestart?: () => boolean
 }
@@ -81,8 +82,8 @@ export class Supervisor {
   }
 
   /**
-   * Stops all processes gracefully: dashboard, monitor, registry, brokers, servers. Returns those that did
-   * not exit on their own.
+   * Stops all processes gracefully, in this order: dashboard, monitor, registry, brokers, ZooKeeper servers.
+   * Returns the processes that did not exit gracefully.
    */
   async stopAll(options: StopOptions): Promise<Stopped[]> {
     this.#isStopping = true
@@ -109,8 +110,8 @@ export class Supervisor {
     try {
       child.handle = spawnServer(planned)
     } catch (error) {
-      // For example because the log file now belongs to another user, or the system cannot start more
-      // processes.
+      // The spawn can fail, for example because the log file now belongs to another user, or because the
+      // system cannot start more processes.
       return this.#exited(child, (error as Error).message, true)
     }
     const { handle } = child
@@ -150,9 +151,10 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
     const handle = spawn(
       process.execPath,
       [...serverArguments(planned.package, true), planned.configFile],
-      // `detached` puts the process into its own group. So Ctrl-C only reaches the supervisor, which stops
-      // the others gracefully. Servers read no input. Ignoring it would need /dev/null, which the smallest
-      // systems lack. With VIVARIUM_LOG_FILE, a server writes its log there itself, and rotates it.
+      // `detached` puts the process into its own process group, so that Ctrl-C reaches only the supervisor,
+      // which then stops the servers gracefully. Standard input is the log file: servers read no input, and
+      // 'ignore' would need /dev/null, which minimal systems lack. VIVARIUM_LOG_FILE makes the server write
+      // and rotate its log file itself.
       {
         stdio: [log, log, log, 'ipc'],
         detached: true,

@@ -75,7 +75,8 @@ interface GivenUpOptions {
   /** Whether to protect the cluster; null if the options do not say. */
   isSecure: boolean | null
   /**
-   * Whether the start fails if the port of the schema registry is taken. Otherwise there is no registry then.
+   * What to do if the schema registry's port is taken: if true, the start fails; if false, the cluster starts
+   * without a registry.
    */
   needsRegistry: boolean
   restartDelayMs: number

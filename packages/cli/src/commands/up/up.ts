@@ -137,8 +137,8 @@ async function supervise(
 
   const stop = new AbortController()
   onStopSignal(signal => {
-    // Two signals mean impatience only if they come from Ctrl-C. Other signals may come from several programs
-    // at once, for example when the machine shuts down.
+    // A second Ctrl-C kills all processes at once. Other repeated signals do not, because several programs
+    // may each send one, for example when the machine shuts down.
     if (stop.signal.aborted && signal === 'SIGINT') supervisor.killAll()
     stop.abort()
   })
@@ -196,8 +196,8 @@ async function supervise(
 }
 
 /**
- * Waits until all processes are ready, or the cluster is stopped. Returns the names of those that are not
- * after `timeoutMs`.
+ * Waits until all processes are ready, or until the cluster is stopped. Returns the names of the processes
+ * that are still not ready after `timeoutMs`.
  */
 async function allReady(
   plan: Plan,

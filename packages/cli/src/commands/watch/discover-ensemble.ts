@@ -56,8 +56,8 @@ export async function discoverEnsemble(
   const distinct = new Set(members.map(formatAddress)).size
   const found =
     members.length > 1 && distinct === members.length ? await Promise.all(members.map(examine)) : []
-  // The host names in the ensemble's configuration may resolve only inside its own network. Keep the user's
-  // addresses if more servers respond at these.
+  // The host names in the ensemble's configuration may resolve only inside the ensemble's own network. So
+  // keep the addresses that the user gave if more servers respond at those than at the configured addresses.
   const responding = (servers: readonly FoundServer[]) => servers.filter(({ error }) => error === null).length
   if (responding(found) >= responding(known)) return { servers: found, missing: 0 }
   return { servers: known, missing: Math.max(0, members.length - known.length) }

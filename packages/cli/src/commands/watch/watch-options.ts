@@ -15,7 +15,7 @@ export const watchSpec = {
       default: "the brokers' zookeeper.connect",
     },
     ...zooKeeperOptions,
-    'schema-registry': { argument: '<url>', about: 'Schema registry with which records are decoded.' },
+    'schema-registry': { argument: '<url>', about: 'Schema registry to use for decoding records.' },
     webhook: webhookOption,
     'webhook-format': {
       argument: '<format>',
@@ -33,7 +33,7 @@ export const watchSpec = {
     'allow-changes': { about: 'Let the dashboard change the watched cluster.' },
     name: {
       argument: '<name>',
-      about: 'Name of the cluster in pages and alerts.',
+      about: 'Name of the cluster in the dashboard and in alerts.',
       default: 'its first host',
     },
     data: {

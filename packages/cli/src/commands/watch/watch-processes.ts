@@ -1,4 +1,4 @@
-// The processes that a settings file of `vivarium watch` describes.
+// Plans the processes that `vivarium watch` runs, based on its settings file.
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { watchedSettings } from '@vivarium/monitor/internal/settings'

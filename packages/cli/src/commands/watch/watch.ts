@@ -26,7 +26,7 @@ const stopping = { timeoutMs: 60_000, progressOf: async () => null, onProgress: 
 /** A process that exits this soon after the start has bad settings, so a restart would not help. */
 const startupMs = 10_000
 
-/** Runs monitor and dashboard for an existing cluster until Ctrl-C. */
+/** Runs the monitor and the dashboard for an existing cluster, until the user presses Ctrl-C. */
 export const run = tool(watchSpec, async (typedOptions, io, out) => {
   const options = withAddresses(typedOptions, out)
   const [given, ...more] = options.words

@@ -29,7 +29,7 @@ const spec = {
     ...ensembleOptions,
     at: { ...takesTime, about: 'The time to return to.' },
     exact: {
-      about: 'Return to exactly that time, even if a recursive deletion was under way.',
+      about: 'Restore the exact state at --at, even if a recursive deletion was in progress then.',
       yieldsAbbreviations: true,
     },
     ...changeOptions,
@@ -93,7 +93,7 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
     })
   }
   out.text(
-    `The history reaches back to ${iso(fromMs)}. Changes that return ${root} to ${iso(toMs)}: ${changes.length}.\n`,
+    `The history reaches back to ${iso(fromMs)}. Changes needed to restore ${root} to its state at ${iso(toMs)}: ${changes.length}.\n`,
   )
   for (const { data, text } of changes.map(describe)) out.result(data, text)
   if (!isPlanOnly) {

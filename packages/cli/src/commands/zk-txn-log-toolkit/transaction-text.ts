@@ -67,8 +67,8 @@ function contentOf({ type }: TxnHeader, body: Buffer): string {
         .txns.map(({ type: part, data }) => `${names.get(part) ?? part}:${data ?? ''}`)
         .join(';')
     case opCode.closeSession:
-      // Servers up to 3.5 wrote no paths. These bytes may be a digest instead, which begins with its
-      // version, 2.
+      // ZooKeeper 3.5 and earlier wrote no list of paths in this transaction. The body is then empty, or
+      // holds only a 12-byte digest, which begins with the digest version, 2.
       if (body.length < 4 || (body.length === 12 && body.readInt32BE(0) === 2)) return ''
       return csv(closeSessionTxn.shape, decode(closeSessionTxn, body), true)
     default: {

@@ -101,7 +101,8 @@ async function drain(context: TaskContext, ids: readonly number[]): Promise<void
   const refusal = `${names.join(', ')} could not be drained, so no broker is removed`
   if ((await context.runCommand(['drain', ...names])) !== 0)
     throw new ToolError(`${refusal}. Fix: see the error above, or keep the number of brokers`)
-  // The command also succeeds if an operator undoes the drain meanwhile, so the result is verified.
+  // Verify that no replicas remain, because `vivarium drain` also succeeds if an operator undoes the drain
+  // while the command runs.
   await using cluster = await context.connect()
   for (let attempt = 0; attempt < metadataAttempts; attempt++) {
     const { withReplicas } = await describeBrokers(cluster)

@@ -1,5 +1,5 @@
-// The image's command `task`, which the Jobs of the Helm chart run. A task finds the cluster in the same
-// variables as the monitor does.
+// The container image's `task` command, which the Jobs of the Helm chart run. A task reads the cluster's
+// address and credentials from the same environment variables as the monitor.
 import { spawn } from 'node:child_process'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
@@ -96,7 +96,10 @@ async function runCommand(args: string[], properties: ReadonlyMap<string, string
   return code ?? 1
 }
 
-/** Apache's console clients have their own names for the option with the client properties. */
+/**
+ * Returns the option through which a command takes its client properties file. Apache's producer and consumer
+ * tools use other options than `--command-config`.
+ */
 function configOptionOf(command: string): string {
   if (/^produce$|-producer\b/.test(command)) return '--producer.config'
   if (/^consume$|-consumer(-perf-test)?(\.sh)?$/.test(command)) return '--consumer.config'

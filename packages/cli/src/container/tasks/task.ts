@@ -1,7 +1,7 @@
 import type { Cluster } from '@vivarium/kafka-client'
 import { type Container, EnvironmentError } from '../environment.ts'
 
-/** The surroundings of a task: its variables, and the ways to reach the cluster. */
+/** The context in which a task runs: its environment variables, and functions that access the cluster. */
 export interface TaskContext {
   readonly env: Container['env']
   connect(): Promise<Cluster>

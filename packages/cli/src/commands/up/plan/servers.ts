@@ -65,8 +65,8 @@ export function planServers(options: UpOptions, base: string, at: PathBelow): Pl
 }
 
 /**
- * Settings with which a server requires a certificate of the cluster from everybody: clients, members, and
- * users of its HTTP endpoints.
+ * Settings with which a ZooKeeper server requires a certificate from the cluster's CA on every connection:
+ * from clients, from other members of the ensemble, and from users of its HTTP endpoints.
  */
 export function protectedSettings(
   { files }: Pick<StoredProtection, 'files'>,

@@ -85,8 +85,8 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
 }
 
 /**
- * Whether the dashboard requires its token: in a secure cluster, and if other machines can reach it, unless
- * users log in.
+ * Whether the dashboard requires its access token. It does if the cluster is secure or if other machines can
+ * reach the dashboard. The token is never required if users log in with their own names.
  */
 export function asksForToken({ protection, host, asksForNames }: UpOptions): boolean {
   if (asksForNames) return false
