@@ -41,8 +41,8 @@ export class KafkaDialect implements Dialect {
 type Struct = Readonly<Record<string, unknown>>
 
 /**
- * Builds the response that fails a whole request with an error code. In Kafka's responses, the code is
- * repeated for each topic, partition or group of the request, or occurs only once.
+ * Builds a response that fails a whole request with an error code. Depending on the API, the code either
+ * occurs once in the response, or is repeated for each topic, partition or group of the request.
  */
 export function refuse(api: Api, request: Struct, code: number): Struct {
   return refuseStruct(api.response, request, code)
@@ -79,8 +79,8 @@ function hasErrorCodes(field: Field<unknown>): boolean {
 }
 
 /**
- * Finds the list in a request that corresponds to a list in the response: the first list of structs, or else
- * of names.
+ * Finds the list in a request that corresponds to a list in the response. That is the request's first list of
+ * structs or, if it has none, its first list of names.
  */
 function listFor(parts: Fields, asked: Struct): Struct[] {
   const lists = Object.values(asked).filter(value => Array.isArray(value) && value.length > 0) as unknown[][]

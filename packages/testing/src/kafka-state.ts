@@ -221,8 +221,8 @@ export class KafkaState {
   }
 
   /**
-   * Resolves when a group or transactional id has a coordinator. Brokers create the necessary topics at the
-   * first request.
+   * Resolves when a group or transactional id has a coordinator. The first such request makes the brokers
+   * create the coordinator's internal topic.
    */
   async untilCoordinated(kind: CoordinatedKind, key: string): Promise<void> {
     await this.cluster.retry(async () => {

@@ -1,8 +1,8 @@
 import type { Clock, Disk, DiskFile, FileLock, Timer } from '@vivarium/platform'
 
 /**
- * Maximum number of event loop turns without I/O. After this many, members have handled their heartbeats,
- * even if clients keep them busy.
+ * `rest` returns after this many turns of the event loop without pending I/O, even if clients keep the
+ * brokers and ZooKeeper servers busy. By then, they have handled their heartbeats.
  */
 const maxIdleTurns = 20
 /** Timeout for a hung disk or connection. */

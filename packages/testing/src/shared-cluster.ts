@@ -35,7 +35,8 @@ export function shareCluster(hooks: Hooks, options: ClusterOptions): () => TestC
 }
 
 /**
- * A test that has timed out cannot close its consumers. The following tests must not fail because of that.
+ * Resets the cluster, and returns false if a consumer is still running. A test that has timed out cannot
+ * close its consumers, and the following tests must not fail because of that.
  */
 async function tryReset(cluster: TestCluster): Promise<boolean> {
   try {

@@ -23,8 +23,9 @@ export class Wiring {
   readonly #network: Network
   readonly #ports = new Map<number, Port>()
   /**
-   * Source and destination port of a connection → name of the member that opened it. Distinguishes members
-   * from clients. The system gives the same source port to connections with different destinations.
+   * Maps the source and destination port of a connection to the name of the member that opened it, which
+   * distinguishes members from clients. The key needs both ports, because the system can give the same source
+   * port to connections with different destinations.
    */
   readonly #dialled = new Map<string, string>()
   readonly #wires = new Set<Wire>()
@@ -35,8 +36,8 @@ export class Wiring {
   }
 
   /**
-   * Reserves a free port for the member with this name. Connections wait there until its server listens for
-   * the first time.
+   * Reserves a free port for the member with this name. Connections to the port are held until the member's
+   * server listens for the first time.
    */
   async reserve(owner: string): Promise<number> {
     const port = await Port.reserve(owner, this.#network)
@@ -86,8 +87,8 @@ export class Wiring {
   }
 
   /**
-   * Removes a connection from the list after both ends have closed, because the last bytes may still have to
-   * be read.
+   * Removes a connection from `#dialled`, but only after both ends have closed, because the other end may
+   * still have to read the last bytes.
    */
   #forget(source: number, destination: number): void {
     const key = `${source} ${destination}`

@@ -49,7 +49,8 @@ export class ZooKeeperState {
   }
 
   /**
-   * Names of all topics except Kafka's internal ones. A broker that has just started may not know them yet.
+   * Returns the names of all topics except Kafka's internal topics. They are read from ZooKeeper, because a
+   * broker that has just started may not know all topics yet.
    */
   async topics(): Promise<string[]> {
     const { children } = await this.#client.getChildren('/brokers/topics')

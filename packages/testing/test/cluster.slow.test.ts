@@ -105,7 +105,7 @@ test('ZooKeeper runs without brokers, and a broker runs with another ensemble', 
   assert.ok('/kafka/brokers/topics/orders' in (await ensemble.znodes()))
 })
 
-test('the listing of znodes includes a write that a follower has not applied yet', async () => {
+test('cluster.znodes() returns the latest write, even if it reads from a follower that lags behind', async () => {
   await using ensemble = await startCluster({ brokers: 0, servers: 3 })
   const follower = ensemble.servers.find(({ role }) => role === 'follower')!
   await using cluster = await startCluster({ brokers: 0, zookeeper: follower.address })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Planner, type Site } from '../src/simulation/plan.ts'
 
-test('the search tries each kind of fault equally often at each operation of a program', () => {
+test('the fault planner tries each kind of fault equally often at each operation of a program', () => {
   const site: Site = { count: 10, isWork: true, faults: ['kill', 'pause'] }
   const places = [...'abcdefgh']
   const planner = new Planner()

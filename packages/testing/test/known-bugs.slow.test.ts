@@ -14,7 +14,7 @@ const twinRuns = Number(process.env.TWIN_RUNS ?? 0)
 for (const [name, bug] of all.filter(([name]) => twinRuns > 0 || sample.test(name))) {
   const { brokers = 3 } = bug
 
-  test(`found: ${name}`, async t => {
+  test(`simulate finds the bug: ${name}`, async t => {
     const start = process.cpuUsage()
     await assert.rejects(
       simulate({ brokers }, sim => bug.test(sim, false)),
@@ -31,11 +31,11 @@ for (const [name, bug] of all.filter(([name]) => twinRuns > 0 || sample.test(nam
     )
   })
 
-  test(`not accused: the twin of "${name}"`, () =>
+  test(`simulate passes the program in which this bug is fixed: ${name}`, () =>
     simulate({ brokers, runs: twinRuns || 5 }, sim => bug.test(sim, true)))
 }
 
-test('the rebalance that exposes a stale cache does not fail the corrected program', async () => {
+test('the seed whose rebalance exposes a stale cache passes once the program is fixed', async () => {
   const bug = consumerBugs['a cache outlives the assignment of its partition']!
   await assert.rejects(
     simulate({ seed: '6' }, sim => bug.test(sim, false)),

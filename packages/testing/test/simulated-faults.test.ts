@@ -83,7 +83,7 @@ test('a killed process does nothing more, and its transaction rolls back', async
   assert.ok(rollbacks > 0)
 })
 
-test('a restart runs the handler of SIGTERM, and a pause stops timers', async () => {
+test('the restart fault runs the SIGTERM handler of a program, and the pause fault stops its timers', async () => {
   const seen = new Set<string>()
   await simulate({ brokers: 0, runs: 6, faults: ['restart', 'pause'] }, async sim => {
     sim.process('ticker', () => {

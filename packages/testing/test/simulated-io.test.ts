@@ -18,7 +18,7 @@ const calm = { brokers: 0, runs: 1 }
 /** Nothing listens here, and no request gets that far. */
 const origin = 'http://127.0.0.1:4'
 
-test('jobs of the thread pool finish in the order of the simulation, however long they really take', () =>
+test('thread pool jobs finish in simulated order, regardless of how long they take in real time', () =>
   simulate(calm, async () => {
     const finished: string[] = []
     await Promise.all([
@@ -34,7 +34,7 @@ test('jobs of the thread pool finish in the order of the simulation, however lon
   }))
 
 for (const way of ['sim.wrap', 'sim.http', 'a stubbed fetch'])
-  test(`a call through ${way} times out while it is delayed, and still takes effect`, async t => {
+  test(`a delayed call through ${way} times out for the caller, but still takes effect`, async t => {
     let charges = 0
     const charge = async (..._: unknown[]) => Response.json(++charges)
     if (way === 'a stubbed fetch') t.mock.method(globalThis, 'fetch', charge)
@@ -50,7 +50,7 @@ for (const way of ['sim.wrap', 'sim.http', 'a stubbed fetch'])
     await assert.rejects(simulation, /2 !== 1.*stopped waiting for .*TimeoutError/s)
   })
 
-test('a fault rejects fetch as a network error does', async () => {
+test('an injected fault makes fetch reject in the same way as a real network error', async () => {
   const seen = new Set<string>()
   await simulate({ brokers: 0, runs: 2, faults: ['error'] }, async sim => {
     assert.throws(() => sim.http(`${origin}/path`, () => new Response()), /an origin without a path/)
@@ -61,7 +61,7 @@ test('a fault rejects fetch as a network error does', async () => {
   assert.deepEqual([...seen], ['TypeError: fetch failed ECONNREFUSED'])
 })
 
-test('the test reaches the server of a process by the name of the process, until the process exits', () =>
+test('the HTTP server of a simulated process is reachable under the process name until the process exits', () =>
   simulate(calm, async sim => {
     // This name keeps the request on the machine even if the interception fails.
     sim.process('localhost', () =>
@@ -198,7 +198,7 @@ test('the timeline shows values, failed reads and expired sessions, and folds id
   })
 })
 
-test('a long timeline shows the value that the assertion is about, and a replay can show everything', async () => {
+test('a shortened timeline keeps the events about the value in the failed assertion, and a replay can show all events', async () => {
   const orders = Array.from({ length: 200 }, (_, index) => `order-${index}`)
   const scenario = async (sim: Simulation) => {
     const stored: string[] = []

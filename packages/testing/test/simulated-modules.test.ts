@@ -68,7 +68,7 @@ test('a program can use TypeScript, path aliases, import cycles, top-level await
   assert.deepEqual(await reportsOf(main, 1, { './db.ts': { query: () => 'rows' } }), [[4, 'rows', 7, 7]])
 })
 
-test('written files survive a restart but not the run, and real files stay unchanged', async () => {
+test('files that a process writes survive its restart but not the end of the run, and real files stay unchanged', async () => {
   const main = project({
     'main.cjs': `const fs = require('node:fs'); const log = __dirname + '/log'
       fs.createWriteStream(log, { flags: 'a' }).end('+', async () => {
@@ -191,7 +191,7 @@ for (const [module, expected] of [
   ['commonjs', 'configured'],
   ['esnext', undefined],
 ])
-  test(`imports run in the same order as after tsc with the module format ${module}`, async () => {
+  test(`imports run in the same order as when tsc compiles to the module format ${module}`, async () => {
     const main = project({
       'main.ts': `import report from 'report'
         process.env.SETTING = 'configured'
@@ -210,7 +210,7 @@ for (const [target, expected] of [
   ['es2017', [1, 2, 'got', 'got', ['set']]],
   ['es2022', [undefined, 2, undefined, 'set', []]],
 ])
-  test(`class fields behave as after tsc with the target ${target}`, async () => {
+  test(`class fields behave as they do when tsc compiles for the target ${target}`, async () => {
     const main = project({
       'main.ts': `import report from 'report'
         const written: string[] = []

@@ -30,7 +30,7 @@ async function resultOf<T>(program: () => T | Promise<T>, options: SimulationOpt
   return results[0]!
 }
 
-test('all the ways to wait follow simulated time', async () => {
+test('every timer and timeout API uses simulated time', async () => {
   const waits: Record<string, () => Promise<unknown>> = {
     setTimeout: () => new Promise(resolve => setTimeout(resolve, 20_000)),
     promises: () => timers.setTimeout(20_000),
@@ -179,7 +179,7 @@ test('code outside a simulation keeps the real clock, and the globals are restor
   assert.deepEqual(globals(), before)
 })
 
-test('an error that a program does not handle fails a run without faults', async () => {
+test('an uncaught error in a program fails the test if the run has no injected faults', async () => {
   const boom = () => {
     throw new Error('boom')
   }

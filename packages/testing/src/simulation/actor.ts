@@ -82,7 +82,7 @@ export class Actor implements SimulatedProcess {
   readonly cleanups: (() => void)[] = []
   /** The longest session timeout that the process has asked a server for. */
   sessionMs = 0
-  /** The latest operation that has had an effect. */
+  /** Describes the most recent operation that has taken effect. */
   lastWork: (() => string) | null = null
   isOver = false
   exitCode = 0
@@ -152,7 +152,8 @@ export class Actor implements SimulatedProcess {
   }
 
   /**
-   * Starts a timer for a client library. Faults strike at the program's own timers, but not at these timers.
+   * Starts a timer for a client library. Unlike the program's own timers, these timers are not fault
+   * injection points.
    */
   #timer(delayMs: number, task: () => void, repeats: boolean): Timer {
     this.checkUser()

@@ -10,8 +10,8 @@ export type Protocol = 'kafka' | 'zookeeper'
 const maxFrameBytes = 256 * 1024 * 1024
 
 /**
- * The network of a client library. Any address reaches the simulated cluster, so programs can keep their
- * configuration.
+ * Returns the network that a client library uses in a simulated process. Every address leads to the simulated
+ * cluster, so programs need not change their configured addresses.
  */
 export function networkOf(actor: Actor, network: Network, protocol: Protocol): Network {
   return {

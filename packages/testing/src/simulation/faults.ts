@@ -26,8 +26,8 @@ interface Strike {
  */
 const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = {
   async kill({ run, actor, step, chance, moment, tell }) {
-    // Often hold the operation back for a while before the kill. A program that forgot to await the operation
-    // runs ahead meanwhile, and may for example commit the offset of work that never happens.
+    // In most cases, delay the operation for a while before the kill. A program that forgot to await the
+    // operation runs ahead meanwhile, and may for example commit the offset of work that never happens.
     if (step.phase === 'before' && step.name !== 'timer' && chance.happens(0.6))
       await run.sleep(chance.between(10, chance.pick([2_500, 8_000])))
     if (actor.isOver) return
@@ -65,7 +65,9 @@ const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = 
 
   async duplicate({ run, actor, step, chance, moment, tell }) {
     const ms = chance.between(1_000, 15_000)
-    tell(() => `${actor.name} ran beside its replacement for ${seconds(ms)}, starting ${moment()}`)
+    tell(
+      () => `${actor.name} ran at the same time as its replacement for ${seconds(ms)}, starting ${moment()}`,
+    )
     const replaced = run.supervisor.replace(actor, ms)
     step.proceed()
     await replaced
@@ -144,7 +146,8 @@ export class Faults {
   }
 
   /**
-   * The time from which all faults are over and programs have recovered; Infinity while a fault is active.
+   * The time at which all faults are over and programs have had time to recover; Infinity while a fault is
+   * active.
    */
   get calmAtMs(): number {
     return this.#active > 0 ? Infinity : this.#calmAtMs
@@ -157,8 +160,9 @@ export class Faults {
   }
 
   /**
-   * Counts the step, and injects a fault if one is planned for it. Returns true in that case, and the caller
-   * must then leave it to the fault to call `step.proceed`.
+   * Counts the step, and injects a fault if one is planned for this step. Returns true if a fault was
+   * injected. The caller must then not call `step.proceed`, because the fault decides whether and when the
+   * step proceeds.
    */
   strike(actor: Actor, step: Step): boolean {
     if (actor.program === null || this.holds > 0) return false

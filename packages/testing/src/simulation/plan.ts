@@ -94,7 +94,9 @@ const faultCounts = [1, 1, 1, 2, 2, 3]
  * responses and timers that occurred in an earlier run.
  */
 export class Planner {
-  /** For each entry of `paces`, the places for faults that the latest run with those timings reached. */
+  /**
+   * For each entry of `paces`, the fault injection sites that the most recent run at that pace has reached.
+   */
   readonly #sites: Sites[] = []
   /** How often each kind of fault has been planned at each place. */
   readonly #attempts = new Map<string, number>()
@@ -123,9 +125,9 @@ export class Planner {
   }
 
   /**
-   * Returns the place that was drawn at random, unless this kind of fault has been tried less often at another
-   * of the program's operations. With random draws alone, a hundred runs would leave some combinations untried,
-   * such as a kill before a Produce request.
+   * Chooses the site at which to inject a fault. Returns the randomly drawn site, unless this kind of fault
+   * has been tried less often at another of the program's operations. With random draws alone, a hundred runs
+   * would leave some combinations untried, such as a kill before a Produce request.
    */
   #takeLeastTried(name: FaultName, drawn: SiteEntry, fitting: readonly SiteEntry[]): SiteEntry {
     const keyOf = ([site]: SiteEntry) => `${name} ${site}`

@@ -27,12 +27,13 @@ export interface ModuleOptions<Exports> {
   /** Variables to add to `process.env`, of which each process has its own copy. */
   env?: Environment | ((context: ProcessContext) => Environment)
   /**
-   * The exports that the program gets instead of some modules, such as
+   * Replacement exports for modules that the program imports, such as
    * `{ pg: { Pool }, './db.ts': database }`. A path is relative to the program's module.
    */
   mocks?: Readonly<Record<string, unknown>>
   /**
-   * Starts a program whose module only exports functions. It is called in each process, with fresh exports.
+   * Starts the program, if its module only exports functions and runs nothing by itself. This function is
+   * called in each new process, with the exports of the freshly loaded module.
    */
   start?: (exports: Exports, context: ProcessContext) => unknown
 }

@@ -2,7 +2,7 @@ import type { Actor } from './actor.ts'
 
 type Callback = (error: null, result: unknown) => void
 
-/** The random functions of node:crypto, on the seeded numbers of an actor. */
+/** Implements the random functions of node:crypto with an actor's seeded random number generator. */
 export function seededCrypto(actor: Actor) {
   const { chance } = actor
   const fill = <T extends ArrayBuffer | ArrayBufferView>(target: T, offset = 0, size?: number): T => {

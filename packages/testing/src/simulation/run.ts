@@ -90,7 +90,7 @@ export class Run {
     this.#isOver = true
   }
 
-  /** Waits in the simulator's own code. */
+  /** Waits for `ms` of simulated time. For use by the simulator itself, not by programs. */
   sleep(ms: number): Promise<void> {
     return new Promise(resolve => this.world.timeline.after(ms, resolve))
   }

@@ -15,8 +15,8 @@ const settingsFile = '/settings.properties'
 const minBrokerTickMs = 500
 
 /**
- * A well-configured cluster. Idle followers fetch rarely, because their requests would be most of the work of
- * a run.
+ * Returns the default broker settings, which are those of a well-configured cluster. Idle followers fetch
+ * rarely, because their requests would otherwise make up most of the work of a run.
  */
 function brokerDefaults(brokers: number): Settings {
   const replicas = Math.min(brokers, 3)
@@ -164,7 +164,7 @@ export class Servers {
     return names.find(Boolean) || topicId
   }
 
-  /** Returns the replicas of a partition on the running brokers, except for the broker on one host. */
+  /** Returns the replicas of a partition on all running brokers, except for the broker on `exceptHost`. */
   replicasOf(
     topic: string,
     index: number,

@@ -1,14 +1,15 @@
 /**
- * Names the variables at the top of modules that a simulation has changed.
+ * Finds the top-level module variables that a simulation has changed.
  *
- * A program that is given as a function shares its modules with all processes of all runs. A cache there
- * survives a simulated crash, which hides bugs, and survives the run, which makes correct programs fail. The
- * user needs the name of that cache. So a survey follows the closures from the test's function through the
- * user's own files, and takes a fingerprint of each top-level variable. Surveys before and after the runs are
- * compared.
+ * A program that is given as a function shares its modules with all processes of all runs. A cache in such a
+ * module survives a simulated crash, which hides bugs. It also survives the run, which makes correct programs
+ * fail. To fix that, the user needs the name of the cache variable. So a survey follows the closures from the
+ * test's function through the user's own files, and takes a fingerprint of each top-level variable. Surveys
+ * before and after the runs are compared.
  *
- * The survey is a bounded heuristic, and only words messages: it never decides whether a test passes. It does
- * not look into libraries, whose lazy initialization is harmless, except at public counters such as `size`.
+ * The survey is a bounded heuristic, and affects only the wording of messages: it never decides whether a
+ * test passes. Of a library's objects, it reads only public counters such as `size`, because the lazy
+ * initialization inside libraries is harmless.
  */
 import { relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -23,7 +24,7 @@ const maxObjects = 20_000
 const maxDepth = 4
 const maxEntries = 100
 
-/** The properties with which caches, queues and limiters tell how much they hold. */
+/** The public properties through which caches, queues and limiters report how many items they hold. */
 const counters = ['size', 'itemCount', 'pending', 'activeCount', 'pendingCount']
 /**
  * Matches packages that make runs unrepeatable if they are loaded outside the simulation, because they keep a

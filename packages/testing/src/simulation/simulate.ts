@@ -68,8 +68,8 @@ async function search({ runs }: CheckedOptions, execute: Execute, state: SharedS
 }
 
 /**
- * Finds out whether a failed run shows a bug of the programs, or only state that earlier runs have left
- * behind.
+ * Finds out whether a failed run was caused by a bug in the programs, or only by state that earlier runs have
+ * left behind.
  */
 async function explain(failed: Run, which: string, execute: Execute, state: SharedState): Promise<Error> {
   if (failed.failure!.isRefusal) return failureOf(failed, which, [])
@@ -101,7 +101,7 @@ async function replay(plan: Plan, execute: Execute): Promise<void> {
   if (run.failure !== null) throw failureOf(run, 'the replay', [])
   if (run.faults.struck.length < plan.faults.length)
     process.emitWarning(
-      `not all faults of seed ${formatSeed(plan)} struck, because the test or its programs have changed. Remove the seed to search again`,
+      `not all faults of seed ${formatSeed(plan)} were injected, because the test or its programs have changed. Remove the seed to search for failures again`,
       'SimulationWarning',
     )
 }

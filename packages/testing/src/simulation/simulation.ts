@@ -270,7 +270,7 @@ export function simulationOf(test: Actor): Simulation {
       // a call from a simulated process would never finish if that process were killed.
       if (currentActor() !== test || test.isOver)
         throw new Error(
-          `sim.${name} is for the test's function while it runs, not for processes or other code`,
+          `sim.${name} may be called only by the test function while it runs, not by simulated processes or other code`,
         )
       return (method as (...args: unknown[]) => unknown)(...args)
     },

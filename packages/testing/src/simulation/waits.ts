@@ -5,8 +5,8 @@ import { checkInteger } from './options.ts'
 const defaultTimeoutMs = 5 * 60_000
 
 /**
- * The ways in which the test waits. The test must not judge a program while a fault lasts, or before the
- * program has recovered.
+ * Implements the methods with which a test waits. They wait out faults, because the test must not check a
+ * program's results while a fault is active, or before the program has recovered.
  */
 export class Waits {
   readonly #test: Actor
@@ -48,7 +48,7 @@ export class Waits {
     }
   }
 
-  /** Checks a condition at growing intervals. The timeout begins again with each fault. */
+  /** Checks a condition at growing intervals until it holds. Each fault restarts the timeout. */
   async poll(isSo: () => unknown, what: () => string, timeoutMs = defaultTimeoutMs): Promise<void> {
     checkInteger('timeoutMs', timeoutMs, 0)
     const startMs = this.#nowMs

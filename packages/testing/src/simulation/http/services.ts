@@ -37,7 +37,8 @@ export class HttpServices {
     const candidates = () => {
       const atPort = [...this.listeners].filter(({ port }) => port === Number(url.port || 80))
       if (isProgram) return atPort.filter(({ actor }) => actor.program?.toLowerCase() === url.hostname)
-      // Each process has its own localhost. A server of the test is on the localhost of every process.
+      // Each process has its own localhost, but a server that the test itself has started is reachable on the
+      // localhost of every process.
       return atPort.filter(({ actor }) => actor === caller || actor.program === null)
     }
     if (!isProgram && candidates().length === 0) return null

@@ -10,8 +10,8 @@ type Access = 'read' | 'write' | 'delete'
 type Call = (...args: unknown[]) => unknown
 
 /**
- * The functions of node:fs, without the suffix `Sync`, and what each does to the paths in its first
- * arguments.
+ * Maps the functions of node:fs, named without the suffix `Sync`, to the kind of access that they make to
+ * each of their leading path arguments.
  */
 const accesses: readonly (readonly [RegExp, readonly Access[]])[] = [
   [/^(access|exists|l?stat|statfs|readFile|readdir|opendir|readlink|realpath|open)$/, ['read']],

@@ -63,7 +63,7 @@ export function interceptHttpClients(patches: Patches): void {
 
   patches.replace(http.Agent.prototype, 'addRequest', (actor, [request, { host, port, path }]) => {
     const { protocol, path: target = path } = request as ClientRequest
-    // A request to a proxy, which the environment may ask for, has the whole URL as its path.
+    // If environment variables configure a proxy, the path of the request is the whole URL.
     const url = URL.parse(target) ?? new URL(`${protocol}//${net.isIPv6(host) ? `[${host}]` : host}:${port}`)
     request.onSocket(connect(actor, url, 'an HTTP request'))
   })

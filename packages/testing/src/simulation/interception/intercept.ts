@@ -1,5 +1,5 @@
 /**
- * Makes unchanged programs follow a simulation, inside the process of the test runner.
+ * Runs unmodified programs under the control of a simulation, inside the process of the test runner.
  *
  * A seed can replay a run only if the simulator decides everything that a program observes: time, random
  * numbers, and the order in which I/O completes (Zhou et al., "FoundationDB", SIGMOD 2021, section 4).
@@ -124,8 +124,8 @@ export function intercept(): () => void {
       interceptFiles,
       interceptWebCrypto,
       interceptIo,
-      // The next three allow some of the network calls that `interceptIo` refuses. The patch that is
-      // installed last sees a call first, so they must come after `interceptIo`.
+      // The next three interceptors allow some of the network calls that `interceptIo` refuses. The patch
+      // that is installed last sees a call first, so these three must come after `interceptIo`.
       interceptServers,
       interceptHttpClients,
       interceptForeignClients,

@@ -8,7 +8,8 @@ const networkFix = `${useFake}. To reach the cluster, create one of Vivarium's c
 const programFix = `${useFake}. Another program can run in its own sim.process`
 
 /**
- * Callers whose use of files is no part of the program: module loaders, and code that formats stack traces.
+ * Matches the stack frames of callers whose file access is not part of the program under test: module
+ * loaders, and code that formats stack traces.
  */
 const tools =
   /node:internal\/(modules|assert|util|errors|source_map)|jest-(runtime|resolve)|@jest.transform|module-runner|vite-node/
@@ -22,7 +23,7 @@ export function callers(): string[] {
   return stack.split('\n').slice(1)
 }
 
-/** Returns an error whose message names the place in the user's code that is running now. */
+/** Returns an error whose message names the file and line of the user's code that is running now. */
 export function errorAtCaller(describe: (place: string) => string): Error {
   const foreign = callers().filter(frame => !/node:|(src|dist).simulation[\\/]|<anonymous>\)/.test(frame))
   const place = foreign.find(frame => !frame.includes('node_modules')) ?? foreign[0] ?? 'at an unknown place'
@@ -76,8 +77,8 @@ export function interceptIo(patches: Patches): void {
 }
 
 /**
- * Finds the I/O that bypasses the replaced functions, by the type of the asynchronous resource that Node
- * creates.
+ * Detects real I/O that has bypassed the patched functions, from the type of the asynchronous resource that
+ * Node creates for that I/O.
  */
 export function guardResource(type: string, resource: object, { run, actor }: Context): void {
   if (/^(FSREQ|FILEHANDLE)/.test(type)) {

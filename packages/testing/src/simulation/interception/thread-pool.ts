@@ -3,7 +3,7 @@ import type { Patches } from './patches.ts'
 
 type Callback = (...args: unknown[]) => unknown
 
-/** The native half of a stream of node:zlib. */
+/** The native handle of a node:zlib stream. */
 export interface ZlibHandle {
   init: Callback
   write: Callback
@@ -48,7 +48,7 @@ export function interceptWebCrypto(patches: Patches): void {
   for (const name of Object.getOwnPropertyNames(prototype)) {
     if (name === 'constructor') continue
     patches.replace(prototype, name, (actor, args, original) => {
-      // The call starts at once, because the program may change its buffers as soon as the call returns.
+      // Start the real call at once, because the program may change its buffers as soon as the call returns.
       const result = context.run(undefined, () => original(...args))
       const settled = Promise.allSettled([result])
       return actor.run.realWork.perform(actor, () => settled.then(() => result))

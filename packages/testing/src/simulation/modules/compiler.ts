@@ -8,12 +8,14 @@ import { context, realGlobal } from '../actor.ts'
 import { decoratorHelpers } from './decorators.ts'
 import { pluginsFor, settingsOf } from './typescript.ts'
 
-/** The way in which a module is asked for. Packages may export different files for the two. */
+/**
+ * Whether a module is loaded with `import` or with `require`. A package may export a different file for each.
+ */
 export type LoadKind = 'import' | 'require'
 
 /**
- * The variables that the code of a module gets from its loader. The last three replace the syntax of ES
- * modules.
+ * The variables that the loader provides to a module's code. The last three stand in for ES module syntax,
+ * such as `import()` and `import.meta`.
  */
 const scopeNames = [
   'exports',
@@ -46,7 +48,8 @@ export class CompileError extends SyntaxError {}
 const { createRequire } = realGlobal.process.getBuiltinModule('node:module')
 
 /**
- * The place from which this package finds its own dependencies. A CommonJS bundle has no `import.meta.url`.
+ * The location from which this package resolves its own dependencies. It falls back to `__filename`, because
+ * a CommonJS bundle has no `import.meta.url`.
  */
 export const ownLocation = import.meta.url ?? __filename
 
@@ -164,8 +167,8 @@ function cached<T>(cache: Map<string, T>, key: string, compute: () => T): T {
 }
 
 /**
- * Compiled files are kept for the next test run, in the nearest node_modules. A project without packages has
- * little to compile.
+ * Returns the directory, in the nearest node_modules, that caches compiled files for the next test run.
+ * Returns false if there is no node_modules: such a project has little to compile, and needs no cache.
  */
 function cacheDirectoryOf(directory: string): string | false {
   const packages = join(directory, 'node_modules')

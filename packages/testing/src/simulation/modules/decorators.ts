@@ -1,10 +1,10 @@
 import type { Plugin } from './babel.ts'
 
 /**
- * Code to append to a compiled module. The first two functions replace helpers of Babel, so that decorators
- * behave as with TypeScript's `experimentalDecorators`. Babel's own helpers pass a descriptor to the
- * decorator of a field, which NestJS takes for the index of a parameter, and throw when that field is
- * initialized.
+ * Code to append to a compiled module. The first two functions replace Babel's helpers, so that decorators
+ * behave as they do with TypeScript's `experimentalDecorators`. Babel's own helpers have two problems: they
+ * pass a descriptor to a field's decorator, which NestJS mistakes for a parameter index, and they throw when
+ * that field is initialized.
  */
 export const decoratorHelpers = `
 function _applyDecoratedDescriptor(target, key, decorators, descriptor) {

@@ -215,8 +215,8 @@ export class Loader {
 }
 
 /**
- * Returns the namespace with which an ES module imports a CommonJS module: its properties, and itself as
- * `default`.
+ * Returns the namespace that an ES module gets when it imports a CommonJS module: the properties of
+ * `exports`, plus `exports` itself as `default`.
  */
 function withDefault(exports: unknown): unknown {
   const target = Object(exports)

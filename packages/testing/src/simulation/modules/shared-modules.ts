@@ -10,8 +10,8 @@ import { ownLocation } from './compiler.ts'
  */
 const ownLibraries = /^(@?vivarium\/|kafkajs$)/
 /**
- * These packages extend objects of the runtime. Each further copy would wrap the previous copy, and never be
- * freed.
+ * Polyfills are loaded only once, because they patch built-in objects. Each further copy would wrap the
+ * previous copy, and would never be freed.
  */
 const polyfills = /^(reflect-metadata|source-map-support|core-js)(\/|$)/
 
@@ -19,8 +19,8 @@ const polyfills = /^(reflect-metadata|source-map-support|core-js)(\/|$)/
 const adapterNames = ['vivarium/kafkajs', '@vivarium/kafkajs']
 
 /**
- * Clients that open their sockets in native code, and so would reach a real cluster, each with its
- * alternatives.
+ * Client packages that open their sockets in native code, and so would bypass the simulation and reach a real
+ * cluster. Each is mapped to the alternatives to suggest.
  */
 export const nativeClients: ReadonlyMap<string, string> = new Map([
   ['zookeeper', 'vivarium/zookeeper or node-zookeeper-client'],
@@ -81,8 +81,8 @@ class OutputTransport extends EventEmitter {
 export const substitutes: ReadonlyMap<string, unknown> = new Map([['thread-stream', OutputTransport]])
 
 /**
- * Notes the functions of Node that packages commonly wrap while they load, and returns a function that
- * restores them. Without that, each run would add a wrapper that keeps the modules of the run in memory.
+ * Saves the Node functions that packages commonly wrap while they load, and returns a function that restores
+ * them. Otherwise, each run would add a wrapper that keeps that run's modules in memory.
  */
 export function noteSharedFunctions(): () => void {
   const targets = [process, console, ...['fs', 'http', 'https'].map(name => process.getBuiltinModule(name)!)]

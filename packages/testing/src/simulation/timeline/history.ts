@@ -16,8 +16,8 @@ export interface TimelineEvent {
 }
 
 /**
- * The text of an event is computed only for a failure, when its outcome is known. An empty text drops the
- * event.
+ * The text of an event is computed lazily, only if the run fails. By then, the outcome of the event is known.
+ * An event whose text is empty is left out of the timeline.
  */
 type Entry = Omit<TimelineEvent, 'line'> & { readonly text: () => string }
 

@@ -20,10 +20,10 @@ import { brief } from '../brief.ts'
 import type { Operation } from '../step.ts'
 
 const maxShownRecords = 3
-/** The brokers' default, for the groups whose members do not choose a session timeout. */
+/** The brokers' default session timeout, which applies to groups whose members do not set their own. */
 const serverSideSessionMs = 45_000
 
-/** Looks up a topic, because recent versions of requests have only its id. */
+/** Returns the name of the topic with this id. Recent request versions identify topics only by id. */
 type NameOf = (topicId: string) => string
 
 const offsets = ({ topics }: OffsetCommitRequest, nameOf: NameOf) =>
@@ -160,8 +160,8 @@ export class KafkaOperations {
 }
 
 /**
- * Returns an empty text, which drops the event, unless the error of a heartbeat means that the session has
- * expired.
+ * Describes a heartbeat error that means that the group session has expired. For any other code, returns an
+ * empty string, which leaves the event out of the timeline.
  */
 function describeExpiry({ name }: Actor, code: number): string {
   return code === errorCode.UNKNOWN_MEMBER_ID

@@ -20,7 +20,7 @@ interface Row extends TimelineEvent {
 }
 
 const maxRows = 45
-/** The number of different operations that one round of a polling loop may have. */
+/** The maximum number of different operations in one iteration of a polling loop. */
 const maxPollLength = 3
 /**
  * A word that occurs in more rows than this is too common to identify a record, so it is not used to select
@@ -53,7 +53,10 @@ function format({ atMs, kind, line }: TimelineEvent): string {
   return `${(atMs / 1_000).toFixed(3).padStart(9)} s ${kind === 'fault' ? '!' : ' '} ${line}`
 }
 
-/** Folds the operations that a process repeats with the same outcome, until it does something else. */
+/**
+ * Collapses the operations that a process repeats with the same outcome into one row each, until the process
+ * does something else.
+ */
 function foldPolls(events: readonly TimelineEvent[]): Row[] {
   const rows: Row[] = []
   const loops = new Map<number, Row[]>()
@@ -154,8 +157,8 @@ function wordsOf(text: string): string[] {
 }
 
 /**
- * Returns the words that occur more often in one side of a failed comparison, or else the words of the
- * message.
+ * Returns the words of the lines in which the actual and the expected value of a failed assertion differ. If
+ * the error compares no values, returns the words in its message that look like ids or paths.
  */
 function suspectWords(error: unknown): string[] {
   const { actual, expected } = Object(error).matcherResult ?? Object(error)

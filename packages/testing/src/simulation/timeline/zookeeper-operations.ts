@@ -118,7 +118,7 @@ export class ZooKeeperOperations {
     return operation
   }
 
-  /** Returns nothing for the session's handshake and for watch events. */
+  /** Describes a response. Returns undefined for the session handshake and for watch events. */
   response(frame: Buffer): Operation | undefined {
     const actor = this.#actor
     if (this.#isConnecting) {
