@@ -36,8 +36,9 @@ export class ConfigError extends Error {
 }
 
 /**
- * The error for a file that lacks a key. `example` is a value. Keys are case-sensitive, as in Java, so the
- * message names a line whose key differs only in case, such as `DataDir`.
+ * Returns the error for a configuration file that lacks a required key. `example` is the value to suggest.
+ * Keys are case-sensitive, as in Java, so if the file has a key that differs only in case, such as `DataDir`,
+ * the message points to that line.
  */
 export function missingKey(
   key: string,
@@ -56,8 +57,8 @@ export function missingKey(
 export interface ConfigKey<T> {
   readonly type: 'boolean' | 'int' | 'long' | 'double' | 'string' | 'list' | 'password'
   /**
-   * Converts the text. Throws an Error whose message continues the sentence "key=value …", such as "is not a
-   * number".
+   * Converts the text of the value. If the text is invalid, throws an Error with a message such as "is not a
+   * number", which is printed after "key=value".
    */
   readonly parse: (text: string) => T
   /** Value if the key is missing. */
@@ -248,8 +249,8 @@ function parseBoolean(text: string): boolean {
 }
 
 /**
- * Rounds an integer that JavaScript's numbers cannot hold. Returns other text unchanged, including integers
- * beyond 64 bits.
+ * Clamps a 64-bit integer to JavaScript's safe integer range. Returns any other text unchanged, including
+ * integers that exceed 64 bits.
  */
 function nearestSafe(text: string): string {
   if (text.length < 16 || !/^[+-]?\d+$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text))

@@ -12,8 +12,8 @@ export interface Disk {
   /** @internal Whether names that differ only in case may be the same. False spares the caller a check. */
   readonly mayIgnoreCase?: boolean | undefined
   /**
-   * Opens a file. 'read' and 'read-write' need an existing one, 'create' a new one, 'append-or-create'
-   * accepts both.
+   * Opens a file. With 'read' and 'read-write', the file must exist. With 'create', it must not exist yet.
+   * 'append-or-create' opens an existing file or creates a new file.
    */
   open(path: string, mode: 'read' | 'read-write' | 'append-or-create' | 'create'): Promise<DiskFile>
   readFile(path: string): Promise<Buffer>
@@ -36,8 +36,9 @@ export interface Disk {
   /** Returns null if the path does not exist. */
   stat(path: string): Promise<{ sizeBytes: number; modifiedMs: number; isDirectory: boolean } | null>
   /**
-   * Returns the entries of a folder by their sorted names; none if there is no such folder. Costs a tenth of
-   * `list` and `stat`, but may block the event loop, so it is for startup and shutdown. Some disks lack this.
+   * Returns the size and modification time of each entry of a folder, sorted by name. The result is empty if
+   * the folder does not exist. This method takes a tenth of the time of `list` plus `stat`, but may block the
+   * event loop, so use it only at startup and shutdown. Not every implementation has this method.
    */
   statAll?(folder: string): Promise<Map<string, { sizeBytes: number; modifiedMs: number }>>
   syncDirectory(path: string): Promise<void>
@@ -56,8 +57,9 @@ export interface Disk {
    */
   lock(path: string): Promise<FileLock>
   /**
-   * Returns access for a file system that may hang, such as a network mount. Its calls block no others, and
-   * reject with ETIMEDOUT after `timeoutMs`. Missing where calls do not compete for threads.
+   * Returns file operations for a file system that may hang, such as a network mount. These operations do not
+   * block other disk I/O, and reject with ETIMEDOUT after `timeoutMs`. Implementations whose calls do not
+   * compete for threads omit this method.
    */
   isolated?(timeoutMs: number): FileAccess
   /**

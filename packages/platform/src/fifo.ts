@@ -3,8 +3,8 @@ const firstCapacity = 8
 const keptCapacity = 4096
 
 /**
- * A queue as a ring buffer. All operations take constant time, however long it is, unlike `shift` of a long
- * array.
+ * A queue that is implemented as a ring buffer. All operations take constant time regardless of the queue's
+ * length, unlike `shift` on a long array.
  */
 export class Fifo<T> implements Iterable<T> {
   /** The capacity is a power of two. */

@@ -15,8 +15,8 @@ export interface JaasEntry {
 }
 
 /**
- * Reads `org.apache…PlainLoginModule required username="a" password="b";`. Error messages continue the
- * sentence "setting …".
+ * Parses a login module such as `org.apache…PlainLoginModule required username="a" password="b";`. Error
+ * messages are phrased to follow the name of the setting, as in "contains more than one login module".
  */
 export function parseJaas(text: string): JaasEntry {
   const tokens = tokensOf(text)
@@ -26,8 +26,8 @@ export function parseJaas(text: string): JaasEntry {
 }
 
 /**
- * Reads a file of sections, such as `KafkaServer { …PlainLoginModule required …; };`. Java replaces `${name}`
- * in a value with a system property; `properties` has those.
+ * Parses a JAAS file with sections such as `KafkaServer { …PlainLoginModule required …; };`. As in Java,
+ * `${name}` in a value is replaced by the system property of that name, which is looked up in `properties`.
  */
 export function parseJaasFile(
   text: string,
@@ -57,8 +57,8 @@ type ReadFile = (path: string) => Promise<Buffer>
 type Sections = ReadonlyMap<string, readonly JaasEntry[]>
 
 /**
- * Reads the JAAS file that the JVM's `properties` name. Returns no sections if they name none. Rejects with a
- * ConfigError.
+ * Reads the JAAS file that the JVM system properties in `properties` name. Returns no sections if no file is
+ * named. Rejects with a ConfigError.
  */
 export function readLoginFile(
   properties: ReadonlyMap<string, Property>,

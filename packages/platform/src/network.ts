@@ -4,9 +4,10 @@ import type { TlsClient, TlsIdentity, TlsServer } from './tls/settings.ts'
 /** Access to the network: byte streams between addresses. */
 export interface Network {
   /**
-   * Listens on an address. Port 0 chooses a free one. Rejects with Node's error, for example with `code`
-   * EADDRINUSE. With `tls`, `onConnection` is called after the TLS handshake. `admit` decides about each
-   * connection before anything is read from it, the handshake included: false closes it.
+   * Listens on an address. Port 0 chooses a free port. Rejects with Node's error, for example with `code`
+   * EADDRINUSE. With `tls`, `onConnection` is called after the TLS handshake. `admit` is called for each new
+   * connection before anything is read from it, even before the TLS handshake. If `admit` returns false, the
+   * connection is closed.
    */
   listen(
     address: Address,
@@ -57,15 +58,15 @@ export interface Connection {
    */
   readonly peerName?: string | undefined
   /**
-   * Time of the monotonic clock from which another connection should be used, because the authentication of
-   * this one is about to expire.
+   * The time, on the monotonic clock, after which callers should switch to a new connection, because this
+   * connection's authentication is about to expire.
    */
   replaceAfterMs?: number
   /** Called with each received chunk, which the receiver may keep. */
   onData: (chunk: Buffer) => void
   /**
-   * Reads into the memory of `receiver` from now on, instead of calling `onData`. Some networks lack this:
-   * call `receiveInto` below.
+   * Reads into the memory of `receiver` from now on, instead of calling `onData`. Not every implementation
+   * has this method, so call the function `receiveInto` below, which has a fallback.
    */
   receiveInto?(receiver: Receiver): void
   /** Called once when the connection has closed, with an error if it broke. */
@@ -73,26 +74,26 @@ export interface Connection {
   /** Called when writing is possible again after `write` returned false. */
   onDrain: () => void
   /**
-   * Sends bytes, together with all others written in this turn of the event loop. Returns false on
-   * backpressure. `onDone` is called once the connection does not refer to the bytes any more: they have been
-   * sent, or never will be.
+   * Sends bytes, batched with all other writes in this turn of the event loop. Returns false on backpressure.
+   * `onDone` is called once the connection no longer refers to `bytes`, because they have been sent or will
+   * never be sent.
    */
   write(bytes: Uint8Array, onDone?: () => void): boolean
   /**
-   * Sends bytes immediately. Costs less than `write` if the caller has already collected everything that
-   * belongs together.
+   * Sends bytes immediately, without batching. This is cheaper than `write` if the caller has already
+   * collected all its data in one buffer.
    */
   writeNow(bytes: Uint8Array): boolean
   /**
-   * Sends `head` and then a part of a file, as much as the kernel accepts without blocking and can send from
-   * the page cache. Returns the number of bytes, which may be 0; send the rest with `write`. The file may be
-   * removed immediately, but this part of it must not change before the receiver has it. Some networks lack
-   * this.
+   * Sends `head` and then a part of a file. Sends only as much as the kernel accepts without blocking and has
+   * in the page cache. Returns the number of bytes sent, which may be 0; send the rest with `write`. The file
+   * may be deleted immediately afterwards, but the sent part must not change until the receiver has it. Not
+   * every implementation has this method.
    */
   sendFile?(head: Uint8Array, part: FilePart): number
   /**
-   * Like `sendFile`, but uses another thread where that helps, and so also sends what is not in the page
-   * cache. Until it resolves, write nothing else and keep the file open.
+   * Like `sendFile`, but uses another thread where that helps, and so can also send data that is not in the
+   * page cache. Until the promise resolves, keep the file open and write nothing else to the connection.
    */
   sendFileInBackground?(head: Uint8Array, part: FilePart): Promise<number>
   /** Number of bytes that the kernel has not accepted yet. */
@@ -118,8 +119,8 @@ export interface FilePart {
 /** Provides reusable memory for received bytes, which is cheaper than a new buffer for each read. */
 export interface Receiver {
   /**
-   * Returns memory for the next bytes, at least one. It must not be used otherwise until `received` is
-   * called.
+   * Returns a buffer of at least one byte, into which the connection reads next. Nothing else may use that
+   * buffer until `received` is called.
    */
   room(): Buffer
   /** Called when `byteCount` bytes are at the start of the memory that `room` returned last. */
@@ -127,8 +128,8 @@ export interface Receiver {
 }
 
 /**
- * Makes a connection read directly into the memory of `receiver`. If the network lacks this, copies the
- * received bytes there.
+ * Makes a connection read directly into the memory of `receiver`. If the connection does not support that,
+ * the received bytes are copied into that memory instead.
  */
 export function receiveInto(connection: Connection, receiver: Receiver): void {
   if (connection.receiveInto === undefined) copyInto(connection, receiver)

@@ -7,8 +7,9 @@ export interface Property {
   /** File and line, such as `server.properties:41`. */
   where: string
   /**
-   * The value as servers with another encoding read it: Apache's read every file as Latin-1, and earlier
-   * versions of this project as UTF-8. Missing if it is the same.
+   * The value as it is read by servers that assume a different encoding. Apache's servers read every file as
+   * Latin-1, and earlier Vivarium releases read every file as UTF-8. Undefined if the encoding makes no
+   * difference.
    */
   misread?: string
 }

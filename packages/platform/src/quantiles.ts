@@ -52,8 +52,8 @@ export class Quantiles {
   }
 
   /**
-   * Returns one quantile of the recent durations for each share, such as the median for 0.5; 0 if there were
-   * none. `shares` must ascend.
+   * Returns the requested quantiles of the recent durations. `shares` lists the quantiles as fractions in
+   * ascending order, such as 0.5 for the median. Each result is 0 if there are no recent durations.
    */
   at(shares: readonly number[], nowMs: number): number[] {
     if (nowMs - this.#windowStartMs >= windowMs) this.#turn(nowMs)

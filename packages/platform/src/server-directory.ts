@@ -23,10 +23,11 @@ const problems: Readonly<Record<string, readonly [problem: string, fix: string]>
 }
 
 /**
- * Locks a server's directory exclusively, before anything in it is read. Creates it if it is missing.
+ * Locks a server's directory exclusively, before anything in it is read. Creates the directory if it is
+ * missing.
  *
- * The lock is Kafka's: a record lock on the file `.lock`. Apache's brokers and ours therefore exclude each
- * other.
+ * The lock is the same as Apache Kafka's: an `fcntl` record lock on the file `.lock`. An Apache broker and a
+ * Vivarium broker therefore cannot use the same directory at once.
  */
 export async function lockDirectory(disk: Disk, setting: DirectorySetting): Promise<FileLock> {
   const { key, path, where } = setting
@@ -49,10 +50,12 @@ export async function lockDirectory(disk: Disk, setting: DirectorySetting): Prom
 }
 
 /**
- * Rejects an empty directory if a sibling has the same name in a different encoding: a server would start
- * empty there, as if all data were lost. `misread` is the path as other servers read the file
- * (`Property.misread`): Apache's made `brÃ ker` from `bröker` in UTF-8, or `br??ker`, because Java writes `?`
- * for such letters unless the locale is UTF-8. Macs write `ö` as two characters.
+ * Rejects an empty data directory if a sibling directory with the same name in a different encoding has data.
+ * The server would otherwise start empty, as if all data were lost.
+ *
+ * `misread` is the path as other servers read it from the configuration file (`Property.misread`). From
+ * `bröker` in a UTF-8 file, Apache's servers created the directory `brÃ¶ker`, or `br??ker`, because Java
+ * writes `?` for non-ASCII letters unless the locale is UTF-8. macOS writes `ö` as two code points.
  */
 export async function refuseMisreadDirectory(
   disk: Disk,
@@ -78,8 +81,8 @@ async function hasFiles(disk: Disk, path: string): Promise<boolean> {
 }
 
 /**
- * Returns a warning if a part of a path is probably not meant as a name, as in `${HOME}/data` or
- * `/data # main disk`; else null.
+ * Returns a warning if a path contains text that is probably not meant literally, such as the variable in
+ * `${HOME}/data` or the comment in `/data # main disk`. Otherwise returns null.
  */
 export function pathWarning({ key, path, where }: DirectorySetting): string | null {
   const [part] = /\$\{.*?\}|\{\{.*?\}\}|(?<=\/)(["']).*\1$|\s#.*/.exec(path) ?? []

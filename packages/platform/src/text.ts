@@ -3,8 +3,9 @@ import { isUtf8 } from 'node:buffer'
 const utf16: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
 
 /**
- * Decodes a file that was edited by hand: UTF-8, UTF-16 with a byte order mark, or else Latin-1 as a whole.
- * Some editors put a byte order mark before UTF-8, too. It is not part of the text.
+ * Decodes a file that a user has edited. The encoding is UTF-16 if the file has a UTF-16 byte order mark,
+ * UTF-8 if the whole file is valid UTF-8, and otherwise Latin-1. A byte order mark, which some editors also
+ * write before UTF-8, is removed.
  */
 export function decodeText(bytes: Buffer): string {
   const wide = utf16[bytes.toString('hex', 0, 2)]

@@ -105,8 +105,8 @@ export const causes = {
 } satisfies Record<string, Cause>
 
 /**
- * The library's error codes start here. Up to 127, they are those of RFC 4120, section 7.5.9. MIT and Heimdal
- * agree on them.
+ * The Kerberos library's first error code. The codes at offsets 0 to 127 from it are the error codes of RFC
+ * 4120, section 7.5.9. MIT Kerberos and Heimdal use the same values.
  */
 const firstCode = -1765328384
 

@@ -51,8 +51,9 @@ export function isKerberosFlag(key: string): boolean {
 }
 
 /**
- * Reads the options of a `Krb5LoginModule`, and the JVM's `flags`. `source` names the entry in errors. An
- * acceptor verifies the tickets of others, which only works with a keytab. Throws a ConfigError.
+ * Reads the options of a `Krb5LoginModule`, and the JVM's `flags`. `source` names the JAAS entry in error
+ * messages. The role 'acceptor' is for servers, which verify their clients' tickets and therefore need a
+ * keytab. Throws a ConfigError.
  */
 export function readKerberosOptions(
   { options }: JaasEntry,

@@ -77,8 +77,8 @@ function ruleOf([
 }
 
 /**
- * Translates `\Q…\E`, which Cloudera's tools write. Refuses escapes of Java's that JavaScript would silently
- * read as letters.
+ * Compiles a Java regular expression. Translates `\Q…\E` quoting, which Cloudera's tools write. Rejects Java
+ * escape sequences that JavaScript would silently read as plain letters.
  */
 function javaPattern(pattern: string, flags: string, rule: string): RegExp {
   const source = pattern.replace(/\\Q(.*?)\\E|\\(.)/gs, (found, quoted?: string, escaped?: string) => {

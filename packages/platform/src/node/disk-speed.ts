@@ -4,16 +4,17 @@ import { systemCalls } from './system-calls.ts'
 /** Short file I/O that takes longer than this has probably waited for a disk. */
 const longestMs = 0.25
 /**
- * After slow I/O, use the thread pool for this many times its duration, so that the event loop blocks for at
- * most 1% of its time.
+ * After a slow I/O call, use the thread pool for this many times the duration of that call. Slow I/O then
+ * blocks the event loop for at most 1% of the time.
  */
 const waitRatio = 100
 /** A reader that has missed the page cache will probably miss it again within this time. */
 const coldMs = 60_000
 
 /**
- * Decides whether short file I/O may run in the event loop. That is cheaper than the thread pool as long as
- * it hits the page cache. The duration of earlier I/O decides, which costs no system call.
+ * Decides whether short file I/O may run synchronously on the event loop, which is cheaper than the thread
+ * pool as long as the I/O hits the page cache. The decision is based on how long earlier I/O took, so it
+ * needs no system call.
  */
 export class ShortWork {
   #isSlowUntilMs = 0
@@ -28,8 +29,8 @@ export class ShortWork {
   }
 
   /**
-   * Call it after I/O in the event loop. `hasWaited` says whether the thread may have blocked, as opposed to
-   * being preempted.
+   * Records the duration of I/O that ran on the event loop. `hasWaited` returns whether the thread may have
+   * blocked on the disk, as opposed to having been preempted.
    */
   note(beganMs: number, endedMs: number, hasWaited: () => boolean): void {
     const tookMs = endedMs - beganMs

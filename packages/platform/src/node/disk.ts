@@ -247,7 +247,8 @@ function readInBackground(fd: number, into: Uint8Array, position: number): Promi
 }
 
 /**
- * Uses callbacks, as `readInBackground` does: fs.promises costs more than writing or reading a small record.
+ * Writes all buffers with the callback API of node:fs, as `readInBackground` does, because the overhead of
+ * fs.promises exceeds the cost of writing or reading a small record.
  */
 function writeAll(
   { fd }: FileHandle,

@@ -9,26 +9,27 @@ import { nodeRandom } from './random.ts'
 /** SQLITE_BUSY: somebody else has locked the file. */
 const busy = 5
 /**
- * SQLite locks in steps, so two that try at the same moment can both fail. `isLocked` is in the way for a
- * moment, too.
+ * Attempts to lock are retried, because they can fail although no process keeps the lock. SQLite takes a lock
+ * in several steps, so two simultaneous attempts can both fail. A concurrent `isLocked` call also blocks an
+ * attempt for a moment.
  */
 const retries = 3
 const retrying = { initialMs: 20, maxMs: 100 }
 
 /**
- * Locks that are held. Without a reference, the garbage collector would close the database and release its
- * lock.
+ * The SQLite databases whose locks this process holds. Without this reference, the garbage collector would
+ * close a database and so release its lock.
  */
 const held = new Set<DatabaseSync>()
 
 /**
- * Locks a file with a record lock (`fcntl`), as Java's `FileChannel.tryLock` does, so that Kafka's brokers
- * see it.
+ * Locks a file with a record lock (`fcntl`), as Java's `FileChannel.tryLock` does, so that Apache Kafka's
+ * brokers see the lock.
  *
- * Node has no call for that, but SQLite, which is part of Node, takes such locks on its databases, and an
- * empty file is an empty database. Nothing is ever written to it. SQLite also fixes the gaps of record locks:
- * two holders in one process exclude each other, and closing another descriptor of the file does not release
- * the lock.
+ * Node has no API for record locks. But SQLite, which is part of Node, takes such locks on its databases, and
+ * an empty file is a valid database. Nothing is ever written to the file. SQLite also works around two
+ * weaknesses of record locks: two holders in one process exclude each other, and closing another descriptor
+ * of the file does not release the lock.
  */
 export async function lockFile(path: string): Promise<FileLock> {
   // Rejects with the system's own error for a folder that cannot be written. SQLite only says that it cannot

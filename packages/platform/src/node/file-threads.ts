@@ -139,8 +139,8 @@ export class FileThreads {
   }
 
   /**
-   * A descriptor stays open while a call that timed out still uses it, or that call could reach another file
-   * with the same number.
+   * Whether a `close` call must wait, because a timed-out call still uses the same descriptor. If the
+   * descriptor were closed and its number reused, the timed-out call could access a different file.
    */
   #mustWait({ message: [name, descriptor] }: Call): boolean {
     return name === 'close' && [...this.#threads].some(({ call }) => call?.message[1] === descriptor)
@@ -148,8 +148,9 @@ export class FileThreads {
 
   #startThread(): Thread | null {
     if (this.#threads.size === maxThreads) return null
-    // The thread gets the text of the function, so that this works from the sources and from a bundle.
-    // Descriptors belong to the process.
+    // Pass the function's source text to the thread, so that this works both from the sources and from a
+    // bundle. `trackUnmanagedFds` is off because the descriptors belong to the process, and must outlive the
+    // thread.
     const { Worker } = process.getBuiltinModule('node:worker_threads')
     const worker = new Worker(`(${serveFiles})()`, { eval: true, execArgv: [], trackUnmanagedFds: false })
     // Node waits for its threads before it exits, and only a signal terminates one that hangs in the kernel.

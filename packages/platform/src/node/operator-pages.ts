@@ -41,9 +41,10 @@ export interface Page {
 }
 
 /**
- * Serves `/metrics`, `/health` and `/ready`. `/health` has the status 200 whenever the server works at all,
- * even if it has problems, because a restart would not solve them. `/ready` has 503 while the server should
- * get no clients. With `tls`, all of them need TLS. Closes connections that are idle for `idleMs`; 0: never.
+ * Serves `/metrics`, `/health` and `/ready`. `/health` returns status 200 as long as the server works at all,
+ * even if it has problems, because a restart would not solve them. `/ready` returns 503 while no clients
+ * should be sent to the server. With `tls`, all three paths require TLS. Connections are closed after being
+ * idle for `idleMs`; 0 disables that timeout.
  */
 export async function serveOperatorPages(
   address: Address,
@@ -51,8 +52,8 @@ export async function serveOperatorPages(
   tls: TlsServer | null = null,
   idleMs?: number,
 ): Promise<{ port: number; close(): void }> {
-  // Loaded here, because commands have no pages and should start fast. An import would also load the
-  // WebSocket client: 16 MB.
+  // Load node:http lazily, because command-line tools serve no HTTP and should start fast. Avoid `import`,
+  // which would also load Node's WebSocket client and cost 16 MB.
   const { createServer } = process.getBuiltinModule('node:http')
   const http = createServer((request, response) => {
     response.on('timeout', () => {

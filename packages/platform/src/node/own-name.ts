@@ -16,10 +16,10 @@ const system: NameService = {
 }
 
 /**
- * The name under which other machines should find this one, as Java's
- * `getLocalHost().getCanonicalHostName()`. It is the reverse lookup of the address of `hostname()`, and often
- * fully qualified, such as `kafka1.example.com`. If that name does not resolve back to the address, returns
- * the address. Rejects if `hostname()` has no address.
+ * Returns the host name under which other machines should reach this machine, like Java's
+ * `getLocalHost().getCanonicalHostName()`. Resolves `hostname()` to an address, and returns the reverse DNS
+ * name of that address, which is often fully qualified, such as `kafka1.example.com`. If that name does not
+ * resolve back to the address, returns the address. Rejects if `hostname()` has no address.
  */
 export async function ownName({ hostname, addressesOf, nameOf }: NameService = system): Promise<string> {
   const [address] = await addressesOf(hostname())

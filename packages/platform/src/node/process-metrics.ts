@@ -33,9 +33,9 @@ class Collections {
 }
 
 /**
- * Metrics of the process, under the names that Apache's dashboards expect. The memory of a JVM has its
- * counterpart in the JavaScript heap, so those panels work, too. Values from /proc are missing on systems
- * other than Linux.
+ * Returns the metrics of the process, under the names that dashboards for Apache's servers expect. The JVM
+ * memory metrics report the JavaScript heap, so that the dashboards' memory panels work too. Values that come
+ * from /proc are available only on Linux.
  */
 export function processMetrics(): readonly Metric<unknown>[] {
   // Loaded only in servers, so that commands start faster.

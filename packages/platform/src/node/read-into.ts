@@ -2,15 +2,15 @@ import type { Socket } from 'node:net'
 import type { Receiver } from '../network.ts'
 
 /**
- * Fields of a socket that its option `onread` sets. Every version of Node has them, but they are
- * undocumented.
+ * The internal socket fields that Node's `onread` option sets. They are undocumented, but every version of
+ * Node has them.
  */
 const names = ['kBuffer', 'kBufferGen', 'kBufferCb'] as const
 
 /**
- * Makes a socket read into the memory of `receiver`, as the option `onread` does. Node takes that option only
- * when it makes a socket, and never for a server's connections with TLS. Returns false if the socket lacks
- * the fields.
+ * Makes an existing socket read into the memory of `receiver`, as Node's `onread` option does. The option
+ * itself cannot be used, because Node accepts it only when a socket is created, and never for server-side TLS
+ * connections. Returns false if the socket lacks the internal fields.
  */
 export function readInto(socket: Socket, receiver: Receiver): boolean {
   const symbols = Object.getOwnPropertySymbols(socket)

@@ -20,8 +20,8 @@ const offset = new BigInt64Array(1)
 
 /**
  * Sends `head` and then a part of a file, as much as the socket accepts without blocking. The file's bytes
- * never enter this process. Returns the number of bytes sent, which is 0 where the system lacks the call.
- * Stops before bytes that must be read from a disk.
+ * never enter this process. Stops at the first bytes that are not in the page cache. Returns the number of
+ * bytes sent, which is 0 on systems without sendfile(2).
  */
 export function sendFile(socket: number, head: Uint8Array, file: Part): number {
   const calls = systemCalls()

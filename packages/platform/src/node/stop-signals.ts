@@ -9,8 +9,8 @@ export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP'
 const outlivesTerminal = process.env.VIVARIUM_NOHUP === 'true'
 
 /**
- * The signals that request a graceful shutdown, as in Java: Ctrl-C, `kill`, and a terminal hangup, unless
- * started with `nohup`.
+ * Calls `listener` for each signal that requests a graceful shutdown. As in Java, these are SIGINT (Ctrl-C),
+ * SIGTERM (`kill`), and SIGHUP (terminal hangup). SIGHUP is ignored if the process was started with `nohup`.
  */
 export function onStopSignal(listener: (signal: StopSignal) => void): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => listener(signal))

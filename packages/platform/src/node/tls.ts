@@ -26,8 +26,8 @@ export function contextOptions(identity: TlsIdentity): SecureContextOptions {
 type TlsVersion = NonNullable<SecureContextOptions['minVersion']>
 
 /**
- * Performs the handshake on each socket that it gets in a `connection` event, and then calls `onConnection`
- * if the client's certificate, if any, is valid.
+ * Returns a server that performs the TLS handshake on each socket that is passed to it in a `connection`
+ * event. It then calls `onConnection`, unless the client has presented an invalid certificate.
  */
 export function tlsServer(
   tls: TlsServer,

@@ -66,8 +66,9 @@ function checkDigest(bytes: Buffer, end: number, password: string): void {
 }
 
 /**
- * Decrypts a key: 20 random bytes, the key XOR a chain of SHA-1 digests that begins with them, and a digest
- * of the result. All are in the last element of an ASN.1 structure, which `lastElement` finds.
+ * Decrypts a private key of a JKS store. The encrypted data is the last element of an ASN.1 structure (see
+ * `lastElement`), and has three parts: a random 20-byte salt, the key XORed with a chain of SHA-1 digests
+ * that starts from the salt, and a digest with which the decrypted key is verified.
  */
 function decryptKey(encrypted: Buffer, password: string): string {
   const protectedKey = lastElement(encrypted)

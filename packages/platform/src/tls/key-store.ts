@@ -30,8 +30,8 @@ function inPem({ key, certificates }: { key: string | null; certificates: readon
 }
 
 /**
- * Puts the certificate that belongs to the key first, then each after the one that it has signed, because TLS
- * sends them in this order. Throws an Error like `readKeyStore`.
+ * Sorts the certificates into the order in which TLS sends them: first the certificate of the private key,
+ * then its issuer, and so on up the chain. Throws an Error of the same form as `readKeyStore`.
  */
 export function inOrder({ key, certificates }: KeyStore): KeyStore {
   if (key === null) return { key, certificates }

@@ -10,8 +10,8 @@ export interface KeyStore {
 const block = /-{5}BEGIN ([A-Z0-9 ]{1,40})-{5}([^-]*)-{5}END \1-{5}/g
 
 /**
- * Reads private key and certificates. Line breaks may be missing, as in a setting that is written in one
- * line.
+ * Reads the private key and the certificates from PEM text. The text may lack line breaks, as it does in a
+ * setting that is written on one line.
  */
 export function readPem(text: string, password: string | null): KeyStore {
   let key: string | null = null

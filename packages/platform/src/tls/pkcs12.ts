@@ -1,8 +1,8 @@
 import forge from 'node-forge'
 
 /**
- * Reads all certificates and the first private key. Node itself reads only stores that have a key, so no
- * trust stores.
+ * Reads all certificates and the first private key of a PKCS12 store. Node's own reader is not enough,
+ * because it requires a private key, which trust stores do not have.
  */
 export function readPkcs12(
   bytes: Buffer,

@@ -2,8 +2,9 @@ import type { Network } from '../network.ts'
 import type { TlsClient, TlsServer } from './settings.ts'
 
 /**
- * The same network, but all connections use TLS. `client` returns the settings of each outgoing connection,
- * because certificates can change; null: no TLS for outgoing connections.
+ * Wraps a network so that its connections use TLS. `client` is called for each outgoing connection to get the
+ * TLS settings, because certificates can be renewed. If `client` is null, outgoing connections do not use
+ * TLS.
  */
 export function withTls(
   network: Network,

@@ -24,9 +24,9 @@ export const zooKeeperTlsNames: Readonly<Record<string, string>> = {
 const types: Readonly<Record<string, string>> = { '.pem': 'PEM', '.p12': 'PKCS12' }
 
 /**
- * Reads key store and trust store as Apache's ZooKeeper does: their format follows from the names of their
- * files, files can hold their passwords, and a key has the password of its store. `values` takes Kafka's
- * names.
+ * Reads the key store and the trust store as Apache ZooKeeper does: the file extension determines a store's
+ * format, a store's password may be read from a file, and the private key has the same password as its store.
+ * Settings are looked up in `values` by their Kafka names.
  */
 export async function readZooKeeperIdentity(
   values: SslValues,

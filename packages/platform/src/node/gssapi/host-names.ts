@@ -14,9 +14,9 @@ export async function withOwnHost(principal: string): Promise<string> {
 }
 
 /**
- * Returns the principal of the server at `host`. `service` is its first component, or a principal that may
- * contain `_HOST`. The library's own rules for host names are bypassed, because the keytabs in use were made
- * for Java's rules.
+ * Returns the Kerberos principal of the server at `host`. `service` is either the principal's first
+ * component, or a whole principal that may contain `_HOST`. The GSSAPI library's own rules for host names are
+ * bypassed, because existing keytabs were created for Java's rules.
  */
 export async function servicePrincipal(
   service: string,
@@ -33,8 +33,9 @@ export async function servicePrincipal(
 }
 
 /**
- * As in Java, the canonical name replaces an address, and a short name that it starts with. Other names are
- * replaced only if `canonicalize` is set.
+ * Returns the host name to use in a service principal. As in Java, `host` is replaced by its canonical DNS
+ * name if it is an IP address, or a short form of that name. Any other host name is replaced only if
+ * `canonicalize` is set.
  */
 export async function kerberosHostName(host: string, canonicalize: boolean): Promise<string> {
   const name = host.toLowerCase().replace(/\.$/, '')

@@ -1,5 +1,5 @@
-// The functions of this file and of operations.ts are sent to a thread as text, so they must use nothing from
-// outside themselves.
+// The functions in this file and in operations.ts are sent to a worker thread as source text, so they must
+// not refer to anything outside their own bodies.
 type Koffi = typeof import('koffi')
 
 /** A failed call. `code` is a Kerberos error code, and `major` a status of GSSAPI; either may be 0. */
@@ -14,8 +14,9 @@ export type Pointer = bigint | null
 export type Library = ReturnType<typeof bindLibrary>
 
 /**
- * Loads the first of `candidates`, each a GSSAPI library and its Kerberos library. Uses only calls that MIT
- * and Heimdal share, and none of their structures, whose layouts differ. Calls throw a Failure.
+ * Loads the first usable entry of `candidates`. Each entry names a GSSAPI library and the matching Kerberos
+ * library. The bindings use only functions that both MIT Kerberos and Heimdal have, and never access the
+ * fields of their structures, whose layouts differ. A bound function throws a Failure if it fails.
  */
 export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi: string, krb5: string])[]) {
   const problems: string[] = []
@@ -25,8 +26,8 @@ export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi
     for (const names of candidates) {
       try {
         const libraries = names.map(name => koffi.load(name))
-        // koffi unloads them before the thread exits, and Heimdal's thread destructors would then crash the
-        // process.
+        // Open the libraries a second time, so that they stay loaded. Otherwise koffi would unload them
+        // before the thread exits, and Heimdal's thread destructors would then crash the process.
         for (const name of names) program.func('void *dlopen(str name, int flags)')(name, resolveNow)
         return libraries
       } catch (error) {
@@ -58,7 +59,8 @@ export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi
   const takeText = (buffer: object) => Buffer.from(takeBytes(buffer)).toString()
 
   /**
-   * Declares a function of GSSAPI, without its first parameter. It returns whether another token is needed.
+   * Declares a GSSAPI function. `parameters` omits the first parameter, the minor status. The declared
+   * function returns true if the exchange needs another token.
    */
   const gss = (name: string, parameters: string) => {
     const call = declare(gssapi, `uint32 gss_${name}(_Out_ int32 *minor, ${parameters})`)

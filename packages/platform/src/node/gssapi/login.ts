@@ -63,8 +63,8 @@ export class KerberosLogin {
   }
 
   /**
-   * Call it when a server has refused a ticket. The server may have a new key, so the next attempt gets new
-   * tickets.
+   * Call this method when a server has rejected a ticket. The server's key may have changed, so the next
+   * attempt gets new tickets.
    */
   refused(): void {
     const ticket = this.#ticket

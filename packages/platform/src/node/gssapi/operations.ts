@@ -6,8 +6,9 @@ export type Operations = ReturnType<typeof defineOperations>
 type Store = string | null
 
 /**
- * The work of a GSSAPI thread. No pointer leaves it: ticket caches have names, and security contexts have
- * numbers. `begin` and `end` surround each operation, and `end` frees what it has allocated.
+ * Defines the operations that a GSSAPI thread runs. No pointer leaves the thread: callers refer to ticket
+ * caches by name, and to security contexts by number. `begin` is called before each operation and `end` after
+ * it. `end` frees the memory that the operation has allocated.
  */
 export function defineOperations(library: Library) {
   /** A security context that is not finished after this time belongs to a connection that has closed. */

@@ -1,6 +1,6 @@
 /**
- * SASL/GSSAPI (RFC 4752) without a security layer, as ZooKeeper and Kafka use it. Java's clients do not ask
- * for the server's proof, and skip the two messages in the middle.
+ * SASL/GSSAPI (RFC 4752) without a security layer, as ZooKeeper and Kafka use it. Java's clients do not
+ * request mutual authentication, and so skip the second and third of these messages:
  *
  *     client ──► service ticket and authenticator
  *     server ──► proof that it has the service's key
@@ -39,7 +39,8 @@ export class GssapiClient {
   parties: { readonly client: string; readonly service: string } = { client: '', service: '' }
 
   /**
-   * Exchanges with the same `options` object share their tickets. `warn` is told about renewals that fail.
+   * Clients that are created with the same `options` object share their tickets. `warn` is called when a
+   * ticket renewal fails.
    */
   constructor(options: KerberosOptions, target: GssapiTarget, warn: (message: string) => void) {
     this.#options = options
@@ -138,8 +139,9 @@ export class KerberosService {
   }
 
   /**
-   * Begins an exchange. The function takes the client's tokens one at a time, and returns the reply to each,
-   * and finally the client. It rejects with a KerberosError.
+   * Begins the authentication of one client. Call the returned function with each of the client's tokens in
+   * turn. It resolves to the reply token, or after the last token to the authenticated client. It rejects
+   * with a KerberosError.
    */
   exchange(): (token: Buffer) => Promise<Buffer | KerberosPeer> {
     const steps = this.#steps()

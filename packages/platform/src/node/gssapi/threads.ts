@@ -5,9 +5,10 @@ import { bindLibrary, type Failure } from './library.ts'
 import { defineOperations, type Operations } from './operations.ts'
 
 /**
- * The library blocks until the KDC answers, for half a minute if packets are dropped. So it runs in threads,
- * and not in the four that Node needs for files. With one thread for each purpose, such a wait delays neither
- * clients that present a ticket, nor connections for which the old ticket is still good.
+ * GSSAPI calls block until the KDC answers, which takes half a minute if packets are dropped. They therefore
+ * run in dedicated threads, and not in the four threads of Node's pool, which file I/O needs. Each purpose
+ * has its own thread, so that waiting for the KDC delays neither the verification of clients' tickets, nor
+ * new connections that can still use the old ticket.
  */
 export type Purpose = 'accept' | 'initiate' | 'renew'
 
@@ -42,7 +43,8 @@ function candidates(): (readonly [string, string])[] {
 }
 
 /**
- * Runs one job at a time. It never ends, because unloading the library would lose the tickets in its memory.
+ * A worker thread that runs one GSSAPI job at a time. The thread never exits, because unloading the library
+ * would lose the tickets in the library's memory.
  */
 class GssapiThread {
   readonly #worker: Worker
