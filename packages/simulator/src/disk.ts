@@ -6,7 +6,8 @@ import type { ProcessLifetime } from './machine.ts'
 import { WindowsRules } from './windows-rules.ts'
 
 /**
- * The last sectors of a file, which may contain a record that is still being written. Longer than any record.
+ * The number of sectors at the end of an open file that `corrupt` never loses, because they may contain a
+ * record that is still being written. Together, these sectors are longer than any record.
  */
 const spareSectors = 4
 
@@ -33,8 +34,8 @@ export interface DiskFaults {
   /** Whether the disk is full and all writes fail. */
   isFull: boolean
   /**
-   * Whether the drive reports writes as durable that are not. Data loss is then unavoidable, and tests must
-   * detect it.
+   * Whether the drive falsely reports writes as durable. Data loss is then unavoidable, and tests must detect
+   * the loss.
    */
   isLying: boolean
 }
@@ -128,9 +129,10 @@ export class SimulatedDisk {
   }
 
   /**
-   * Corrupts one of the files for which `isStored` is true: flips a bit, loses a sector, or writes it to the
-   * wrong place. Never loses the last sectors of an open file, because that looks the same as a power loss.
-   * Returns a description of the damage; null if there is no such file.
+   * Corrupts one of the files for which `isStored` is true: flips a bit, loses a sector, or writes a sector
+   * to the wrong position. Never loses the last sectors of an open file, because that would be
+   * indistinguishable from a power loss. Returns a description of the damage, or null if there is no file to
+   * corrupt.
    */
   corrupt(isStored: (path: string) => boolean, isOpen: (path: string) => boolean): string | null {
     const files = [...this.#root.files()].filter(([path]) => isStored(path)).sort(byPath)
@@ -220,8 +222,9 @@ export class SimulatedDisk {
   }
 
   /**
-   * Makes the directory entries of a folder durable, and the folder's own entry too. Even a lying drive keeps
-   * folders: an empty disk would make the loss obvious.
+   * Makes the directory entries of a folder durable, as well as the entries that lead to the folder. The
+   * latter become durable even with the fault `isLying`, because a completely empty disk would make the data
+   * loss too easy to detect.
    */
   #settleNames(path: string): void {
     const way = this.#walk(path).filter(node => node instanceof Folder)

@@ -52,8 +52,8 @@ export class File {
   }
 
   /**
-   * Handles a failed sync. As in Linux, the page cache still shows these writes but never retries them. Each
-   * may be on the drive or not, even if a later sync succeeds.
+   * Handles a failed sync. As in Linux, these writes stay visible in the page cache, but are never retried.
+   * Each write may or may not have reached the drive, even if a later sync succeeds.
    */
   giveUp(writes: readonly Write[], chance: Chance): void {
     for (const { position, bytes } of writes)
@@ -75,7 +75,8 @@ export class File {
   }
 
   /**
-   * The machine loses power. Each write that was not durable is on the drive wholly, in part or not at all.
+   * Simulates a power loss. Each write that was not yet durable reaches the drive completely, partly, or not
+   * at all.
    */
   tear(chance: Chance): void {
     for (const { position, bytes } of this.#dirty) {

@@ -114,8 +114,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Breaks each connection of a host at the next response to it: its peers have processed the requests, but
-   * it never finds out.
+   * Breaks each connection of a host when the peer sends its next response. The peer has then processed the
+   * request, but the host never learns the result.
    */
   dropResponsesTo(host: string): void {
     for (const end of this.#ends) if (this.#ownerOf(end.remote.host) === host) end.breaksAtNextWrite = true
@@ -146,8 +146,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Abandons the connections of a host without power. Its peers notice only by timeouts, or by a reset when
-   * it is back.
+   * Abandons the connections of a host that has lost power. Its peers notice the loss only through timeouts,
+   * or through a connection reset once the host is back.
    */
   powerLost(host: string): void {
     this.#dark.add(host)
@@ -155,8 +155,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Gives a host without power a new address under the same name. New connections reach it there; old ones
-   * get no response, not even a reset.
+   * Gives a host that has lost power a new address under the same name. New connections reach the host at the
+   * new address. Existing connections get no response, not even a reset.
    */
   moveAway(host: string): void {
     for (const end of this.#ends) if (this.#ownerOf(end.remote.host) === host) end.lose()
@@ -426,7 +426,8 @@ class End implements Connection {
   }
 
   /**
-   * The process of this side has exited. `isToldOf` says whether the operating system closes the connection.
+   * Called when the process at this end of the connection has exited. `isToldOf` is true if the operating
+   * system closes the connection, which notifies the peer.
    */
   abandon(isToldOf: boolean): void {
     if (isToldOf && !this.#isClosed) this.#send({ kind: 'end' })

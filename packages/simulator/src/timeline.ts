@@ -35,8 +35,8 @@ export class Timeline {
   }
 
   /**
-   * Runs the events up to `untilMs`, or until `isEnough` returns true. Waits for the promises of each event
-   * before the next one.
+   * Runs the events up to `untilMs`, or until `isEnough` returns true. Lets the promise callbacks of each
+   * event run before starting the next event.
    */
   async run(untilMs: number, isEnough: () => boolean = () => false): Promise<void> {
     await turn()

@@ -2,9 +2,9 @@ import { File, Folder, type Node } from './file-tree.ts'
 import type { ProcessLifetime } from './machine.ts'
 
 /**
- * The rules of NTFS for files that Node has opened. They can be renamed and deleted, as on other systems. But
- * they cannot be replaced, and their folders cannot be renamed. Also, no folder can be replaced, and names
- * that differ only in case are the same.
+ * Simulates the rules of NTFS. A file that Node has open can be renamed and deleted, as on other systems, but
+ * it cannot be replaced, and its folder cannot be renamed. In addition, a folder can never be replaced, and
+ * names are case-insensitive.
  */
 export class WindowsRules {
   readonly #handles = new Map<File, Set<{ life: ProcessLifetime }>>()

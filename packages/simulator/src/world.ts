@@ -43,8 +43,8 @@ export class World {
   }
 
   /**
-   * Creates a network partition between two groups of hosts. With `isOneWay`, only data from the first to the
-   * second is blocked.
+   * Creates a network partition between two groups of hosts. With `isOneWay`, only data from `some` to
+   * `others` is blocked.
    */
   partition(some: readonly string[], others: readonly string[], isOneWay: boolean): void {
     for (const a of some) {
