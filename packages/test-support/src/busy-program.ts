@@ -1,6 +1,6 @@
 /**
- * Simulates a CPU-bound program that never yields while it processes a record. While it does, no timer fires
- * and no heartbeat is sent, unless the library lets the event loop run between the records.
+ * Simulates a CPU-bound program that never yields while it processes a record. During processing, no timer
+ * fires and no heartbeat is sent, unless the client library lets the event loop run between records.
  */
 export class BusyProgram {
   records = 0

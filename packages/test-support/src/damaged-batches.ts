@@ -159,8 +159,8 @@ export function rawMessage(format: 0 | 1, message: RawMessage): Buffer {
 }
 
 /**
- * Message sets of a format that no broker may store: some with a wrong checksum or size, others that were
- * invalid when they were written.
+ * Returns damaged message sets in the given legacy format, all of which a broker must reject. The `corrupt`
+ * sets have a wrong checksum or size. The `invalid` sets were already malformed when they were written.
  */
 export function damagedMessages(
   format: 0 | 1,

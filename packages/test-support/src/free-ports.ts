@@ -1,9 +1,10 @@
 // Ports for servers that must know their port before they start, such as the members of an ensemble. All
-// others bind port 0.
+// other servers bind port 0.
 //
-// No other process takes such a port between its allocation and its use. It is above the ports of
-// `startCluster`, and below those that the system gives to outgoing connections and to port 0. This process
-// also leases it until it exits, by binding the UDP port of the same number, which other tests respect.
+// No other process takes such a port between its allocation and its use, for two reasons. The port is above
+// the range that `startCluster` uses, and below the ephemeral range that the system uses for outgoing
+// connections and for port 0. And this process reserves the port until it exits, by binding the UDP port of
+// the same number. Other tests skip ports that are reserved in this way.
 import { createSocket, type Socket } from 'node:dgram'
 import { createServer } from 'node:net'
 

@@ -14,8 +14,8 @@ import { until } from './until.ts'
 const sessionTimeoutMs = 60_000
 
 /**
- * Tests write records with old timestamps. With the default retention, a broker removes those 30 seconds
- * after its start.
+ * Disables time-based retention, unless `settings` configures retention. Tests write records with old
+ * timestamps, which a broker with the default retention would delete 30 seconds after its start.
  */
 export function keepingOldRecords(settings: readonly string[]): readonly string[] {
   const hasOwn = settings.some(line => line.startsWith('log.retention.'))
@@ -31,8 +31,8 @@ export interface InspectableOptions {
 }
 
 /**
- * Brokers in this process, beside the ZooKeeper server of `startCluster`. Unlike the brokers of
- * `startCluster`, they have production defaults, and tests can inspect their parts.
+ * A cluster whose brokers run in this process and use a ZooKeeper server from `startCluster`. Unlike the
+ * brokers of `startCluster`, these brokers have production defaults, and tests can inspect their internals.
  */
 export class InspectableCluster implements AsyncDisposable {
   readonly folder: string

@@ -38,8 +38,8 @@ export class Kdc implements AsyncDisposable {
   }
 
   /**
-   * No ticket lasts longer than `lifetimeSeconds`. `clockSkewSeconds` also is the time for which expired
-   * tickets still count.
+   * Starts the KDC. `lifetimeSeconds` is the maximum ticket lifetime. `clockSkewSeconds` is the allowed clock
+   * skew, and so also the time for which an expired ticket is still accepted.
    */
   static async start({ lifetimeSeconds = 3600, clockSkewSeconds = 300 } = {}): Promise<Kdc> {
     const kdc = new Kdc(await mkdtemp(join(tmpdir(), 'kdc-')), await freePort())

@@ -9,8 +9,8 @@ import { until } from './until.ts'
 import { fourLetterWord } from './wire-client.ts'
 
 /**
- * The servers of one ensemble, each in its own process, in a folder that is deleted with them. Numbered
- * from 1.
+ * The servers of one ensemble, numbered from 1. Each server runs in its own process. Their folder is deleted
+ * when this object is disposed.
  */
 export class Processes implements AsyncDisposable {
   readonly clientPorts: readonly number[]

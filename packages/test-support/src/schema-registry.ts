@@ -11,7 +11,8 @@ interface RegisteredSchema {
 }
 
 /**
- * Starts a schema registry with the given schemas: the newest of a subject is the last, and ids start at 1.
+ * Starts a fake schema registry that serves the given schemas. Schema ids are assigned in list order,
+ * starting at 1. The last schema of a subject in the list is that subject's latest version.
  */
 export async function registryWith(schemas: readonly RegisteredSchema[]) {
   const asked: string[] = []

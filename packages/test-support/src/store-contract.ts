@@ -19,8 +19,9 @@ export type StoreFault = (typeof storeFaults)[number]
 export interface StoreUnderTest {
   readonly store: ObjectStore
   /**
-   * Returns the same store with a fault in one step. Steps are whatever the store's operations consist of:
-   * system calls, or the phases of HTTP requests. `wasReached` is false once `step` is past the last.
+   * Returns a view of the same store that injects a fault at step number `step` of an operation. What a step
+   * is depends on the store: a system call, or a phase of an HTTP request. `wasReached` returns false if the
+   * operation has fewer steps, so that no fault was injected.
    */
   withFault(fault: StoreFault, step: number): { store: ObjectStore; wasReached: () => boolean }
   /** Advances simulated time until the task has finished. */
@@ -98,8 +99,8 @@ export function storeContract(kind: string, open: () => StoreUnderTest | Promise
 
   for (const fault of storeFaults) {
     /**
-     * Runs `check` with the fault in each step. `attempt` returns the result of an operation, or null if it
-     * failed in a permitted way.
+     * Declares a test that runs `check` repeatedly, with the fault injected at each step in turn. `attempt`
+     * returns the result of an operation, or null if the operation failed in a way that the contract permits.
      */
     const inEachStep = (
       title: string,

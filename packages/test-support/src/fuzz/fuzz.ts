@@ -4,8 +4,8 @@ import type { TargetKind } from './target.ts'
 const stallMs = 50
 const memoryFactor = 8
 /**
- * Contention, the JIT compiler or the garbage collector can push one run over a limit, but not this many in a
- * row.
+ * How often an input is run again after it has exceeded a CPU or memory limit. Contention, the JIT compiler
+ * or the garbage collector can push one run over a limit, but not this many runs in a row.
  */
 const repetitions = 8
 
@@ -22,9 +22,9 @@ function usage(): Usage {
 }
 
 /**
- * Feeds a new target with inputs derived from the seed, and checks it at the end. Resolves with the number of
- * inputs; rejects with the failure and how to reproduce it. With `isTimed`, excessive use of CPU or memory is
- * a failure, too.
+ * Creates a fuzz target, feeds it inputs that are derived from the seed, and runs its final check. Resolves
+ * to the number of inputs. Rejects with an error that describes the failure and how to reproduce it. With
+ * `isTimed`, excessive use of CPU or memory also counts as a failure.
  */
 export async function fuzz(
   name: string,

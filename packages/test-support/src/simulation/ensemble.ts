@@ -67,8 +67,8 @@ export function serverLine(id: number): string {
 const observerLine = (id: number) => serverLine(id).replace(':participant', ':observer')
 
 /**
- * Creates `voters` voters and `observers` observers, without starting them, and `spare` machines that may
- * join later.
+ * Creates an ensemble with the given numbers of voters and observers, plus `spare` machines that may join it
+ * later. Starts no server.
  */
 export function ensembleOf(
   voters: number,

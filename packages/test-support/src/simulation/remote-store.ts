@@ -22,8 +22,8 @@ const timeoutMs = 30_000
 const delayMs = 5_000
 
 /**
- * Remote storage that all brokers of a simulated cluster share, and that can fail like any machine. It passes
- * `store-contract.ts`.
+ * Simulated remote storage that all brokers of a simulated cluster share, and that can fail like any machine.
+ * It passes the ObjectStore tests in `store-contract.ts`.
  */
 export class SimulatedStore {
   faults: StoreFaults = { ...healthyStore }
@@ -52,8 +52,8 @@ export class SimulatedStore {
   }
 
   /**
-   * The store as a process sees it. Requests that have left the process take effect, even if it dies
-   * meanwhile.
+   * Returns a client of the store for one simulated process. A request that the process has sent takes effect
+   * even if the process dies before the response.
    */
   from({ clock }: Pick<MachineAccess, 'clock'>): ObjectStore {
     const { timeline, chance } = this.#world

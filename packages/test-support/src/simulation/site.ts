@@ -7,8 +7,8 @@ export const recoveryMs = 60_000
 const replicas = 2
 const unknownTopicMs = 500
 /**
- * Time until a member that was cut off learns that its partitions were reassigned: a heartbeat, and a new
- * connection.
+ * The time that a group member needs, after a network partition has healed, to learn that its partitions were
+ * reassigned. It covers one heartbeat and a new connection.
  */
 const newsMs = 500
 
@@ -58,8 +58,9 @@ export class Site {
   }
 
   /**
-   * Our brokers hold client requests until they know all topics. Apache's at first respond that a topic does
-   * not exist, so these do too, but not for long enough that a client believes it.
+   * Makes a starting broker behave like Apache's brokers, which at first respond that a topic does not exist.
+   * Vivarium's brokers normally hold client requests until they know all topics. The wrong responses end
+   * before a client would conclude that the topic is really missing.
    */
   #answerEarly({ earlyRequests }: Pick<KafkaBroker, 'earlyRequests'>): void {
     let untilMs: number | null = null
@@ -83,8 +84,8 @@ export class Site {
   }
 
   /**
-   * Records a failure whose effects are over, after which only records handled since `fromMs` may be handled
-   * twice.
+   * Records a failure that is already over. Because of this failure, the records that were handled between
+   * `fromMs` and now may be handled a second time.
    */
   mishap(name: string, fromMs: number): void {
     this.note(name)
