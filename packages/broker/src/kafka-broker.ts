@@ -75,7 +75,8 @@ import { KeptTopics } from './undelete/kept-topics.ts'
 
 /**
  * A Kafka broker that keeps its metadata in ZooKeeper. There is no global state, so one process can run
- * several. This class only wires the parts together; each has its own directory.
+ * several brokers. This class only wires the components together. Each component has its own source
+ * directory.
  */
 export class KafkaBroker implements Broker {
   readonly settings: BrokerSettings

@@ -142,8 +142,8 @@ async function servePages(broker: KafkaBroker, address: Address, shortages: () =
   }
 }
 
-// The broker compacts its logs, inspects compressed batches and serves its own log in threads that run this
-// file, too.
+// This file is also the entry point of the broker's worker threads, which compact logs, inspect compressed
+// batches, and serve the broker's own diagnostic log.
 if (isMainThread) background(main(), die)
 else if (workerData === inspectionRole) serveInspections(parentPort!)
 else if (!runIfLogThread()) serveCompactions(parentPort!, nodeDisk, nodeClock)

@@ -70,9 +70,9 @@ export interface BrokerSettings {
 type LoginFile = ReadonlyMap<string, readonly JaasEntry[]>
 
 /**
- * Reads `server.properties` and applies `overrides`, given as `key=value`. `flags` are those of KAFKA_OPTS.
- * `ownName` looks up the host name, which is advertised if the file has no address for clients. Rejects with
- * a ConfigError.
+ * Reads `server.properties` and applies `overrides`, given as `key=value`. `flags` are the options from
+ * KAFKA_OPTS. `ownName` looks up the host name, which is advertised if the file has no address for clients.
+ * Rejects with a ConfigError.
  */
 export async function readSettings(
   disk: Disk,
@@ -123,13 +123,15 @@ export async function readSettings(
 }
 
 /**
- * Lets `kafka-storage.sh format --standalone` make a single node of a broker that has `zookeeper.connect`.
+ * With this setting, `kafka-storage.sh format --standalone` turns the broker into a single node with embedded
+ * ZooKeeper, even though `zookeeper.connect` is set.
  */
 const standaloneKey = 'vivarium.standalone.enable'
 
 /**
- * One sample configuration serves the quickstarts of both Kafka 3 and Kafka 4. The latter formats the
- * directory first.
+ * Switches to the embedded ZooKeeper server if the log directory was formatted with `--standalone`. This lets
+ * one sample configuration serve the quickstarts of both Kafka 3 and Kafka 4, since only Kafka 4's quickstart
+ * formats the directory.
  */
 async function asFormatted(disk: Disk, settings: BrokerSettings): Promise<BrokerSettings> {
   const { file, values, given, logDirs, loginFile } = settings

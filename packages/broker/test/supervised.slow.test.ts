@@ -13,7 +13,7 @@ import { until } from '../../test-support/src/until.ts'
 const main = fileURLToPath(new URL('../src/main.ts', import.meta.url))
 const skip = process.platform !== 'linux' && 'needs Linux'
 
-test('a broker tells systemd when it is ready, and names its limit when it runs out of file descriptors', {
+test('a broker tells systemd when it is ready, and reports its open file limit when it runs out of file descriptors', {
   skip,
 }, async t => {
   await using cluster = await InspectableCluster.start(0)

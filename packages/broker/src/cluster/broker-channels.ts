@@ -97,8 +97,8 @@ class Channel {
   }
 
   /**
-   * The other broker closes connections whose SASL session has expired, so reconnect before that, while no
-   * response is pending (KIP-368).
+   * Closes an idle connection shortly before its SASL session expires, so that the next request reconnects.
+   * Otherwise the other broker would close the connection (KIP-368).
    */
   #leaveBeforeLoginEnds(): void {
     const connection = this.#current
@@ -109,8 +109,8 @@ class Channel {
   }
 
   /**
-   * Closes the connection when nothing has arrived for `timeoutMs`. A long response on a slow network may
-   * take longer.
+   * Closes the connection if no bytes arrive for `timeoutMs`. The timeout limits silence and not the total
+   * time, because a large response on a slow network may take longer.
    */
   #watch(connection: Connection, waiting: Waiting, timeoutMs: number, leftMs: number): void {
     const { clock } = this.#world
@@ -244,8 +244,8 @@ export interface RequestOptions {
   /** Requests with different purposes use separate connections. */
   purpose?: string
   /**
-   * Leaves the bytes of the response where they were received, in memory that is reused. Gets the function
-   * that releases it, before the request resolves.
+   * If set, the response is not copied out of the pooled buffer in which it was received. Before the request
+   * resolves, this callback receives the function that releases that buffer.
    */
   onMemory?: ((release: Release) => void) | null
   /** @internal Encodes the request, for a caller that sends nearly the same bytes to many brokers. */

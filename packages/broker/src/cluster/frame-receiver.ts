@@ -6,23 +6,23 @@ const quietBytes = 4 * 1024
 /** Size of the receive buffer while a client sends a lot, so that one read returns many small frames. */
 const busyBytes = 128 * 1024
 /**
- * A frame of this size or more gets its own block. Reads stop at its end, so that neither it nor the next
- * frame must be copied.
+ * A frame of this size or more gets its own memory block. Socket reads stop at the end of such a frame, so
+ * that neither this frame nor the next frame has to be copied.
  */
 const largeFrameBytes = 48 * 1024
 /** A new block is taken if less than this is free in the current one. */
 const minReadBytes = 1024
 /**
- * Kept free at the end of each block, because a socket needs a buffer to read into even while the connection
- * waits for memory.
+ * The number of bytes kept free at the end of each block, because a socket needs a buffer to read into even
+ * while the connection waits for memory.
  */
 const spareBytes = 64
 /** Size of the length that precedes each frame. */
 const lengthBytes = 4
 
 /**
- * Called for each frame, which is in `block` from `start` to `end`. To keep it, add a reference to the block
- * and release it later.
+ * Called for each frame, which lies in `block` from `start` to `end`. To keep the frame after the call, add a
+ * reference to the block and release that reference later.
  */
 export type OnFrame = (block: Block, start: number, end: number) => void
 
@@ -55,8 +55,8 @@ export class FrameReceiver implements Receiver {
       maxFrameBytes: number
       onFrame: OnFrame
       /**
-       * Called with true when memory is short, and with false when it is not any more. Do not read from the
-       * connection in between.
+       * Called with true when the receiver starts waiting for memory, and with false when it has memory
+       * again. Do not read from the connection between the two calls.
        */
       onWaiting: (isWaiting: boolean) => void
       /**
@@ -162,8 +162,8 @@ export class FrameReceiver implements Receiver {
       const start = this.#start + lengthBytes
       if (this.#filled - start < length) return
       this.#start = start + length
-      // The next frame is probably as large. A short read gets its length first, and then it gets its own
-      // block.
+      // The next frame is probably large too. Keep the next read short, so that the frame's length is known
+      // first and the frame can be received into its own block.
       if (length >= largeFrameBytes) this.#hasMore = false
       this.#onFrame(block, start, start + length)
     }

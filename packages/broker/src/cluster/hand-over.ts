@@ -10,10 +10,10 @@ const reconnectMs = 2000
 const pollMs = 50
 
 /**
- * Controlled shutdown, the first step of a graceful shutdown: asks the controller to move leadership of this
- * broker's partitions to other brokers. Otherwise clients wait until its session expires. A broker that has
- * only just restarted may still be catching up, so this retries as often as the settings allow, or as long as
- * leaders keep moving.
+ * Performs a controlled shutdown, the first step of a graceful shutdown: asks the controller to move
+ * leadership of this broker's partitions to other brokers. Otherwise clients would wait until this broker's
+ * session expires. A successor that has only just restarted may still be catching up, so the request is
+ * retried as often as the settings allow, and for longer if leadership keeps moving.
  */
 export async function handOver(broker: Broker): Promise<void> {
   const { settings, clock, zookeeper } = broker
@@ -61,8 +61,8 @@ export function leadersToMove(
 }
 
 /**
- * Sends a controlled shutdown request. Resolves to null if this broker leads no more partitions, otherwise to
- * the reason.
+ * Sends a controlled shutdown request. Resolves to null if this broker no longer leads any partition, and
+ * otherwise to the reason why it still does.
  */
 async function leadersLeft({ id, epoch, metadata, channels }: Broker): Promise<string | null> {
   const { controllerId } = metadata

@@ -61,8 +61,8 @@ export async function startEmbeddedZooKeeper(
 }
 
 /**
- * Any registered broker was the previous run of this process, so there is no need to wait until its session
- * expires.
+ * Deletes the broker and controller znodes. On a single node they can only belong to the previous run of this
+ * process, so there is no need to wait until that run's session expires.
  */
 async function dropRegistration(zookeeper: ZooKeeper): Promise<void> {
   if (await zookeeper.exists(paths.controller)) await zookeeper.delete(paths.controller)

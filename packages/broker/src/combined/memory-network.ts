@@ -4,7 +4,8 @@ import { type Address, type Connection, Fifo, formatAddress, type Network } from
 const highWaterBytes = 1024 * 1024
 
 /**
- * Returns a network in which one address exists only inside this process. All others are those of `outer`.
+ * Returns a network in which `address` exists only inside this process. All other addresses are passed on to
+ * the `outer` network.
  */
 export function withPrivateAddress(outer: Network, address: Address): Network {
   let accept: ((connection: Connection) => void) | null = null

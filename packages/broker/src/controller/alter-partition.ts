@@ -23,8 +23,8 @@ export interface AlterAnswer {
 type Item = AlterPartitionRequest['topics'][number]['partitions'][number]
 
 /**
- * A partition leader requests an ISR change. It is granted if the leader's epochs are current and all members
- * are alive (KIP-497).
+ * Handles a partition leader's request to change the ISR (KIP-497). The change is granted if the leader's
+ * epochs are current and all members of the new ISR are alive.
  */
 export function* alterPartitions(
   context: ControllerContext,
@@ -71,8 +71,8 @@ export function* alterPartitions(
   const refused = changes.filter((_, at) => codes[at] === znodeCode.BADVERSION)
   const metadata = new ControlBatch(context)
   if (refused.length > 0) {
-    // Another client has changed the state, or this controller did so before it lost its connection. Use the
-    // stored state.
+    // The partition state was changed by another ZooKeeper client, or by this controller's own write before a
+    // connection loss. Continue with the state that is stored in ZooKeeper.
     metadata.addMetadata(
       yield* refresh(
         context,

@@ -31,8 +31,9 @@ export function* brokersChanged(context: ControllerContext): Deciding<void> {
   context.note(
     `Newly added brokers: ${fresh.map(({ id }) => id).join(',')}, deleted brokers: ${gone.join(',')}, bounced brokers: ${bounced.map(({ id }) => id).join(',')}, all live brokers: ${[...registered.keys()].join(',')}`,
   )
-  // The last member stays in the ISR, so the order matters: first brokers that may have lost records, then
-  // those that are down, and last those that are back with all records.
+  // The last member of an ISR is never removed, so the order of removal decides which replica stays. First
+  // remove the restarted brokers that may have lost records, then the brokers that are down, and last the
+  // restarted brokers that have all their records.
   const backWith = (isLoss: boolean) =>
     bounced.filter(({ mayLackRecords }) => mayLackRecords === isLoss).map(({ id }) => id)
   const failed = [...backWith(true), ...gone, ...backWith(false)]
@@ -59,8 +60,8 @@ function* electWithout(context: ControllerContext, expired: readonly number[]): 
 }
 
 /**
- * Reads and watches the registrations of all brokers. Logs and skips invalid ones, and leaves out fenced
- * ones.
+ * Reads and watches the registrations of all brokers. Invalid registrations are logged and skipped. Fenced
+ * brokers are omitted from the result.
  */
 export function* readBrokers(context: ControllerContext): Deciding<Map<number, LiveBroker>> {
   const ids = (yield* children(paths.brokerIds, true))

@@ -7,9 +7,9 @@ type Metadata = Of<'UpdateMetadata'>
 type Stops = Of<'StopReplica'>
 
 /**
- * Drops requests that later ones supersede, so that a broker that has been unresponsive for hours gets only
- * the latest state of each partition. Keeps at most one role, one state and two stops per partition, and one
- * full list of roles.
+ * Drops queued requests that later requests supersede, so that a broker that has been unresponsive for hours
+ * gets only the latest state of each partition. For each partition, at most one LeaderAndIsr entry, one
+ * UpdateMetadata entry and two StopReplica entries remain. At most one full LeaderAndIsr request remains.
  */
 export function condensed(requests: readonly ControlRequest[]): ControlRequest[] {
   const kept: ControlRequest[] = []
@@ -26,8 +26,8 @@ export function condensed(requests: readonly ControlRequest[]): ControlRequest[]
           : request
     if (left !== null) kept.unshift(left)
   }
-  // The first request has all metadata, because a broker must know others before it is told to follow one of
-  // them.
+  // Merge all metadata into the first UpdateMetadata request, because a broker must know the other brokers
+  // before it is told to follow one of them.
   const whole = metadata.length > 1 ? merged(metadata) : metadata[0]
   return kept.flatMap(request => {
     if (request.api === 'LeaderAndIsr') return roles.withNews(request)
@@ -96,8 +96,8 @@ function stopsLeftOf(request: Stops, seen: Set<string>): Stops | null {
 }
 
 /**
- * One request with the newest state of each partition and the newest brokers. A topic comes after a deleted
- * one of the same name.
+ * Merges UpdateMetadata requests into one request with the newest state of each partition and the newest list
+ * of brokers. If a topic name was reused, the new topic is listed after the deleted topic.
  */
 function merged(requests: readonly Metadata[]): Metadata {
   type Topic = Metadata['body']['topicStates'][number]

@@ -7,7 +7,8 @@ import { replicasRemoved } from './topic-deletion.ts'
 type Run = Pick<LiveBroker, 'id' | 'epoch'>
 
 /**
- * Whether the broker has restarted since it responded. If so, the response does not apply to its new roles.
+ * Whether the broker has restarted since it responded. If so, the response is from its previous process, and
+ * must not be applied to its current roles.
  */
 function isOutdated(context: ControllerContext, { id, epoch }: Run): boolean {
   return context.brokers.get(id)?.epoch !== epoch

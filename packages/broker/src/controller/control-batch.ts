@@ -13,8 +13,8 @@ type StopState = StopReplicaRequest['topicStates'][number]['partitionStates'][nu
 export const leaderDuringDelete = -2
 const epochDuringDelete = -2
 /**
- * A new replica costs a broker several syncs of its disk, and it must respond within
- * `controller.socket.timeout.ms`.
+ * The maximum number of partitions in one LeaderAndIsr request. Creating a replica costs a broker several
+ * fsyncs, and the broker must respond within `controller.socket.timeout.ms`.
  */
 const maxRolesPerRequest = 500
 
@@ -41,8 +41,9 @@ export class ControlBatch {
   }
 
   /**
-   * Sends the partition's leader and ISR to `brokers`, and its metadata to everyone. Sends no roles for
-   * topics that are being deleted, because a broker that has already deleted its log would create a new one.
+   * Sends the partition's leader and ISR to `brokers`, and its metadata to everyone. No LeaderAndIsr is sent
+   * for a topic that is being deleted, because a broker that has already deleted its log would create the log
+   * again.
    */
   addLeaderAndIsr(brokers: readonly number[], partition: ControlledPartition, isNew: boolean): void {
     for (const broker of this.#context.isDeleting(partition.topic) ? [] : brokers) {
@@ -54,8 +55,8 @@ export class ControlBatch {
   }
 
   /**
-   * Sends these brokers the full list of their partitions, because they may have missed that some were taken
-   * away.
+   * Sends these brokers a full LeaderAndIsr request, which lists all their partitions, because they may have
+   * missed the removal of some replicas.
    */
   nameAllOf(brokers: Iterable<number>): void {
     for (const broker of brokers) {
@@ -84,8 +85,8 @@ export class ControlBatch {
   }
 
   /**
-   * Sends the metadata of all partitions. The brokers forget others, because they may have missed that a
-   * topic was deleted.
+   * Sends a full UpdateMetadata request. The brokers then forget every partition that is not listed, which
+   * matters if they have missed a topic deletion.
    */
   addAllMetadata(brokers?: Iterable<number>): void {
     this.#hasAllMetadata = true

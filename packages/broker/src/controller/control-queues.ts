@@ -21,7 +21,8 @@ const retryMs = 100
 /** From this queue length on, superseded requests are dropped. */
 const manyWaiting = 100
 /**
- * Clients wait at most this long for a broker to learn of their change. Slower brokers are not waited for.
+ * The longest time for which the response to a client waits for the brokers to learn of the change. After
+ * this time, the response is sent without waiting for slower brokers.
  */
 const maxWaitMs = 2_000
 
@@ -45,9 +46,9 @@ export interface QueueHost {
 type StopRequest = Extract<ControlRequest, { api: 'StopReplica' }>
 
 /**
- * The controller's requests to one broker. Each builds on the previous ones, so the queue sends one at a
- * time, and retries it until the broker responds or is gone. However long that takes, the queue's length is
- * bounded by the broker's partition count.
+ * The queue of the controller's requests to one broker. Each request builds on the previous requests, so the
+ * queue sends one at a time, and retries it until the broker responds or is gone. However long that takes,
+ * the queue's length is bounded by the broker's partition count.
  */
 class ControlQueue {
   readonly broker: LiveBroker
@@ -65,8 +66,8 @@ class ControlQueue {
   /** When the request in flight was first sent; −∞ once it has failed. */
   #sentMs = 0
   /**
-   * Callbacks that run once the broker has responded to the first `upTo` requests, or is no longer expected
-   * to.
+   * Callbacks that run once the broker has responded to the first `upTo` requests, or once the queue has
+   * stopped expecting those responses.
    */
   readonly #watchers = new Set<{ readonly upTo: number; readonly call: () => void }>()
 

@@ -65,8 +65,8 @@ export interface ControlledTopic {
   topicId: string
   readonly partitions: Map<number, ControlledPartition>
   /**
-   * @internal The last version of the topic's znode that this controller has written, and whose partitions it
-   * knows.
+   * @internal The znode version from this controller's last write of the topic's assignment. It is recorded
+   * only if the controller knows all partitions in that version.
    */
   znodeVersion?: number
 }
@@ -106,8 +106,8 @@ export interface ControllerSettings {
   /** `min.insync.replicas` of topics without an override. */
   minIsr: number
   /**
-   * If more than this percentage of a broker's preferred partitions have another leader, leadership is moved
-   * back.
+   * The leader imbalance threshold. If more than this percentage of the partitions that prefer a broker are
+   * led by other brokers, leadership is moved back to the preferred broker.
    */
   imbalancePercentage: number
   /** Name of the listener that brokers use among themselves. */
@@ -129,14 +129,14 @@ export class ControllerContext {
   /** All registered brokers that are not fenced, including those that are shutting down. */
   readonly brokers = new Map<number, LiveBroker>()
   /**
-   * Brokers that have re-registered, while the end of their previous run is being handled. They are alive,
-   * and clients must see them.
+   * Brokers that have already registered again while the controller is still handling the failure of their
+   * previous process. They are alive, so the metadata for clients must list them.
    */
   readonly returning = new Map<number, LiveBroker>()
   readonly shuttingDown = new Set<number>()
   /**
-   * Epochs of registered brokers that are believed to have crashed, by id. They count as gone, but may still
-   * be running.
+   * The broker epochs of registered brokers that are believed to have crashed, by broker id. The controller
+   * treats these brokers as gone, but they may still be running.
    * @internal
    */
   readonly fenced = new Map<number, number>()
@@ -149,8 +149,8 @@ export class ControllerContext {
   /** Number of unclean leader elections. */
   uncleanElections = 0
   /**
-   * Whether the states of all partitions have only just been read, so that a change need not read them again
-   * first.
+   * Whether all partition states have just been read from ZooKeeper, so that they need not be read again
+   * before they are changed.
    * @internal
    */
   hasFreshStates = false

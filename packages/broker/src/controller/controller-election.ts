@@ -3,8 +3,9 @@ import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from '../m
 
 /**
  * Creates `/controller` and bumps the controller epoch in one transaction. Returns null if another broker won
- * the race. With `fencedSession`, the transaction also deletes the znode of that session. Every election
- * bumps the epoch, so it cannot delete that of a later controller.
+ * the race. With `fencedSession`, the transaction first deletes the `/controller` znode that this fenced
+ * session owns. It cannot delete the znode of a later controller by mistake, because every election bumps the
+ * epoch, and the transaction checks the version of the epoch's znode.
  */
 export async function claimController(
   zookeeper: ZooKeeperSession,

@@ -174,8 +174,8 @@ export class Controller {
   }
 
   /**
-   * Elects leaders of the given partitions, or of all if `partitions` is null. Returns an error code for
-   * each.
+   * Elects the leaders of the given partitions, or of all partitions if `partitions` is null. Returns an
+   * error code for each partition.
    */
   electLeaders(
     partitions: readonly { topic: string; index: number }[] | null,
@@ -205,8 +205,8 @@ export class Controller {
   }
 
   /**
-   * Resolves when the brokers have acted on all decisions so far. Waits only a short time for a slow one, and
-   * not for a failing one.
+   * Resolves when the brokers have acted on all of the controller's decisions so far. Waits only briefly for
+   * a slow broker, and not at all for a broker whose requests are failing.
    */
   async brokersInformed(timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
     await this.#term?.queues.delivered(timeoutMs)
@@ -414,8 +414,8 @@ export class Controller {
     const won = await claimController(zookeeper, { id, wallMs: clock.wallMs(), fencedSession })
     if (won === null) {
       await this.#readActive()
-      // The winner may be gone already. If this broker never saw its znode, no event will report the
-      // deletion.
+      // The winner of the election may already be gone. If this broker never saw the winner's `/controller`
+      // znode, no watch event will report its deletion, so run the election again.
       if (this.#activeId === null) this.#later('reelect', () => this.#elect())
       return
     }

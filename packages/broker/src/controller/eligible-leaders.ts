@@ -3,16 +3,17 @@ import type { ControlledPartition, ControllerContext, Leadership } from './contr
 import { type Deciding, read } from './effects.ts'
 
 /**
- * Eligible leader replicas: those outside the ISR that still have every committed record (KIP-966). While the
- * ISR is smaller than min.insync.replicas nothing more is committed, so a replica that leaves it then stays
- * complete. For example with min.insync.replicas=2:
+ * Computes the eligible leader replicas: the replicas outside the ISR that still have every committed record
+ * (KIP-966). Nothing more is committed while the ISR is smaller than min.insync.replicas, so a replica that
+ * leaves such an ISR keeps every committed record. For example with min.insync.replicas=2:
  *
- *     ISR 1,2,3            all have everything
+ *     ISR 1,2,3            all replicas have every record
  *     ISR 1,2              3 is down, and falls behind
- *     ISR 1    eligible 2  2 is down, and complete
- *     1 loses power and comes back with less: ISR 2, which leads once it is back
+ *     ISR 1    eligible 2  2 is down, but has every committed record
+ *     1 loses power and returns with fewer records: the ISR becomes 2, and 2 leads once it is back
  *
- * They are stored with the partition's state, in a field that Apache's controllers ignore and drop.
+ * The eligible replicas are stored with the partition's state, in a field that Apache's controllers ignore
+ * and drop.
  */
 export function eligibleAfter(
   present: Leadership,
@@ -41,8 +42,9 @@ export function* minIsrOf(
 }
 
 /**
- * The state of a partition after one of its brokers has come back and may lack records. If it was the last
- * in-sync replica, complete ones replace it. Null if nothing changes.
+ * Returns the state of a partition after one of its brokers has restarted and may have lost records. If that
+ * broker was the last in-sync replica, the eligible leader replicas replace it in the ISR. Returns null if
+ * nothing changes.
  */
 export function afterLoss(present: Leadership, broker: number): Leadership | null {
   const { isr, eligibleLeaders } = present

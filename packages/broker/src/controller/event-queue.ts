@@ -10,9 +10,10 @@ interface Event {
 }
 
 /**
- * Runs the controller's events one at a time, because each decision builds on the one before. Its length is
- * bounded: ZooKeeper reports a change once until it is read, each broker answers one request at a time, and
- * other requests must ask `isFull` first.
+ * Runs the controller's events one at a time, because each decision builds on the previous decision. The
+ * queue's length is bounded for three reasons: a ZooKeeper watch fires only once until the znode is read
+ * again, each broker responds to one controller request at a time, and all other sources of events must check
+ * `isFull` first.
  */
 export class EventQueue {
   readonly #waiting = new Fifo<Event>()

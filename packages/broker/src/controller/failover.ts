@@ -78,15 +78,15 @@ function* clearNotifications(parent: string): Deciding<void> {
 /** Replicas that are in sync or eligible according to ZooKeeper, but must be removed there. */
 interface DoubtfulReplicas {
   /**
-   * These may have lost records that others still have, or are no longer assigned, because the last
-   * controller stopped while it removed them.
+   * Replicas that may have lost records which other replicas still have. Also replicas that are no longer
+   * assigned to the partition, because the previous controller stopped while it was removing them.
    */
   unfit: Replica[]
   /** Their brokers are down. */
   gone: Replica[]
   /**
-   * Their brokers have registered after the state was written: no controller has seen them restart. They
-   * still have every record.
+   * Replicas whose brokers registered after the partition state was written, so no controller has handled
+   * their restart. These replicas still have every record.
    */
   restarted: Replica[]
 }
@@ -114,8 +114,8 @@ function* loadStates(context: ControllerContext): Deciding<DoubtfulReplicas> {
 }
 
 /**
- * Replaces leaders whose brokers are gone before clients are told, because clients that find no leader may
- * back off for seconds.
+ * Elects new leaders for partitions whose leader is gone. This runs before any metadata is sent, because a
+ * client that finds a partition without a leader may back off for seconds.
  */
 function* replaceLeaders(context: ControllerContext): Deciding<void> {
   const leaderless = [...context.partitions()]
@@ -201,8 +201,8 @@ export function* isrsChanged(context: ControllerContext): Deciding<void> {
 }
 
 /**
- * Handles log directory failure notifications. Sends such a broker LeaderAndIsr for all its replicas; its
- * response names the failed ones.
+ * Handles log directory failure notifications. Sends the affected broker a LeaderAndIsr request for all its
+ * replicas, because the response shows which replicas have failed.
  */
 export function* logDirsFailed(context: ControllerContext): Deciding<void> {
   const names = yield* children(paths.logDirEvents, true)

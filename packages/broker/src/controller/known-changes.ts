@@ -17,8 +17,9 @@ interface Host {
 /** Maximum wait for the metadata of a broker that has just registered. */
 const newBrokerMs = 2_000
 /**
- * With a timeout at least this long, a slow change is confirmed early. With a shorter one, the client wants
- * to know whether the change is quick.
+ * If a request's timeout is at least this long, a change that is slow to reach the brokers is reported as
+ * successful before the timeout. A shorter timeout means that the client wants to know whether the change
+ * completes quickly.
  */
 const longTimeoutMs = 10_000
 /** By default, clients time out a request after 30 seconds, whatever timeout it specifies. */
@@ -31,8 +32,8 @@ const tooFewBrokers: ReadonlySet<number> = new Set([
 
 /**
  * Waits until this broker's metadata satisfies `isReached`, and resolves to false if that takes longer than
- * `timeoutMs`. Then it waits for the other brokers, so that a client sees its own change whichever broker it
- * asks next.
+ * `timeoutMs`. After that, waits until the other brokers are informed too, so that a client sees its own
+ * change on whichever broker it asks next.
  */
 export async function changeKnown(
   broker: Host,
@@ -46,9 +47,10 @@ export async function changeKnown(
 }
 
 /**
- * Waits like `changeKnown` for a change that ZooKeeper has stored, until `timeoutMs` after `startMs`. Such a
- * change completes in any case, so it is confirmed before the client times out. Otherwise the client would
- * retry, and learn that its own topic already exists.
+ * Like `changeKnown`, for a change that is already stored in ZooKeeper. Waits at most until `timeoutMs` after
+ * `startMs`. Such a change is certain to complete, so with a long timeout it is reported as successful before
+ * the client times out. Otherwise the client would retry, and be told that the topic that it has just created
+ * already exists.
  */
 export async function storedChangeKnown(
   broker: Host,
@@ -69,8 +71,9 @@ export async function storedChangeKnown(
 }
 
 /**
- * Assigns replicas, and retries once if brokers that have just registered were missing. Scripts create topics
- * as soon as the last broker has started.
+ * Runs `place` to assign replicas. If there are too few brokers, waits for any newly registered brokers to
+ * appear in the metadata, and retries once. This helps scripts that create topics as soon as the last broker
+ * has started.
  */
 export async function withNewBrokers<T extends object | null>(
   broker: Host,

@@ -25,8 +25,8 @@ export interface Election {
  *
  * | reason | leader |
  * |---|---|
- * | offline | first live replica in the ISR; if there is none and it is allowed, any live replica |
- * | reassignment | first live replica in the ISR among the new ones |
+ * | offline | first live replica in the ISR; if there is none, any live replica (unclean election only) |
+ * | reassignment | first live replica in the ISR among the target replicas |
  * | preferred | the first replica, if it is live and in the ISR |
  * | resignation | the named successor, if it is live and in the ISR |
  * | controlled-shutdown | first live replica in the ISR that is not shutting down |
@@ -86,8 +86,8 @@ export function elect(
 }
 
 /**
- * Whether a broker that counts as gone may be running with all its records. An unclean election would discard
- * them.
+ * Whether a broker that the controller treats as gone may still be running with all its records. An unclean
+ * election would discard those records.
  */
 function mayReturnComplete({ fenced, returning }: ControllerContext, broker: number): boolean {
   return fenced.has(broker) || returning.get(broker)?.mayLackRecords === false

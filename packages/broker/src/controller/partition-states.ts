@@ -14,8 +14,8 @@ export type ElectionOutcome =
   | { kind: 'failed'; reason: string }
 
 /**
- * Maximum attempts to write a state that keeps changing concurrently. More than a few mean that something is
- * badly wrong.
+ * The maximum number of attempts to write a partition state that keeps changing concurrently. Needing more
+ * than a few attempts means that something is badly wrong.
  */
 const maxRounds = 10
 
@@ -35,7 +35,7 @@ export function* bringOnline(
 }
 
 /**
- * Elects the first leader of new partitions. Returns those that turn out to have a state in ZooKeeper
+ * Elects the first leaders of new partitions. Returns the partitions that turn out to have a state znode
  * already.
  */
 function* initialize(
@@ -159,8 +159,8 @@ function* electLeaders(
 }
 
 /**
- * Whether an attempt to change these states must read them first. A write that relies on an stale one fails,
- * and is retried.
+ * Whether the partitions' states must be read from ZooKeeper before this attempt to change them. Skipping the
+ * read is safe, because a write that is based on a stale state fails and is retried.
  */
 export function needsRefresh(
   context: ControllerContext,
@@ -200,8 +200,8 @@ export function adopt(
 }
 
 /**
- * Writes new states, each only if the stored one has not changed since it was read. Returns ZooKeeper's error
- * codes.
+ * Writes new partition states. Each write succeeds only if the stored state has not changed since it was
+ * read. Returns ZooKeeper's error code for each write.
  */
 export function* storeLeaderships(
   context: ControllerContext,

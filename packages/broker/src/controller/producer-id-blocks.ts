@@ -17,8 +17,8 @@ export interface AllocationAnswer {
 }
 
 /**
- * Reserves producer ids for a broker that asks its controller for them (KIP-730). Apache's brokers have done
- * so since Kafka 3.0.
+ * Reserves a block of producer ids for a broker that requests it from the controller (KIP-730). Apache's
+ * brokers have sent this request since Kafka 3.0.
  */
 export function* allocateProducerIds(
   context: ControllerContext,

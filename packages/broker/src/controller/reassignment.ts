@@ -32,8 +32,8 @@ const maxWriteAttempts = 10
 const done: ReassignmentAnswer = { errorCode: errorCode.NONE, message: null }
 
 /**
- * Handles AlterPartitionReassignments. It also replaces a reassignment that an old tool has written to
- * ZooKeeper.
+ * Handles AlterPartitionReassignments for one partition. The new target also replaces any reassignment of
+ * that partition that an old tool has written to ZooKeeper.
  */
 export function* alterReassignment(
   context: ControllerContext,
@@ -75,8 +75,8 @@ export function* reassign(
   partition.adding = replicas.filter(broker => !origin.includes(broker))
   partition.removing = replicas.filter(broker => !wanted.includes(broker))
   const batch = new ControlBatch(context)
-  // Before the assignment is stored: if this controller stops then, brokers accept the assignment from the
-  // next one.
+  // Raise the leader epoch before storing the assignment. If this controller stops right after storing it,
+  // the brokers will then accept the assignment from the next controller.
   yield* raiseEpochs(context, [partition])
   if (!(yield* storeAssignment(context, partition))) {
     Object.assign(partition, before)
@@ -102,8 +102,9 @@ export function* reassign(
 }
 
 /**
- * Prepares a new controller to send the assignments of ongoing reassignments with the brokers' roles. The
- * last controller may have stored an assignment, and stopped before its brokers knew it.
+ * Raises the leader epochs of all partitions that are being reassigned, so that brokers accept the
+ * assignments that a new controller sends. The previous controller may have stored an assignment and stopped
+ * before telling the brokers.
  */
 export function* renewReassignments(context: ControllerContext): Deciding<void> {
   const moving = [...context.partitions()].filter(
@@ -252,8 +253,8 @@ function* raiseEpochs(
 }
 
 /**
- * Sends a new assignment. All replicas must get it, including those that an earlier target has added, because
- * a leader fences followers with an old epoch.
+ * Sends a new assignment to all replicas, including replicas that an earlier reassignment target has added.
+ * Every replica needs it, because the leader fences followers that have an old leader epoch.
  */
 function announce(batch: ControlBatch, partition: ControlledPartition): void {
   if (partition.leadership === null) return
@@ -262,9 +263,9 @@ function announce(batch: ControlBatch, partition: ControlledPartition): void {
 }
 
 /**
- * Writes the assignment of the partition's whole topic. CreatePartitions writes the same znode, and its event
- * may still be in the queue. So the write is conditional, and keeps the partitions that this controller does
- * not know yet.
+ * Writes the assignment of the partition's whole topic. CreatePartitions writes the same znode, and the watch
+ * event for that write may still be queued. This write is therefore conditional, and preserves the partitions
+ * that this controller does not know yet.
  */
 function* storeAssignment(
   context: ControllerContext,

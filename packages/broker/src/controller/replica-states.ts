@@ -80,8 +80,8 @@ function* takeOffline(
 }
 
 /**
- * Removes replicas from the ISR, and from the leadership. The last member stays in the ISR, because only that
- * one has all records. Returns the replicas that were members.
+ * Removes replicas from their ISRs, and from leadership. The last member of an ISR is not removed, because it
+ * is the only replica that is known to have all records. Returns the replicas that were ISR members.
  */
 export function* removeFromIsr(
   context: ControllerContext,
@@ -133,8 +133,8 @@ function* leaveIsr(
 }
 
 /**
- * Records replicas whose machines went down: they may lack records, and must not lead while complete ones
- * exist.
+ * Updates the partition states for replicas whose machines went down. These replicas may have lost records,
+ * and must not lead while a replica with all committed records exists.
  */
 export function* noteLosses(
   context: ControllerContext,

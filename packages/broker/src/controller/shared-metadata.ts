@@ -18,8 +18,8 @@ type Epochs = Pick<UpdateMetadataRequest, 'controllerId' | 'controllerEpoch' | '
 
 export const updateMetadataVersion = 8
 /**
- * After the broker epoch, an empty request has one byte each for its topics, its brokers and its tagged
- * fields.
+ * The number of bytes that follow the broker epoch in an empty UpdateMetadata request: one each for the
+ * topics, the brokers and the tagged fields.
  */
 const emptyBodyBytes = 3
 const lengthPrefixBytes = 4

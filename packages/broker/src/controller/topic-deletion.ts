@@ -249,8 +249,9 @@ function* beginDeletion(context: ControllerContext, topics: readonly string[]): 
 }
 
 /**
- * Deletes the topic's znodes. Topic, configuration and request are deleted in one transaction. So a new topic
- * of that name inherits nothing, and a crash leaves nothing half done.
+ * Deletes the topic's znodes. The topic znode, its configuration and the deletion request are deleted in one
+ * transaction, so that a new topic with the same name inherits nothing, and a crash cannot leave only some of
+ * the three behind.
  */
 function* completeDeletion(context: ControllerContext, topic: string): Deciding<void> {
   for (let round = 0; round < 5; round++) {

@@ -16,7 +16,8 @@ export class ControllerMovedError extends Error {
 }
 
 /**
- * Reads and writes znodes for the controller. `watch` gets the changes of znodes that were read with a watch.
+ * Reads and writes znodes for the controller. The `watch` callback receives the events for znodes that were
+ * read with a watch.
  */
 export class ZnodeEffects {
   readonly #zookeeper: ZooKeeperSession

@@ -1,8 +1,8 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 
 /**
- * Maps the errors of an append to an internal topic to errors for the client that caused it. Other errors
- * pass through.
+ * Maps an error from an append to an internal topic to the error for the client whose request caused the
+ * append. Errors that are not listed are passed on unchanged.
  */
 const forEveryone: readonly (readonly [number, number])[] = [
   [errorCode.UNKNOWN_TOPIC_OR_PARTITION, errorCode.COORDINATOR_NOT_AVAILABLE],

@@ -12,7 +12,8 @@ import type { RecentTimes } from '../metrics/recent-times.ts'
 import type { LeaderChange, ReplicaManager } from '../replication/replica-manager.ts'
 
 /**
- * The state in one partition of an internal topic. Pure: rebuilt by replaying its records in offset order.
+ * A coordinator's state for one partition of an internal topic. It does no I/O, and is rebuilt by replaying
+ * the partition's records in offset order.
  */
 export interface CoordinatorState {
   /**
@@ -98,8 +99,8 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * The partition that holds `key`, or the error for the client: another broker coordinates it, or this one
-   * is still loading.
+   * Returns the partition that holds `key`. Returns an error code for the client instead if another broker
+   * coordinates the key, or if this broker is still loading the partition.
    */
   coordinated(key: string): Coordinated<S> | number {
     return this.at(this.partitionFor(key))
@@ -123,9 +124,9 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * Whether a list of this coordinator's groups or transactions may be incomplete. That includes the time in
-   * which a dead broker still leads a partition: clients no longer ask it, and the controller is about to
-   * move that partition.
+   * Whether a list of this coordinator's groups or transactions may be incomplete. This is also true while a
+   * dead broker is still the leader of a partition of the internal topic: clients no longer ask the dead
+   * broker, and the controller is about to move that partition.
    */
   get isLoading(): boolean {
     const { metadata } = this.#broker

@@ -7,14 +7,14 @@
  *
  *     free space below     consequence                                              decided by
  *     the headroom         a rebalance or drain plans no more replicas here         headroomBytes
- *     2 × reserve          the broker takes over from no leader with a full disk    hasSpaceToLead
+ *     2 × reserve          this broker does not replace a leader with a full disk   hasSpaceToLead
  *     1½ × reserve         replicas that a reassignment is adding stop copying      mayCopy
  *     1 × reserve          producers are rejected, and leaders try to hand over     rejectsProducers
  *     ½ × reserve          followers stop appending records, and leave the ISR      mayAppendFetched
  *     nothing              the ballast file is deleted; after that, writes wait     DiskReserve
  *
  * This file holds the decisions. `DiskReserve`, which ZooKeeper servers use too, measures the free space.
- * `disk-watch.ts` frees space while a disk is full, and `disks/resignations.ts` hands over the roles.
+ * `disk-watch.ts` frees space while a disk is full, and `disks/resignations.ts` moves leadership away.
  *
  * Invariants:
  * - A lack of space never takes a log directory offline, and writes resume without a restart.

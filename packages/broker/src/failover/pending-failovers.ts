@@ -5,9 +5,9 @@ import type { MetadataCache } from '../metadata/metadata-cache.ts'
 export const maxPendingMs = 1_000
 
 /**
- * Tracks the brokers that seem to have crashed a moment ago, so that Metadata requests can wait for their
- * successors. A client asks as soon as its connection breaks. If it is told the old leader, it backs off for
- * much longer than the failover takes.
+ * Tracks the brokers that seem to have just crashed, so that Metadata requests can wait until new leaders are
+ * elected. A client requests metadata as soon as its connection breaks. If the response still names the old
+ * leader, the client backs off for much longer than the failover takes.
  */
 export class PendingFailovers {
   readonly #clock: Pick<Clock, 'after'>

@@ -1,10 +1,10 @@
 /**
  * Finds out whether the other brokers can connect to a broker that has just started.
  *
- * A broker registers and joins ISRs through its outgoing connections. Incoming ones may fail for much longer,
- * typically while DNS still has the old address of a pod. If the broker became a leader in that time, its
- * followers could not fetch, and `acks=all` would stall for `replica.lag.time.max.ms`. So the broker is not
- * ready until every running peer has sent it a heartbeat. That pauses a rolling restart. Until then, the
+ * A broker registers and joins ISRs through its outgoing connections. Incoming connections may fail for much
+ * longer, typically while DNS still has the old address of a pod. If the broker became a leader in that time,
+ * its followers could not fetch, and `acks=all` would stall for `replica.lag.time.max.ms`. So the broker is
+ * not ready until every running peer has sent it a heartbeat. That pauses a rolling restart. Until then, the
  * broker's registration also tells the controller not to move leadership back to it.
  *
  * - A peer that is down is not waited for: it is missing from the metadata, refuses connections, or does not

@@ -47,7 +47,8 @@ export const minObservers = 2
 export const gracePeriodMs = 200
 
 /**
- * The longest immunity, and the time without a suspicion after which the next immunity is the shortest again.
+ * The longest time for which a wrongly suspected broker is immune to new suspicions. After this much time
+ * without a suspicion, the immunity is reset to its shortest duration.
  */
 export const maxImmunityMs = 600_000
 
@@ -130,8 +131,8 @@ export function answerTo(
 }
 
 /**
- * How long a broker cannot be suspected after a wrong suspicion. It doubles with each repeat, so that nothing
- * flaps.
+ * How long a broker is immune to new suspicions after a wrong suspicion. The time doubles with each repeated
+ * suspicion, so that leadership does not flap.
  */
 export function immunityMs(sessionTimeoutMs: number, repeats: number): number {
   return backoff({ initialMs: sessionTimeoutMs, maxMs: maxImmunityMs }, repeats)

@@ -212,8 +212,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Returns the group, or an error: another broker coordinates it, it is still loading, or it does not exist
-   * (`ifAbsent`).
+   * Returns the group. Returns an error code instead if another broker coordinates the group, or if its
+   * partition is still loading. Returns `ifAbsent` if the group does not exist.
    */
   group(groupId: string, ifAbsent: number): AnyGroup | number {
     const coordinated = this.#runtime.coordinated(groupId)
@@ -327,8 +327,8 @@ export class GroupCoordinator {
   // ---- offsets --------------------------------------------------------------------------------------------
 
   /**
-   * Commits offsets of one group and returns the error code. They can be fetched once all in-sync replicas
-   * have them, and once the transaction of `sender`, if there is one, has been committed.
+   * Commits offsets of one group and returns the error code. The offsets become visible once all in-sync
+   * replicas have them. With a transactional `sender`, its transaction must also have committed.
    */
   async commit(
     groupId: string,
@@ -378,10 +378,10 @@ export class GroupCoordinator {
   }
 
   /**
-   * Returns the committed offsets in a group's partition of `__consumer_offsets`, or the error code. While
-   * this broker is disconnected from ZooKeeper, another one may have become the coordinator and have newer
-   * offsets. Stale offsets would make a consumer process records twice. So this broker first writes a record,
-   * which only the leader can do.
+   * Returns the committed offsets in a group's partition of `__consumer_offsets`, or an error code. While
+   * this broker is disconnected from ZooKeeper, another broker may have become the coordinator and have newer
+   * offsets. Stale offsets would make a consumer process records twice. A disconnected broker therefore first
+   * proves that it is still the leader by writing a record.
    */
   async offsets(groupId: string): Promise<CommittedOffsets | number> {
     const coordinated = this.#runtime.coordinated(groupId)

@@ -27,12 +27,13 @@ export class Decisions<S> {
   /** The newest decision that is in this broker's log. */
   current: S
   /**
-   * The outcome of the latest write. Responses that need no write wait for it too, because they expose its
-   * data.
+   * The outcome of the latest write. Even responses that need no write of their own wait for it, because they
+   * reveal the state that it stores.
    */
   #latest: Promise<number> = Promise.resolve(errorCode.NONE)
   /**
-   * Whether a failed write may be missing from the replicas. If so, the next write contains the whole state.
+   * Whether a write has failed, so that the replicas may lack its changes. If so, the next write contains the
+   * whole state.
    */
   #isUncertain = false
 

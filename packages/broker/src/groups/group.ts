@@ -162,8 +162,8 @@ export class Group {
     if (this.state === 'Stable' && electProtocol([...this.members]) === this.protocol) {
       const { canSkipAssignment } = request
       const joined = this.#joined(member)
-      // Older clients would compute an assignment that nobody gets, so they must not be told that they are
-      // the leader.
+      // A client that cannot skip the assignment must not be told that it is the leader, because it would
+      // compute an assignment that is never distributed.
       const answered = canSkipAssignment
         ? { ...joined, skipAssignment: wasLeader }
         : { ...joined, leader: wasLeader ? former.id : joined.leader, members: [] }
@@ -375,8 +375,8 @@ export class Group {
   }
 
   /**
-   * Validates a transactional offset commit. Old producers do not identify the member they commit for, and a
-   * new generation fences only those that do (KIP-447).
+   * Validates a transactional offset commit. Only commits that identify their group member are fenced by a
+   * new generation (KIP-447). Old producers do not identify the member.
    */
   checkTransactionalCommit(memberId: string, groupInstanceId: string | null, generationId: number): number {
     if (this.state === 'Dead') return errorCode.COORDINATOR_NOT_AVAILABLE
@@ -474,8 +474,9 @@ export class Group {
   }
 
   /**
-   * The subscribed topics of this generation, even if members have changed their subscriptions since; null if
-   * the protocol type is not `consumer`, because the metadata is then opaque.
+   * Returns the topics that the group subscribed to at the start of this generation, even if members have
+   * changed their subscriptions since. Returns null if the protocol type is not `consumer`, because the
+   * members' metadata is then opaque.
    */
   subscribedTopics(): ReadonlySet<string> | null {
     return this.#subscribedTopics

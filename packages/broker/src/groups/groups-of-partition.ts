@@ -140,8 +140,9 @@ export class GroupsOfPartition implements CoordinatorState {
   }
 
   /**
-   * Returns each group's expired offsets, and the groups that are empty without them. Lazy: deleting takes
-   * time, and other groups may commit in the meantime.
+   * Yields each group's expired offsets, and whether the group has nothing left without them (`isLast`). The
+   * groups are examined lazily, because deleting offsets takes time, and other groups may commit in the
+   * meantime.
    */
   *expired(
     nowMs: number,

@@ -44,8 +44,8 @@ const transactional = 0x10
 const recordCountAt = 57
 
 /**
- * Appends one batch to each partition. Responds once they are replicated as `acks` requires; the client's
- * next request is processed in the meantime.
+ * Appends one batch to each partition, and responds once the batches are replicated as `acks` requires. The
+ * client's next request is processed in the meantime.
  *
  *  v0–2   records come as message sets and are stored as record batches
  *  v3     record batches, idempotent producers (KIP-98)
@@ -87,8 +87,8 @@ class ProducedRequest {
   readonly #acks: number
   readonly #reply: Reply<{ responses: ProducedRequest['responses'] }>
   /**
-   * Counts of batches whose memory the log still uses, and of unacknowledged batches. Each is one higher
-   * until all appends have started.
+   * The number of batches whose memory the log still uses, and the number of unacknowledged batches. Both
+   * counters include one extra count until all appends have started, so that they cannot reach zero early.
    */
   #unwritten = 1
   #unsettled = 1
@@ -231,8 +231,8 @@ function append(
   const verdict = transactionalId === null ? null : verified(batch, batches, { transactionalId, protocol })
   request.begin()
   const refuseOrAppend = (code: number) => {
-    // The client may have connected before the feature was enabled, and expect this broker to add the
-    // partition.
+    // A client that connected before transaction protocol 2 was enabled may still expect this broker to add
+    // the partition to the transaction. Make it reconnect, so that it fetches the current features.
     const isOutdated = protocol < 2 && broker.features.level('transaction.version') >= 2
     if (code === errorCode.INVALID_TXN_STATE && isOutdated) reconnect()
     if (code === errorCode.NONE) {
@@ -289,8 +289,8 @@ function isOneBatch(records: Buffer): boolean {
 }
 
 /**
- * Verifies that the partition is part of the producer's transaction before it accepts the transaction's first
- * batch (KIP-890). Returns null if there is nothing to wait for.
+ * Verifies that the partition is part of the producer's transaction before the broker accepts the
+ * transaction's first batch (KIP-890). Returns null if there is nothing to wait for.
  */
 function verified(
   { request, topic, index }: ProducedBatch,
@@ -309,8 +309,8 @@ function verified(
 
 /**
  * Converts a message set from a producer older than Kafka 0.11 into a record batch. Returns an error code if
- * it is corrupt. New librdkafka needs these versions too: unless ApiVersions lists them, it does not compress
- * (KAFKA-18659).
+ * it is corrupt. Current librdkafka also needs the old Produce versions, because it does not compress unless
+ * ApiVersions lists them (KAFKA-18659).
  */
 function fromMessages(broker: Broker, messages: Buffer): Buffer | number {
   try {

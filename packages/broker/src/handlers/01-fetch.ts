@@ -135,8 +135,8 @@ async function readAll(
     // A partition that is skipped here does not starve, because the fetch session serves it first in the next
     // fetch.
     const isLeftOut = isCatchingUp && session !== null && catchUpBytes >= session.catchUp.bytes
-    // A batch larger than the limits is sent if it is the only one. Otherwise its reader would be stuck
-    // (KIP-74).
+    // The first batch of the response is sent even if it exceeds the size limits. Otherwise the reader could
+    // never get past that batch (KIP-74).
     const reading = entry.read(isLeftOut ? 0 : leftBytes, leftBytes === budgetBytes, memory)
     if (reading !== undefined) await reading
     leftBytes -= entry.sizeBytes
@@ -163,7 +163,8 @@ interface Waiting {
   clock: Clock
   leftMs: number
   /**
-   * Calls the listener when the reader should ask for further partitions. Returns a function that removes it.
+   * Calls the listener when the reader is a follower that should add new partitions to its fetch. Returns a
+   * function that removes the listener.
    */
   onExpected: (listener: () => void) => () => void
 }

@@ -12,11 +12,11 @@ export const permission: Permission = { inHandler: ['Describe Topic', 'Create To
  * Lists brokers, topics, and the leader of each partition. Creates missing topics if
  * `auto.create.topics.enable` is set.
  *
- *  v0    an empty list of topics asks for all; from v1 on for none, and null asks for all
+ *  v0    an empty list of topics means all topics; from v1 on it means none, and null means all
  *  v0    omits dead brokers from replicas and ISR; from v1 on they are listed
  *  v4    the client decides whether missing topics are created
  *  v6    LISTENER_NOT_FOUND if the leader is alive but lacks the client's listener
- *  v8    authorized operations on request (KIP-430); those on the cluster only up to v10
+ *  v8    can return the authorized operations (KIP-430); for the cluster itself only up to v10
  *  v12   topics can be asked for by id (KIP-516)
  */
 export default handler(metadata, [0, 12], async (request, context, broker) => {
@@ -57,8 +57,9 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
 })
 
 /**
- * Waits for the new leaders, and returns the brokers that were alive before. The response still lists them:
- * librdkafka forgets a new leader for up to a second if the same response removes the old one.
+ * Waits until the new leaders are known, and returns the brokers that were alive before the failover. The
+ * response still lists those brokers, because librdkafka forgets a new leader for up to a second if the same
+ * response removes the old leader from the broker list.
  */
 async function afterFailover({ metadata: cache, failovers }: Broker, listenerName: string) {
   const before = cache.brokers(listenerName)

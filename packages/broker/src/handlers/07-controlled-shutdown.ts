@@ -11,8 +11,8 @@ export const permission: Permission = { needs: ['ClusterAction Cluster'] }
 export default handler(controlledShutdown, [0, 3], async (request, _context, { controller }) => {
   const answer = await controller.shutDownBroker(request.brokerId, request.brokerEpoch)
   if (answer === null) return { errorCode: errorCode.NOT_CONTROLLER }
-  // The broker stops when it gets this response. If it is the controller, the new leaders must have learned
-  // their roles by then.
+  // The requesting broker stops when it gets this response. It may be the controller itself, so the new
+  // leaders must have received their roles before the response is sent.
   await controller.brokersInformed()
   return {
     errorCode: answer.errorCode,

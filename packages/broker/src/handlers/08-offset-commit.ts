@@ -56,7 +56,7 @@ export default handler(offsetCommit, [0, 9], async (request, context, broker) =>
   function checkSender(): number {
     const code = checkMembership()
     // Reject a commit that arrives on a connection that the member has abandoned. This check needs a member
-    // id, because other consumers cannot be told apart.
+    // id, because consumers without a member id cannot be told apart.
     if (code === errorCode.NONE && memberId !== '')
       broker.groups.lateCommits.refuse(context, `${memberId} ${groupId} ${context.clientId}`)
     return code

@@ -71,8 +71,8 @@ function checkMember(
 }
 
 /**
- * Omits topics that the client may not describe. Those that it named explicitly get an authorization error
- * instead.
+ * Returns a group's offsets for the topics that the client may describe. Other topics are omitted, or get an
+ * authorization error if the client has named them explicitly.
  */
 async function allowedOffsetsOf(
   broker: Broker,

@@ -7,7 +7,8 @@ import { listError } from './leaderless.ts'
 export const permission: Permission = { inHandler: ['Describe Cluster', 'Describe Group'] }
 
 /**
- * Lists the groups that this broker coordinates, with an error if other groups have no coordinator.
+ * Lists the groups that this broker coordinates. The response also has an error code if a partition of
+ * `__consumer_offsets` has no leader, because its groups are then missing from every broker's list.
  *
  *  v4   can filter by state (KIP-518)
  *  v5   can filter by type (KIP-848)

@@ -19,8 +19,8 @@ export const permission: Permission = {
 }
 
 /**
- * Creates topics, and replies when the brokers know a leader for every partition, or before the request times
- * out. Only the controller accepts it.
+ * Creates topics. Responds when the brokers know a leader for every partition, and at the latest before the
+ * request times out. Only the controller accepts this request.
  *
  *  v5   returns the topic's partitions and configuration (KIP-525)
  *  v7   returns the topic's id (KIP-516)

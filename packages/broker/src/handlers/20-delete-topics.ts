@@ -7,8 +7,8 @@ import type { Permission } from '../requests/permissions.ts'
 export const permission: Permission = { inHandler: ['Delete Topic', 'Describe Topic'] }
 
 /**
- * Deletes topics, and replies when the brokers' metadata no longer has them, or before the request times out.
- * Only the controller accepts it.
+ * Deletes topics. Responds when the topics are gone from the brokers' metadata, and at the latest before the
+ * request times out. Only the controller accepts this request.
  *
  *  v3   TOPIC_DELETION_DISABLED instead of INVALID_REQUEST if `delete.topic.enable` is false
  *  v6   topics can be named by id (KIP-516)

@@ -11,7 +11,8 @@ const maxTimeoutMs = 60_000
 export { permission } from './own-tool-requests.ts'
 
 /**
- * Fills an empty partition from remote storage. It succeeds when all in-sync replicas have the restored log.
+ * Fills an empty partition from remote storage. The request succeeds when all in-sync replicas have the
+ * restored log.
  */
 export default withTieredStorage(
   handler(restoreRemoteLog, [0, 0], async (request, _context, { tiered, replicas, clock }) => {

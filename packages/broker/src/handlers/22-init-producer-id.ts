@@ -9,11 +9,11 @@ export const permission: Permission = {
 }
 
 /**
- * Gives an idempotent or transactional producer its id and epoch. A transactional producer that starts aborts
- * the open transaction of an earlier one with the same transactional id, and fences it.
+ * Gives an idempotent or transactional producer its id and epoch. A new transactional producer fences any
+ * earlier producer with the same transactional id, whose open transaction is aborted.
  *
  *  v3   a producer may request an epoch bump to recover from an error (KIP-360)
- *  v4   PRODUCER_FENCED tells producers that another one has taken over (KIP-588)
+ *  v4   PRODUCER_FENCED tells a producer that a newer producer has taken over (KIP-588)
  */
 export default handler(initProducerId, [0, 5], async (request, { apiVersion, client }, broker) => {
   const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request

@@ -12,9 +12,9 @@ export const permission: Permission = {
 }
 
 /**
- * Returns the offset at which a leader epoch ended in this leader's log. If a reader's log goes further in
- * that epoch, the rest of it has been overwritten: a follower truncates there, a consumer reports it
- * (KIP-101, KIP-320).
+ * Returns the offset at which a leader epoch ended in this leader's log. If a reader has records of that
+ * epoch beyond this offset, those records have been overwritten. A follower then truncates its log, and a
+ * consumer reports the truncation (KIP-101, KIP-320).
  */
 export default handler(offsetForLeaderEpoch, [0, 4], (request, _context, broker) => ({
   topics: request.topics.map(({ topic, partitions }) => ({

@@ -8,8 +8,8 @@ import { oldError } from './24-add-partitions-to-txn.ts'
 export const permission: Permission = { needs: ['Write TransactionalId', 'Read Group'] }
 
 /**
- * A transactional producer is about to commit offsets of a group: adds the group's partition of
- * `__consumer_offsets` to the transaction.
+ * Adds a group's partition of `__consumer_offsets` to a transaction. A transactional producer sends this
+ * request before it commits offsets for that group.
  *
  *  v2   PRODUCER_FENCED replaces INVALID_PRODUCER_EPOCH
  */

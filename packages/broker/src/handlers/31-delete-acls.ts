@@ -12,8 +12,8 @@ export const permission: Permission = {
 }
 
 /**
- * Deletes the ACLs that match filters, and returns them. Any broker accepts it and writes to ZooKeeper
- * itself.
+ * Deletes the ACLs that match the request's filters, and returns them. Any broker accepts this request, and
+ * writes to ZooKeeper directly.
  */
 export default handler(deleteAcls, [0, 3], async (request, _context, { security: { authorizer } }) => {
   await authorizer?.catchUp()

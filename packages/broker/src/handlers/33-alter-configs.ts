@@ -8,8 +8,8 @@ import { type ConfigResource, configResource, problemOf } from './config-resourc
 export const permission: Permission = { listed: eachResource('AlterConfigs', 'responses') }
 
 /**
- * Replaces the whole configuration of topics, brokers and groups. Any broker accepts it and writes to
- * ZooKeeper itself.
+ * Replaces the whole configuration of topics, brokers and groups. Any broker accepts this request, and writes
+ * to ZooKeeper directly.
  */
 export default handler(alterConfigs, [0, 2], async (request, _context, broker) => {
   const responses = []

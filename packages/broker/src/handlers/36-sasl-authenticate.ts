@@ -5,8 +5,8 @@ import { everybody } from '../requests/permissions.ts'
 export const permission = everybody
 
 /**
- * Continues the re-authentication that SaslHandshake started. If it fails, the previous session lasts until
- * it expires.
+ * Continues the re-authentication that SaslHandshake started. If the re-authentication fails, the previous
+ * SASL session stays valid until it expires.
  */
 export default handler(saslAuthenticate, [0, 2], async ({ authBytes }, { client }) => {
   if (client.login !== null) return client.login.take(authBytes)

@@ -25,8 +25,8 @@ type Resource = IncrementalAlterConfigsRequest['resources'][number]
 const operation = { set: 0, delete: 1, append: 2, subtract: 3 } as const
 
 /**
- * Changes single keys in the configuration of topics, brokers and groups, and log levels (KIP-339, KIP-412).
- * Any broker accepts it and writes to ZooKeeper itself.
+ * Changes individual configuration keys of topics, brokers and groups, and also log levels (KIP-339,
+ * KIP-412). Any broker accepts this request, and writes to ZooKeeper directly.
  */
 export default handler(incrementalAlterConfigs, [0, 1], async (request, _context, broker) => {
   const responses = []

@@ -5,7 +5,8 @@ import type { Permission } from '../requests/permissions.ts'
 export const permission: Permission = { needs: ['Alter Cluster'] }
 
 /**
- * Reassigns partitions to other brokers, or cancels a reassignment. Only the controller accepts it (KIP-455).
+ * Reassigns partitions to other brokers, or cancels a reassignment. Only the controller accepts this request
+ * (KIP-455).
  */
 export default handler(alterPartitionReassignments, [0, 0], async (request, _context, { controller }) => {
   if (!controller.isActive) return { errorCode: errorCode.NOT_CONTROLLER, errorMessage: null }

@@ -20,8 +20,8 @@ export const permission: Permission = {
 type Change = AlterClientQuotasRequest['entries'][number]
 
 /**
- * Sets and removes quotas of users, client ids and addresses. Any broker accepts it and writes to ZooKeeper
- * itself (KIP-546).
+ * Sets and removes quotas of users, client ids and IP addresses (KIP-546). Any broker accepts this request,
+ * and writes to ZooKeeper directly.
  */
 export default handler(alterClientQuotas, [0, 1], async ({ entries, validateOnly }, _context, broker) => {
   const results = []

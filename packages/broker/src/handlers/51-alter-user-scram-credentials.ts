@@ -25,7 +25,7 @@ export const permission: Permission = {
 
 /**
  * Creates, replaces and deletes SCRAM credentials of users. The client sends the salted password, so the
- * broker never learns the password itself. Only the controller accepts it (KIP-554).
+ * broker never learns the password itself. Only the controller accepts this request (KIP-554).
  */
 export default handler(alterUserScramCredentials, [0, 0], async (request, _context, broker) => {
   const deletions = Map.groupBy(request.deletions, ({ name }) => name)

@@ -16,11 +16,11 @@ const namesOf: Readonly<Record<number, (broker: Broker) => Iterable<string>>> = 
 }
 
 /**
- * Lists the resources that can have a configuration, but only groups that have one. Kafka 4.1's tools send it
- * before they describe a group.
+ * Lists the resources that can be configured. Groups are listed only if they have a configuration. Kafka
+ * 4.1's tools send this request before they describe a group.
  *
- *  v0   only lists which metrics clients should send (KIP-714): none
- *  v1   lists any type (KIP-1142)
+ *  v0   lists only client metrics subscriptions (KIP-714), of which this broker has none
+ *  v1   lists resources of any type (KIP-1142)
  */
 export default handler(listConfigResources, [0, 1], async ({ resourceTypes }, { apiVersion }, broker) => {
   if (apiVersion === 0) return { configResources: [] }

@@ -11,8 +11,8 @@ export const permission: Permission = { needs: ['Read Group'], inHandler: ['Desc
 const maxMemberIdLength = 36
 
 /**
- * A member of a share group joins, stays or leaves, and gets its partitions (KIP-932). The client chooses the
- * member's id.
+ * Handles the heartbeat with which a member joins, stays in or leaves a share group, and returns the member's
+ * partitions (KIP-932). The client chooses the member id.
  */
 export default handler(shareGroupHeartbeat, [1, 1], async (request, context, broker) => {
   const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request

@@ -49,8 +49,8 @@ export default handler(describeShareGroupOffsets, [0, 1], async ({ groups }, { c
 type Topics = NonNullable<PartitionRequest['topics']>
 
 /**
- * Without a list, the request covers all topics of the group that the client may describe. A nonexistent
- * group has none.
+ * Returns the topics to describe. If the request lists no topics, these are all of the group's topics that
+ * the client may describe, or none if the group does not exist.
  */
 function topicsOf({ groupId, topics }: PartitionRequest, client: Client, broker: Broker): Topics | number {
   const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)

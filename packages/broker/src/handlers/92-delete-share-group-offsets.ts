@@ -6,8 +6,8 @@ import type { Permission } from '../requests/permissions.ts'
 export const permission: Permission = { needs: ['Delete Group'], inHandler: ['Read Topic'] }
 
 /**
- * Deletes an empty share group's offsets for some topics. If it subscribes to them again, it starts as a new
- * group does (KIP-932).
+ * Deletes an empty share group's offsets for some topics. If the group subscribes to those topics again, it
+ * starts like a new group (KIP-932).
  */
 export default handler(deleteShareGroupOffsets, [0, 0], async ({ groupId, topics }, { client }, broker) => {
   const group = broker.groups.kinds.share(groupId, false)

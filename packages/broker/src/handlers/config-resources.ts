@@ -38,8 +38,8 @@ export function configResource(broker: Broker, type: number, name: string): Conf
 }
 
 /**
- * Returns the reason why `config` is invalid for a resource, or null. `changed` are the entries that the
- * client gave.
+ * Returns the reason why `config` is invalid for a resource, or null if it is valid. `changed` contains the
+ * entries that the client has sent.
  */
 export async function problemOf(
   resource: ConfigResource,
@@ -104,8 +104,8 @@ function brokerResource(broker: Broker, name: string): ConfigResource | Refusal 
 }
 
 /**
- * A group can be configured before it exists. Group configs exist only in the consumer protocol (KIP-848), so
- * they require it.
+ * Returns the config resource for a group, which need not exist yet. Refuses unless the consumer protocol
+ * (KIP-848) is enabled, because group configs were introduced with that protocol.
  */
 export function groupResource(broker: Broker, name: string): ConfigResource | Refusal {
   if (broker.features.level('group.version') === 0) return unsupported(resourceType.group)

@@ -26,8 +26,8 @@ interface Converted {
 }
 
 /**
- * Returns the records in a format that a consumer of this Fetch version understands, or an error if there is
- * none.
+ * Returns the records in a format that a consumer of this Fetch version understands, or an error code if
+ * there is no such format.
  */
 export async function downConvert(broker: Broker, partition: Partition, stored: Stored): Promise<Converted> {
   const own = broker.configs.topicTexts(partition.topic)
@@ -55,8 +55,8 @@ async function convert(
     if (last === 'zstd') return refused(errorCode.UNSUPPORTED_COMPRESSION_TYPE)
     const messages = messageSetFromBatches(left, { format, fromOffset: from, maxBytes })
     if (messages.length > 0 || last === null) return answered([messages])
-    // There were only control batches, which message sets cannot hold. Keep reading, or the consumer would be
-    // stuck before them.
+    // The read returned only control batches, which message sets cannot hold. Keep reading, because the
+    // consumer would otherwise never get past them.
     from = last + 1
     if (from < log.localLogStartOffset) {
       const remote = await tiered?.reads.tryToRead(log, from, { maxBytes, wantsAborted: false })

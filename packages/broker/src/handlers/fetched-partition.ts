@@ -145,7 +145,8 @@ export class FetchedPartition {
   }
 
   /**
-   * Checks role, epoch and range of offsets again, because they may have changed while the request waited.
+   * Checks the replica's role, the leader epoch and the offset range again, because they may have changed
+   * while the request waited.
    */
   recheck(): void {
     const { partition, from } = this
@@ -240,8 +241,8 @@ export class FetchedPartition {
   }
 
   /**
-   * Reads records into `memory`. A batch larger than `maxBytes` is taken only if `mayExceed`. Returns a
-   * promise only if it must read the log, which most partitions of a request need not.
+   * Reads records into `memory`. A batch larger than `maxBytes` is read only if `mayExceed` is true. Returns
+   * a promise only if the log has to be read, which is unnecessary for most partitions of a request.
    */
   read(maxBytes: number, mayExceed: boolean, memory: ResponseMemory): Promise<void> | void {
     this.#records = []
@@ -291,8 +292,8 @@ export class FetchedPartition {
     }
     if (slice.length > maxBytes && !mayExceed) return slice.release()
     this.#endOffset = slice.endOffset
-    // The socket refers to the file until the reader has the records. Those that may still be truncated must
-    // be copied.
+    // With sendfile, the socket refers to the file's pages until the reader has received the records. Records
+    // above the high watermark may still be truncated, so they must be copied instead.
     const staysInFile = slice.endOffset <= partition.highWatermark && !this.#reader.needsConversion
     // Use sendfile only for large slices. Small slices are cheaper to copy into memory and send together.
     const records =
@@ -320,8 +321,8 @@ export class FetchedPartition {
   }
 
   /**
-   * Finds the aborted transactions among the records, so that the consumer can skip them. The records lie
-   * before the last stable offset, so the consumer sees only committed ones then.
+   * Finds the aborted transactions among the fetched records, so that the consumer can skip them. The records
+   * lie before the last stable offset, so all remaining records are committed.
    */
   async findAborted(): Promise<void> {
     if (this.partition === null || this.isSettled) return

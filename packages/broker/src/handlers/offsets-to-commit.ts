@@ -14,10 +14,10 @@ interface CommittedTopic {
 }
 
 /**
- * Stores the offsets in a request, and returns the response's topics. `check` returns the error for a sender
- * who may not commit; it is not called if no partition exists. `store` gets the offsets that can be stored,
- * and returns the error code for all of them. `codeIfUnknown` returns the error code for an offset in a
- * partition that does not exist.
+ * Stores the offsets in a request, and returns the response's topics. `check` returns an error code if the
+ * sender may not commit, and is not called if none of the partitions exists. `store` gets the offsets that
+ * can be stored, and returns the error code for all of them. `codeIfUnknown` returns the error code for an
+ * offset in a partition that does not exist.
  */
 export async function commitOffsets(
   broker: Broker,

@@ -3,8 +3,9 @@ import type { Partition } from '../replication/partition.ts'
 import type { ReadOptions, RemoteRecords } from '../tiering/remote-reads.ts'
 
 /**
- * Records that a Fetch request needs from remote storage. The request continues with its other partitions in
- * the meantime. If it completes first, the consumer's next request finds the records in memory.
+ * A read from remote storage for one partition of a Fetch request. The request continues with its other
+ * partitions in the meantime. If the response is sent before the read completes, the consumer's next request
+ * finds the records in memory.
  */
 export class RemoteFetch {
   #records: RemoteRecords | null = null

@@ -12,8 +12,8 @@ export function withTieredStorage(service: Service): Service {
 }
 
 /**
- * Returns the error response if a request about this topic in remote storage cannot be served. The name
- * becomes part of a path.
+ * Returns an error response if a request about this topic's remote storage cannot be served, and otherwise
+ * null. The topic name is validated because it becomes part of an object's path.
  */
 export function refusalOfRemoteRequest(
   tiered: TieredStorage | null,

@@ -57,8 +57,8 @@ export async function hasLedTopics(zookeeper: ZooKeeperSession): Promise<boolean
 }
 
 /**
- * Returns an unused broker id above `reserved.broker.max.id`. Each write to `/brokers/seqid` increments its
- * version.
+ * Returns an unused broker id above `reserved.broker.max.id`. The id is derived from the version of the znode
+ * `/brokers/seqid`, which each call increments by writing to it.
  */
 export async function generateBrokerId(zookeeper: ZooKeeperSession, reservedMaxId: number): Promise<number> {
   await zookeeper.ensure(paths.brokerSequence)
@@ -214,8 +214,8 @@ export class BrokerRegistration {
   }
 
   /**
-   * Resolves when no other session has this broker's id, so that `register` need not wait. Rejects as
-   * `register` does.
+   * Resolves when no other ZooKeeper session has registered this broker's id, so that `register` need not
+   * wait. Rejects as `register` does.
    */
   async waitUntilIdIsFree(): Promise<void> {
     await this.#replaceable(await this.#sessionFile.read())
@@ -260,8 +260,8 @@ export class BrokerRegistration {
   }
 
   /**
-   * Closes the session of this broker's previous run, which was killed. It may still hold the controller's
-   * znode.
+   * Closes the ZooKeeper session of this broker's previous process, which was killed. That session may still
+   * own the `/controller` znode.
    */
   async #end(former: SessionSecret): Promise<void> {
     this.#log.info('This broker was killed; ending its old session')
@@ -271,8 +271,9 @@ export class BrokerRegistration {
   }
 
   /**
-   * Returns the current registration if it is this broker's own; null if there is none. Waits until that of
-   * another broker has disappeared.
+   * Returns the stat of the existing registration znode if it belongs to this broker, or null if there is
+   * none. If another process has registered this broker id, waits for that znode to disappear, and rejects if
+   * it stays.
    */
   async #replaceable(former: SessionSecret | null): Promise<Stat | null> {
     const { zookeeper, id } = this.#broker
@@ -298,8 +299,8 @@ export class BrokerRegistration {
   }
 
   /**
-   * Waits for another session's znode to disappear. If that broker was killed, its session expires. If it is
-   * running, the znode stays, and this broker must not start.
+   * Waits for another session's registration znode to disappear, and returns whether it did. If its owner was
+   * killed, the session expires. If its owner is running, the znode stays, and this broker must not start.
    */
   async #hasGone(path: string): Promise<boolean> {
     const { zookeeper, clock, settings } = this.#broker

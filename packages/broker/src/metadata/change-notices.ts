@@ -2,7 +2,8 @@ import { background, type Clock, type Log } from '@vivarium/platform'
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from './zookeeper-session.ts'
 
 /**
- * Notifications older than this are deleted. A broker that missed one reloads everything when it comes back.
+ * Change notifications older than this are deleted. A broker that has missed a notification reloads
+ * everything when it comes back.
  */
 const lifeMs = 15 * 60_000
 /** If ZooKeeper takes longer than this, clients get the broker's cached state. */
@@ -18,7 +19,7 @@ type Apply = (path: string, data: Buffer | null) => Promise<void>
 
 /**
  * Watches the change notifications below `root`: sequential znodes by which brokers tell each other what has
- * changed. One that cannot be applied is logged and skipped.
+ * changed. A notification that cannot be applied is logged and skipped.
  */
 export class ChangeNotices {
   readonly #broker: NoticesHost
@@ -37,8 +38,8 @@ export class ChangeNotices {
   }
 
   /**
-   * Applies the notifications that arrive from now on. Call it in each ZooKeeper session, and read everything
-   * afterwards.
+   * Starts applying the notifications that arrive from now on. Call this in each new ZooKeeper session, and
+   * then read the complete current state, because earlier notifications are skipped.
    */
   follow(): Promise<void> {
     return this.#inTurn(async () => {
@@ -49,8 +50,8 @@ export class ChangeNotices {
   }
 
   /**
-   * Resolves when the changes that any broker has confirmed so far are applied here, or when ZooKeeper is too
-   * slow.
+   * Resolves when this broker has applied every change that any broker has acknowledged so far. Also
+   * resolves, without that guarantee, if ZooKeeper is disconnected or too slow.
    */
   async catchUp(): Promise<void> {
     const { zookeeper, clock, log } = this.#broker

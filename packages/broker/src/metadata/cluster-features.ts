@@ -4,8 +4,8 @@ import { type BrokerZnode, paths, readBroker, ZnodeError } from './zookeeper-lay
 import type { ZooKeeperSession } from './zookeeper-session.ts'
 
 /**
- * Features that work only if every broker of the cluster supports them, and their newest level. Apache's
- * brokers know them, by the same names, only in KRaft mode.
+ * The features that work only if every broker of the cluster supports them, each with its highest level.
+ * Apache's brokers use the same feature names, but only in KRaft mode.
  *
  *  group.version        1   groups with the consumer protocol (KIP-848)
  *  share.version        1   share groups (KIP-932)
@@ -35,8 +35,8 @@ export interface Peer extends Pick<BrokerZnode, 'endpoints' | 'features'> {
 }
 
 /**
- * Returns the features for a broker's registration. Level 0 means that a feature is disabled and is always
- * possible, but Apache's brokers before 3.9 refuse to read a 0.
+ * Returns the supported features to list in a broker's registration. Level 0 (disabled) is always supported,
+ * but the ranges start at 1, because Apache's brokers before 3.9 cannot read a minimum level of 0.
  */
 export function featuresOf({ values }: Pick<BrokerSettings, 'values'>): BrokerZnode['features'] {
   const protocols = values['group.coordinator.rebalance.protocols']
@@ -106,8 +106,9 @@ export class ClusterFeatures {
   }
 
   /**
-   * zxid of the last change to the list of brokers. So it increases with each change, and brokers that know
-   * the same list return the same epoch. Clients use the features with the highest epoch that they have seen.
+   * The features epoch, which is the zxid of the last change to the list of brokers. It therefore increases
+   * with each change, and brokers that know the same list return the same epoch. Clients use the features
+   * with the highest epoch that they have seen.
    */
   get epoch(): number {
     return this.#epoch
@@ -181,14 +182,14 @@ export class ClusterFeatures {
   }
 
   /**
-   * Called when another broker has a new registration, although the old one never disappeared: it was killed
-   * and restarted immediately.
+   * Called when another broker's registration has been replaced without ever disappearing, which means that
+   * the broker was killed and restarted immediately.
    */
   onReturn: (broker: number) => void = () => {}
 
   /**
-   * Reads the registrations of the other brokers, and watches them. Clients may connect only afterwards: some
-   * exit if a broker does not offer them the feature that they need.
+   * Reads and watches the registrations of the other brokers. Clients must not be accepted before this
+   * resolves, because some clients exit if a broker does not offer a feature that they need.
    */
   async start(): Promise<void> {
     this.#broker.zookeeper.onSession({ name: 'the features of the cluster', onRenewed: () => this.#follow() })

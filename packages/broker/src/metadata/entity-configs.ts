@@ -31,7 +31,7 @@ interface ConfigsHost {
  * The configuration of topics, brokers and other entities in ZooKeeper. Notifications in `/config/changes`
  * say what has changed.
  *
- * An unreadable configuration is logged, and the previous one stays in effect.
+ * An unreadable configuration is logged, and the previous configuration stays in effect.
  */
 export class EntityConfigs {
   readonly #broker: ConfigsHost

@@ -39,8 +39,8 @@ interface LiveBroker {
  * The state of the cluster, as the controller sends it in UpdateMetadata. Brokers do not read it from
  * ZooKeeper.
  *
- * Each update replaces the list of live brokers, and adds or replaces the partitions it contains. A full one
- * deletes all others. Pure.
+ * Each update replaces the list of live brokers, and adds or replaces the partitions it contains. A full
+ * update also deletes the partitions that it does not contain. This class does no I/O.
  */
 export class MetadataCache {
   #topics = new Map<string, { topicId: string; partitions: Map<number, CachedPartition> }>()

@@ -6,8 +6,8 @@ import { internalTopics } from './topic-names.ts'
 type Config = Readonly<Record<string, string>>
 
 /**
- * Returns why a topic cannot have this configuration for remote storage, or null. `before` is the current
- * one.
+ * Returns the reason why a topic cannot have these remote storage settings, or null if they are valid.
+ * `before` is the topic's current configuration.
  */
 export function remoteStorageProblem(
   settings: BrokerSettings,

@@ -8,8 +8,8 @@ export interface AssignableBroker {
 }
 
 /**
- * Identifies a broker's machine by the hosts of its advertised listeners. Brokers on two machines may share
- * one of them, for example a proxy's, but not all.
+ * Identifies a broker's machine by the set of hosts in its advertised listeners. Brokers on different
+ * machines may share one host, such as a proxy, but do not share the whole set.
  */
 export function machineOf(hosts: Iterable<string>): string {
   return [...new Set(hosts)].sort().join(' ')
@@ -26,8 +26,8 @@ export class AssignmentError extends Error {
 }
 
 /**
- * Where placement starts: at random for a new topic, at the first partition's leader when a topic gets more
- * partitions.
+ * The position at which the round-robin replica placement starts. It is random for a new topic. When
+ * partitions are added to a topic, it is derived from the leader of the topic's first partition.
  */
 export interface AssignmentStart {
   firstIndex: number
@@ -37,10 +37,10 @@ export interface AssignmentStart {
 }
 
 /**
- * Spreads replicas over brokers. Leaders go round robin. The followers' distance to the leader grows by one
- * each round, so that the partitions of a failed broker are shared among all others. With racks, replicas go
- * to as many racks as possible (KIP-36). If no broker has a rack, each machine with several brokers counts as
- * one.
+ * Spreads replicas over brokers. Leaders are assigned round robin. The followers' distance from the leader in
+ * the broker list grows by one in each round, so that the partitions of a failed broker are spread over all
+ * other brokers. With racks, replicas go to as many racks as possible (KIP-36). If no broker has a rack, the
+ * brokers on one machine are treated as one rack.
  *
  *     5 brokers, 10 partitions, 3 replicas, start at broker 0, shift 0:
  *

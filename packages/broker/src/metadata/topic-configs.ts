@@ -29,7 +29,8 @@ interface Synonym {
 export interface TopicKey {
   key: ConfigKey<unknown>
   /**
-   * By descending precedence. The last one also provides the default; without synonyms, the key itself does.
+   * The broker settings for this key, by descending precedence. The last synonym also provides the default
+   * value. A key without synonyms has its own default.
    */
   synonyms: readonly Synonym[]
 }
@@ -49,8 +50,8 @@ function topicKey(
 }
 
 /**
- * All keys of topic configurations in Kafka 3.9 (its class LogConfig), with the broker's keys that provide
- * their defaults.
+ * All topic configuration keys of Kafka 3.9 (its class LogConfig), each with the broker settings that provide
+ * its default.
  */
 // biome-ignore format: one line for each key
 export const topicKeys: Readonly<Record<string, TopicKey>> = {

@@ -125,7 +125,8 @@ function contradictionIn(wanted: WantedTopic): Refusal | null {
 }
 
 /**
- * Writes the topic to ZooKeeper, where the controller notices it. Returns null, or why that is impossible.
+ * Writes the topic to ZooKeeper, where the controller notices it. Returns null on success, and otherwise the
+ * reason why the topic cannot be created.
  */
 export async function storeTopic(broker: TopicHost, name: string, plan: TopicPlan): Promise<Refusal | null> {
   const { zookeeper } = broker

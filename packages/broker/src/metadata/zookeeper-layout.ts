@@ -189,8 +189,8 @@ export interface BrokerZnode {
   /** Versions of each feature that the broker supports. */
   features: { readonly [name: string]: { min_version: number; max_version: number } }
   /**
-   * Whether its machine went down, so that records may be missing. An extension: Apache's controllers ignore
-   * the field.
+   * Whether the broker's machine went down, so that its logs may lack records. This field is a Vivarium
+   * extension, which Apache's controllers ignore.
    */
   mayLackRecords: boolean
   /**
@@ -436,8 +436,8 @@ export function readFeature(data: Buffer | null): { version: number; status: num
 }
 
 /**
- * Reads a list of partitions: from old tools that want preferred leaders elected, or from leaders whose ISR
- * has changed.
+ * Parses a znode that lists partitions. Old tools write such a list to request a preferred leader election,
+ * and leaders write it to announce ISR changes.
  */
 export function readPartitionList(path: string, data: Buffer | null): TopicPartition[] {
   const { partitions } = parseObject(path, data)
@@ -451,8 +451,8 @@ export function readPartitionList(path: string, data: Buffer | null): TopicParti
 }
 
 /**
- * Reads the partitions that an old tool wants reassigned. Invalid data counts as empty, as for Apache's
- * controller.
+ * Reads the partitions that an old tool has asked to reassign. Invalid data is treated as an empty list, as
+ * Apache's controller does.
  */
 export function readReassignment(data: Buffer | null): (TopicPartition & { replicas: number[] })[] {
   try {

@@ -141,8 +141,9 @@ export class ZooKeeperSession {
   }
 
   /**
-   * Runs the broker's startup. During it, requests continue in the next session if theirs expires: the broker
-   * holds no role that would end with it, and would otherwise exit.
+   * Runs the broker's startup. If the session expires during startup, pending requests are retried in the
+   * next session instead of failing, which would make the broker exit. This is safe because the broker holds
+   * no role yet that ends with its session.
    * @internal
    */
   async whileStarting(start: () => Promise<void>): Promise<void> {

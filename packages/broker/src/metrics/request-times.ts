@@ -7,8 +7,8 @@ export class RequestTimes {
   /** Number of requests, by version. */
   readonly byVersion: number[] = []
   /**
-   * Time from the receipt of a request until it is served, including the wait for earlier ones of its
-   * connection.
+   * The time from the receipt of a request until its handling starts, including the wait for earlier requests
+   * on the same connection.
    */
   readonly queued = new Quantiles()
   /** Time from the receipt of a request until its response is written. */
@@ -33,8 +33,8 @@ export class RequestTimes {
 }
 
 /**
- * Requests by type. Those of consumers and followers are counted separately, because followers wait for new
- * records all the time.
+ * The request timings by request type. Fetches of consumers and of followers are counted separately, because
+ * follower fetches constantly wait for new records.
  */
 export class RequestsByKind {
   readonly #byKey: (RequestTimes | undefined)[] = []

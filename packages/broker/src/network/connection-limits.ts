@@ -6,8 +6,8 @@ import { listenerProperty } from '../settings/listener-keys.ts'
 import type { BrokerSettings } from '../settings.ts'
 
 /**
- * Maximum number of connections per listener that wait for admission. Further ones are closed, so that they
- * do not use up the broker's file descriptors.
+ * Maximum number of connections per listener that wait for admission. Further connections are closed, so that
+ * they do not use up the broker's file descriptors.
  */
 const maxWaiting = 1000
 
@@ -67,8 +67,8 @@ export class ConnectionLimits {
   }
 
   /**
-   * Counts a connection that has been accepted. Returns false if others took the slot first, and it must be
-   * closed.
+   * Counts a connection that has been accepted. Returns false if other connections from the same host have
+   * reached the limit in the meantime. The caller must then close the connection.
    */
   entered(host: string, listener: string): boolean {
     if (this.#isHostFull(host)) return false
@@ -110,8 +110,9 @@ export class ConnectionLimits {
   }
 
   /**
-   * Counts a new connection and returns 0 if it is accepted. Otherwise returns the time to wait; Infinity:
-   * until another one closes.
+   * Returns 0 if a new connection may be accepted, and counts it against the connection rate limits.
+   * Otherwise returns the time to wait, or Infinity if the connection must wait until another connection
+   * closes.
    */
   #delayMs(listener: string, entry: Entry): number {
     const { settings, clock, security } = this.#broker

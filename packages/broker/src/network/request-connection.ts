@@ -44,9 +44,9 @@ interface Frame {
 
 /**
  * A client's connection. Consecutive Produce requests are pipelined: they do not wait for each other's writes
- * and replication. Any other request is served after all earlier ones are answered, and before later ones, so
- * that it sees the effects of the former. Responses are sent in the order of the requests. Waiting requests
- * are queued here, and in the client's socket when the queue is full.
+ * and replication. Any other request is served alone: it waits until all earlier requests are answered, so
+ * that it sees their effects, and later requests wait for it. Responses are sent in the order of the
+ * requests. Waiting requests are queued here, and in the client's socket when the queue is full.
  */
 export class RequestConnection {
   readonly #connection: Connection
@@ -278,8 +278,9 @@ export class RequestConnection {
   }
 
   /**
-   * Sends all ready responses that are not behind a pending one. Requests often complete together, because
-   * the log wrote their batches together; their responses are then sent together, too.
+   * Sends the responses that are ready, up to the first response that is still pending. Requests often
+   * complete together, because the log wrote their batches together. Their responses are then sent in one
+   * write.
    */
   sendDue(): void {
     if (this.#isSendScheduled) return
@@ -336,8 +337,9 @@ export class RequestConnection {
     this.lastActiveMs = nowMs
     const pieces = writer.pieces()
     const last = pieces.pop()!
-    // A single piece holds copies of the records. Unless it is small, their memory still counts until the
-    // client has read it.
+    // A response that consists of a single piece holds copies of its records, so their buffers can be
+    // released at once. For a large response they are kept, so that it counts against the memory limit until
+    // the client has read it.
     if (pieces.length === 0 && (parts === null || last.length <= guaranteedBytes)) {
       parts?.release()
       this.#connection.writeNow(last)
@@ -350,8 +352,9 @@ export class RequestConnection {
   }
 
   /**
-   * Closes the connection. Only an unknown version of ApiVersions gets a response: the supported versions,
-   * from which a newer client chooses one (KIP-511).
+   * Handles a request that cannot be served by closing the connection. The exception is an ApiVersions
+   * request with an unknown version: it is answered with the supported versions, so that a newer client can
+   * choose one (KIP-511).
    */
   #refuse(error: Error): void {
     if (

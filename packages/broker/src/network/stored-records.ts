@@ -29,8 +29,8 @@ import type { ResponseParts } from '../requests/response-memory.ts'
 const nothing = Buffer.alloc(0)
 
 /**
- * When a socket is full, this many bytes go through memory. Their write completes when the socket has room
- * again.
+ * When a socket's buffer is full, this many bytes are sent with an ordinary write instead of `sendfile`. The
+ * completion of that write signals that the buffer has room again.
  */
 const probeBytes = 4 * 1024
 /**
@@ -40,9 +40,9 @@ const probeBytes = 4 * 1024
 const maxDrainMs = 100
 
 /**
- * Sends a response with records that are still in files, and releases its parts when it is sent. Resolves
- * when the connection has all bytes. If it rejects, part of the response may have been sent, so the
- * connection is closed.
+ * Sends a response whose records are still in segment files, and releases `parts` afterwards. Resolves when
+ * all bytes have been handed to the connection. On a failure the connection is closed, because part of the
+ * response may have been sent.
  */
 export async function sendWithStored(
   connection: Connection,
@@ -117,8 +117,8 @@ async function sendRest(
 }
 
 /**
- * Reads the records that the kernel has not accepted into `memory`, and returns them. Writes the part of the
- * head that it has not accepted.
+ * Reads the records that the kernel has not accepted into `memory`, and returns them. If the kernel has not
+ * accepted all of `head`, which precedes the records, also writes the rest of `head` to the connection.
  */
 async function readRest(
   connection: Connection,

@@ -14,8 +14,8 @@
  * - A new replica fits below the limit of one disk, without the space that other moves of the same round will
  *   free. The moves of a round are therefore safe in any order, and never wait for each other. `nextRound`
  *   releases that space.
- * - A partition never gives up a rack for the sake of balance or space. A replica that fits nowhere stays
- *   where it is, and `strandedOn` reports it.
+ * - The number of racks that a partition spans is never reduced for the sake of balance or space. A replica
+ *   that fits nowhere stays where it is, and `strandedOn` reports it.
  * - Balancing keeps only the passes that clearly reduce the imbalance, so repeated planning comes to an end.
  */
 import { assert } from '@vivarium/platform'
@@ -310,8 +310,9 @@ export class Planner {
   }
 
   /**
-   * Keeps in-sync replicas, then the leader, then the racks, then the preferred leader. Else relieves the
-   * busiest broker.
+   * Chooses the replica to remove. In order of priority, it spares in-sync replicas, the leader, replicas
+   * that are alone in their rack, and the preferred leader. Ties are broken by removing the replica of the
+   * most loaded broker.
    */
   #replicaToRemove({ of: { leader, isr = [] }, replicas }: Placement): number {
     const isOnlyInRack = (id: number) => this.#rackCount(without(replicas, id)) < this.#rackCount(replicas)

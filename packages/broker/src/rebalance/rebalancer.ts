@@ -1,6 +1,6 @@
 /**
  * Reassigns partitions until the cluster matches the operator's goal: drained brokers are empty, and the
- * others are balanced. It acts only on the active controller, with ordinary reassignments (KIP-455).
+ * other brokers are balanced. It acts only on the active controller, with ordinary reassignments (KIP-455).
  *
  * A rebalance can take days, during which controllers, brokers, topics and free space all change. So only the
  * goal is stored, and plans are disposable. The rebalancer repeats this loop until a fresh plan is empty:

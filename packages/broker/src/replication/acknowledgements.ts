@@ -3,13 +3,13 @@ import { type Clock, Fifo, type Timer } from '@vivarium/platform'
 import type { Partition } from './partition.ts'
 
 /**
- * The sender of an appended batch. Both methods are called once, `written` first, and never before the append
- * has returned.
+ * The callbacks for the sender of an appended batch. Each method is called exactly once, `written` first, and
+ * never before the append call has returned.
  */
 export interface Appender {
   /**
-   * The log has written the batch and does not use its bytes any more. After a failure, the disk may still
-   * read them.
+   * Called when the log has written the batch and no longer uses its bytes. If the write has failed, the disk
+   * may still be reading those bytes.
    */
   written(hasFailed: boolean): void
   /** The batch is as durable as `acks` requires, or the error says why it is not. */
@@ -25,9 +25,10 @@ interface AppendedBatch {
 }
 
 /**
- * Notifies the senders of appended batches when these are as durable as `acks` requires. Each partition has
- * one queue for the disk and one for the in-sync replicas, both in offset order, so that progress costs
- * nothing for batches that still have to wait.
+ * Notifies the senders of appended batches once their batches are as durable as `acks` requires. Each
+ * partition has one queue of batches that wait for the disk, and one of batches that wait for the in-sync
+ * replicas. Both are in offset order, so progress is handled without visiting the batches that must keep
+ * waiting.
  */
 export class Acknowledgements {
   readonly #partition: Partition
@@ -43,7 +44,8 @@ export class Acknowledgements {
   }
 
   /**
-   * `acks` is 1 for the log of this broker, -1 for all in-sync replicas, which may take up to `timeoutMs`.
+   * Starts waiting for a batch. With `acks` 1, it waits for the write to this broker's log. With `acks` -1,
+   * it waits for all in-sync replicas, for at most `timeoutMs`.
    */
   add(
     lastOffset: number,

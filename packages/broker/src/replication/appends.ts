@@ -69,8 +69,9 @@ export class Appends {
   }
 
   /**
-   * Calls `append` when it is the turn of a client's batch; it must append synchronously. Compressed records
-   * are decompressed in another thread, and batches of one partition keep their order.
+   * Calls `append` once a client's batch is ready to be appended. Compressed records may be inspected in
+   * another thread first, but the batches of a partition keep their order. `append` must append
+   * synchronously.
    */
   whenInspected(
     { topic, partition, records }: Pick<AppendRequest, 'topic' | 'partition' | 'records'>,
@@ -83,7 +84,8 @@ export class Appends {
 
   /**
    * Appends a batch to a partition that this broker leads. If the outcome has no error, `appender` is
-   * notified later when the batch can be acknowledged. Until then `request.records` must stay as they are.
+   * notified later when the batch can be acknowledged. Until then the bytes of `request.records` must not be
+   * modified.
    */
   begin(request: AppendRequest, appender: Appender): AppendOutcome {
     const { topic, partition: index } = request

@@ -47,14 +47,14 @@ const concurrentRoles = 8
 type States = LeaderAndIsrRequest['ungroupedPartitionStates']
 
 /**
- * Executes the controller's requests sequentially. Rejects those with a stale controller epoch, and those
- * with a stale broker epoch: since its previous run, this broker may have lost records that the controller
- * still counts on.
+ * Executes the controller's requests sequentially, and rejects requests with a stale controller epoch or a
+ * stale broker epoch. A stale broker epoch means that the controller does not know of this broker's restart,
+ * and may rely on records that the broker has lost since.
  */
 export class ControlRequests {
   /**
-   * A stale request could delete the log of a new topic, or end a role that the controller has assigned
-   * since.
+   * Rejects controller requests that arrive on an abandoned connection. Such a request could delete the log
+   * of a new topic, or end a role that the controller has assigned since.
    */
   readonly lateRequests = new LateRequests()
   readonly #replicas: ControlledReplicas
@@ -70,8 +70,8 @@ export class ControlRequests {
   }
 
   /**
-   * Call when the broker has an epoch. Requests wait until then, because it is unknown for which run they are
-   * meant.
+   * Call this when the broker has registered and knows its broker epoch. Requests wait until then, because
+   * the broker cannot tell whether they are meant for an earlier run.
    */
   registered(): void {
     this.#registration.resolve()
@@ -118,8 +118,8 @@ export class ControlRequests {
       const topics = statesByTopic(request)
       if (request.type === leaderAndIsrType.full) await this.#replicas.keepOnly(namesOf(topics))
       const answers = await this.#becomeAll(topics)
-      // Old controllers do not send a broker epoch. Others may see a new one before this broker has
-      // ZooKeeper's response.
+      // Prefer the broker epoch from the request, because the controller may see a new registration before
+      // this broker gets ZooKeeper's response. Old controllers do not send a broker epoch.
       this.#replicas.isolation.rolesGiven(request.brokerEpoch < 0 ? this.#broker.epoch : request.brokerEpoch)
       return {
         errorCode: errorCode.NONE,
@@ -214,8 +214,8 @@ interface Stop {
 }
 
 /**
- * The request has three formats: single partitions, partitions grouped by topic, and a flag for each
- * partition whether to delete it.
+ * Normalizes the three formats of a StopReplica request: a flat list of partitions, partitions grouped by
+ * topic, and partitions that each have their own delete flag.
  */
 function stopsOf(request: StopReplicaRequest): Stop[] {
   const { topicStates, topics, ungroupedPartitions, deletePartitions: isDelete } = request

@@ -8,9 +8,9 @@ const expectedForMs = 2_000
 const noListener = () => {}
 
 /**
- * Followers that have not asked for a partition since this broker became its leader. They can add it only to
- * their next fetch, and until then no write with acks=all is acknowledged. So their fetches are answered
- * early, instead of after `replica.fetch.wait.max.ms`.
+ * Tracks the followers that have not fetched a partition since this broker became its leader. A follower can
+ * add the partition only to its next fetch request, and until then no write with acks=all is acknowledged.
+ * Its pending fetch is therefore answered early, instead of after `replica.fetch.wait.max.ms`.
  */
 export class ExpectedFollowers {
   readonly #expected = new Map<number, { partitions: Set<Partition>; untilMs: number }>()

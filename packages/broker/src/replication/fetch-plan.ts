@@ -32,8 +32,8 @@ export interface PlannedFetch {
   sessionId: number
   sessionEpoch: number
   /**
-   * Partitions to request. In an established session, only those whose position has changed; the leader knows
-   * the others.
+   * The partitions to list in the request. In an established fetch session, these are only the partitions
+   * whose position has changed, because the leader remembers the rest.
    */
   named: readonly FollowedPartition[]
   /** Partitions that the leader must remove from the session. */
@@ -46,7 +46,8 @@ const failed: FetchState = { kind: 'failed' }
 
 /**
  * Decides which partitions to request from a leader. Keeps the follower's side of an incremental fetch
- * session (KIP-227), so that unchanged partitions cost nothing. Pure: time is an argument.
+ * session (KIP-227), so that unchanged partitions cost nothing. This class does no I/O, and callers pass in
+ * the time.
  */
 export class FetchPlan {
   readonly #followed = new Map<Partition, FollowedPartition>()
@@ -197,8 +198,8 @@ export class FetchPlan {
   }
 
   /**
-   * Closes the session and opens a new one with the next request, because the leader's state of it is
-   * unknown.
+   * Makes the next request replace the fetch session with a new session. Call this when the session's state
+   * on the leader is unknown.
    */
   restartSession(): void {
     this.#sessionEpoch = 0

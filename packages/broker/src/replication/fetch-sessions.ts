@@ -19,8 +19,8 @@ export interface FetchedFrom {
 }
 
 /**
- * The partitions of one reader. A request skips idle ones, so that reading from thousands of partitions is
- * cheap if only a few get records.
+ * The fetch session of one consumer or follower. Each request skips the session's idle partitions, so that
+ * fetching from thousands of partitions is cheap if only a few get records.
  */
 export class FetchSession {
   readonly id: number
@@ -110,16 +110,16 @@ export class FetchSession {
 const evictAfterMs = 120_000
 
 /**
- * Each request can add partitions to its session, even nonexistent ones. A larger fetch works without a
- * session.
+ * The maximum number of partitions in a fetch session. A limit is needed because each request can add
+ * partitions, even nonexistent partitions. A larger fetch is served without a session.
  */
 const maxPartitions = 100_000
 
 export type SessionVerdict =
   | { kind: 'error'; error: 'not-found' | 'wrong-epoch' }
   /**
-   * The request names all partitions, and so does the response. `session` is the one that the request opens,
-   * if any.
+   * A full fetch: both the request and the response list all partitions. `session` is the fetch session that
+   * the request opens, if any.
    */
   | { kind: 'full'; session: FetchSession | null; partitions: readonly FetchedFrom[] }
   | { kind: 'incremental'; session: FetchSession; partitions: readonly FetchedFrom[] }

@@ -14,10 +14,11 @@ export interface IsolationOptions {
 }
 
 /**
- * Detects when another broker may lead partitions that this one still considers its own. After this broker's
- * ZooKeeper session has expired, the controller makes another in-sync replica the leader. While this broker
- * is disconnected, it cannot learn that, and records that it accepts would be lost. But as long as an in-sync
- * follower still fetches from here, no other replica leads, and only ZooKeeper is unreachable.
+ * Detects when this broker may have been replaced as the leader of its partitions without knowing it. After
+ * this broker's ZooKeeper session has expired, the controller makes another in-sync replica the leader. A
+ * disconnected broker cannot learn of that, and the records that it accepts would be lost. However, as long
+ * as an in-sync follower still fetches from this broker, no other replica leads, and only ZooKeeper is
+ * unreachable.
  */
 export class Isolation {
   readonly #options: IsolationOptions

@@ -39,9 +39,9 @@ interface Proposal {
 
 /**
  * Asks the controller to change the ISR (AlterPartition). Sends one request at a time, with all waiting
- * proposals. If the response is lost, the controller may still have stored a proposal, and one of its
- * replicas may be the next leader. So a proposal is retried until the controller has responded or sent a
- * newer state. Until then, records must reach both the old and the new in-sync replicas.
+ * proposals. If the response is lost, the controller may still have stored a proposal, and a member of the
+ * proposed ISR may become the next leader. So a proposal is retried until the controller has responded or
+ * sent a newer state. Until then, records must reach both the old and the new in-sync replicas.
  */
 export class IsrChanges {
   readonly #options: IsrChangesOptions
@@ -110,8 +110,8 @@ export class IsrChanges {
   }
 
   /**
-   * Returns the proposals that the controller has neither granted nor rejected, because it has a newer state
-   * that will arrive here.
+   * Sends the proposals in one request. Returns the proposals that are still undecided, because the
+   * controller has a newer partition state that has not reached this broker yet.
    */
   async #send(proposals: readonly Proposal[]): Promise<Proposal[]> {
     const { broker, channels, clock, log, metadata, metrics, timeoutMs, sendsBrokerEpoch } = this.#options

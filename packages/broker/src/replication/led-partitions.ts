@@ -55,16 +55,16 @@ export class LedPartitions {
   }
 
   /**
-   * Call when a follower fetches, because that reveals its position. The follower may then join the ISR, or
-   * must leave it.
+   * Call when a follower fetches, because that reveals its position. As a result, the follower may join the
+   * ISR, or may have to leave it.
    */
   followerFetched(partition: Partition, followerId: number, position: FollowerPosition): void {
     const { clock, metadata, isrChanges } = this.#options
     this.expected.arrived(partition, followerId)
     const isr = partition.followerFetched(followerId, position, clock.monotonicMs())
     if (isr === null || (!metadata.isAlive(followerId) && isr.includes(followerId))) return
-    // A follower that must leave may catch up before the controller has responded, and then sends no further
-    // requests that could add it again.
+    // Keep checking this partition periodically. A follower that is being removed from the ISR may catch up
+    // before the controller responds, and may then send no further fetch that would add it back.
     this.#unsettled.add(partition)
     isrChanges.propose(partition, isr)
   }

@@ -18,12 +18,12 @@ interface StartupFacts {
 }
 
 /**
- * The log directories that may lack records which were appended before this run. A killed broker loses none,
- * since its writes are still in the page cache. A machine that goes down loses unsynced records, and a
- * replacement disk is empty.
+ * Tracks the log directories that may have lost records from before this broker's restart. A killed broker
+ * loses no records, since its writes are still in the page cache. A machine that goes down loses unsynced
+ * records, and a replacement disk is empty.
  *
  * A file in the directory records the loss until a controller knows of it, because the broker may be killed
- * first.
+ * again before it has reported the loss.
  */
 export class LostRecords {
   readonly #disk: Disk
@@ -111,8 +111,8 @@ export class LostRecords {
   }
 
   /**
-   * Call when a controller has sent roles to this run of the broker, because it has then taken the losses
-   * into account.
+   * Clears the recorded losses. Call this when a controller has sent roles for the current broker epoch,
+   * because that controller has then read the losses from the broker's registration.
    */
   async noted(): Promise<void> {
     if (!this.exist) return

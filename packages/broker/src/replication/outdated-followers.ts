@@ -21,8 +21,8 @@
  *   times, so a copy that began with another leader starts again.
  * - While a live follower copies that part, the leader starts no compaction that removes tombstones.
  *   Otherwise a slow copy might never finish.
- * - A follower that copies a compacted range inherits its gaps, and records that first
- *   (`fetched-batches.ts`).
+ * - A follower that copies a compacted range inherits the gaps in that range, and checkpoints that fact
+ *   before it appends the batches (`fetched-batches.ts`).
  */
 import type { PartitionLog } from '@vivarium/log-storage'
 

@@ -1,8 +1,8 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
 
 /**
- * Values by topic and partition. Cheaper than a map with keys like `orders-3`, which each lookup would have
- * to build and hash.
+ * A map keyed by topic and partition. It is cheaper than a map with keys like `orders-3`, which each lookup
+ * would have to build and hash.
  */
 export class PartitionMap<T> {
   readonly #topics = new Map<string, Map<number, T>>()

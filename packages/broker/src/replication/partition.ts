@@ -50,8 +50,8 @@ export interface PartitionOptions {
 }
 
 /**
- * A replica of a partition on this broker: its role, its in-sync replicas and high watermark. Pure: time is
- * an argument, and `onChange` listeners are notified of results.
+ * A replica of a partition on this broker: its role, its in-sync replicas and high watermark. This class does
+ * no I/O: callers pass in the time, and `onChange` listeners are notified of changes.
  */
 export class Partition {
   readonly topic: string
@@ -76,8 +76,8 @@ export class Partition {
   /** An ISR that was proposed to the controller and has not been decided yet. */
   #proposedIsr: readonly number[] | null = null
   /**
-   * The maximal ISR: the replicas that must have a record before it is acknowledged: members of the ISR and
-   * of the proposed one.
+   * The maximal ISR, which is the union of the current ISR and the proposed ISR. All these replicas must have
+   * a record before it is acknowledged.
    */
   #maximalIsr: ReadonlySet<number> = new Set()
   #epochStartOffset = 0
@@ -166,8 +166,8 @@ export class Partition {
   }
 
   /**
-   * Whether the high watermark has caught up with the start of this leader epoch, so that it is at least as
-   * far as consumers had read.
+   * Whether the high watermark has reached the start offset of this leader epoch. Until then, it may be lower
+   * than the offsets that consumers have read from the previous leader.
    */
   get isHighWatermarkKnown(): boolean {
     return this.highWatermark >= this.#epochStartOffset || this.#state.replicas.length <= 1
@@ -233,8 +233,8 @@ export class Partition {
   // ---- the leader's side ----------------------------------------------------------------------------------
 
   /**
-   * Handles a fetch from a follower, which has all records before `fetchOffset`. Returns the ISR to propose;
-   * null to keep the current one.
+   * Handles a fetch from a follower, which has all records before `fetchOffset`. Returns the ISR to propose,
+   * or null to keep the current ISR.
    */
   followerFetched(
     id: number,
@@ -261,8 +261,8 @@ export class Partition {
   }
 
   /**
-   * Marks in-sync followers that have everything as caught up, because they may send no requests while there
-   * are no new records.
+   * Marks the in-sync followers that have reached the log end offset as caught up. This is needed because
+   * they may send no requests while there are no new records.
    */
   noteComplete(nowMs: number): void {
     for (const id of this.isr) {

@@ -2,8 +2,8 @@ import type { Clock } from '@vivarium/platform'
 import type { Partition } from './partition.ts'
 
 /**
- * The purgatory: holds a request until it can be answered. Checks again only when its partition changes.
- * Resolves to false if that takes longer than `timeoutMs`.
+ * Holds a request until `isReady` returns true, like Kafka's purgatory. The condition is checked again only
+ * when the partition changes. Resolves to false after `timeoutMs`.
  */
 export function waitFor(
   partition: Partition,

@@ -36,8 +36,8 @@ const writeWaitMs = 50
 const initialBackoffMs = 10
 
 /**
- * Finds what a follower needs in order to start after the part of its leader's log that is only in remote
- * storage.
+ * Looks up the state that a follower needs in order to skip the part of the leader's log that is only in
+ * remote storage.
  */
 export type FindRemotePart = (
   partition: Partition,
@@ -69,8 +69,8 @@ type LeaderOffsets = Pick<Fetched, 'logStartOffset' | 'highWatermark'>
 
 /**
  * Replicates the partitions that one broker leads. Sends one request at a time, and appends all records of a
- * response together. A partition whose log is corrupt, busy or being truncated is left out, without effect on
- * the others.
+ * response together. A partition whose log is corrupt, busy or being truncated is left out of the requests,
+ * without affecting the other partitions.
  */
 export class ReplicaFetcher {
   readonly #leader: number
@@ -116,8 +116,8 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Closes the connection if the response is late. The leader may have restarted on another machine, after
-   * its old one lost power without closing the connection.
+   * Closes the connection if the fetch response is overdue. The leader may have restarted on another machine,
+   * after its old machine lost power without closing the connection.
    */
   #leaveIfLate(): void {
     const { clock, waitMs, channels } = this.#options

@@ -4,8 +4,7 @@ import type { Partition } from './partition.ts'
 import { type FetcherOptions, ReplicaFetcher } from './replica-fetcher.ts'
 
 /**
- * Follows the leaders of all partitions that this broker replicates, with a few fetchers for each broker that
- * leads some.
+ * Manages the fetchers for all partitions that this broker follows. Each leader broker gets a few fetchers.
  */
 export class ReplicaFetchers {
   readonly #options: FetcherOptions

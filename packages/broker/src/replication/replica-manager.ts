@@ -390,8 +390,8 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Sets aside the log of an earlier topic of the same name. It is still here if the broker missed the
-   * deletion, for example because its disk had failed.
+   * Sets aside the log of an earlier topic with the same name. Such a log still exists if the broker missed
+   * the topic's deletion, for example because its disk had failed.
    */
   async #makeRoom(topic: string, topicId: string, index: number): Promise<void> {
     const known = this.partition(topic, index)
@@ -444,7 +444,8 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Ends the role of a replica, and removes its log if it is deleted. Requests that wait for it are answered.
+   * Ends the role of a replica, and answers the requests that are waiting for the replica. With `isDelete`,
+   * also removes the replica's log.
    */
   async stopReplica(topic: string, index: number, isDelete: boolean): Promise<number> {
     const partition = this.partition(topic, index)
@@ -467,9 +468,9 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Stops all replicas that are not in `names`, which were reassigned or deleted while this broker was
-   * unreachable. Their logs are set aside instead of deleted, in case the controller has lost track of them
-   * through an operator's mistake.
+   * Stops all replicas that are not in `names`. These replicas were reassigned or deleted while this broker
+   * was unreachable. Their logs are set aside instead of deleted, in case the controller has lost track of
+   * them through an operator's mistake.
    */
   async keepOnly(names: ReadonlySet<string>): Promise<void> {
     for (const partition of [...this.#partitions.values()])

@@ -30,8 +30,8 @@ export function noteRegistration(progress: FollowerProgress, registration: numbe
 }
 
 /**
- * Source: Replica.updateFetchStateOrThrow. A follower counts as caught up as of the last time at which it had
- * reached the leader's log end offset.
+ * Updates a follower's progress after a fetch, like Kafka's Replica.updateFetchStateOrThrow. The follower
+ * counts as caught up as of the last time at which it had reached the leader's log end offset.
  */
 export function noteFetch(
   progress: FollowerProgress,

@@ -10,8 +10,8 @@ export interface ReadableFollower {
 /**
  * The preferred read replica: the follower that a consumer should read from, or null to stay with the leader.
  *
- * A leader in the consumer's rack always wins. Among several followers there, the most caught-up one is
- * chosen.
+ * A leader in the consumer's rack always wins. If several followers are in that rack, the most caught-up
+ * follower is chosen.
  */
 export function preferredFollower(
   consumerRack: string,

@@ -19,10 +19,10 @@ export interface ThrottleHost {
 const maxWaitMs = 1_000
 
 /**
- * Limits the traffic of replicas that are being reassigned, so that it leaves room for clients (KIP-73). An
- * operator sets the rate of each broker, and per topic which replicas are throttled;
- * `kafka-reassign-partitions --throttle` sets both. Replicas that are in sync are never throttled, but their
- * traffic counts.
+ * Limits the traffic of replicas that are being reassigned, to leave bandwidth for clients (KIP-73). An
+ * operator sets a rate for each broker, and a list of throttled replicas for each topic.
+ * `kafka-reassign-partitions --throttle` sets both. In-sync replicas are never throttled, but their traffic
+ * counts towards the rate.
  */
 export class ReplicationThrottle {
   readonly #side: 'leader' | 'follower'

@@ -1,9 +1,9 @@
 import type { LeaderEpochs } from '@vivarium/log-storage'
 
 /**
- * Returns the offset at which a follower truncates its log, given the last epoch it shares with its leader
- * and the offset at which that epoch ends there. If the follower lacks that epoch, it truncates at the end of
- * its own last earlier one and asks again (KIP-101, KIP-279). For example:
+ * Returns the offset at which a follower truncates its log, given the leader epoch and the end offset that
+ * the leader has returned. If the follower's log lacks that epoch, the follower truncates at the end of its
+ * own closest earlier epoch, and asks the leader again (KIP-101, KIP-279). For example:
  *
  *     leader    epoch 1: 0–9   epoch 3: 10–19
  *     follower  epoch 1: 0–11  epoch 2: 12–14     the leader answers (epoch 1, end 10): truncate at 10

@@ -11,18 +11,20 @@ export interface Block {
 }
 
 /**
- * Releases one reference. False: a failed write may still refer to the memory, so it must never be reused.
+ * Releases one reference to a block. Pass false if a failed write may still refer to the memory, which must
+ * then never be reused.
  */
 export type Release = (isReusable: boolean) => void
 
 /**
- * Blocks up to this size are always available, because every connection needs one. They do not count towards
- * the limit.
+ * Blocks up to this size are always available, because every connection needs a block to read into. They do
+ * not count towards the memory limit.
  */
 const uncountedBytes = 5 * 1024
 /**
- * Larger blocks hold the Fetch responses that followers receive, and large requests. Their size changes each
- * time, so a block serves everything that fits, and a new one replaces one that was too small.
+ * Blocks above this size are not pooled by exact size. They hold large requests, and the Fetch responses that
+ * followers receive, whose sizes keep changing. Such a block is therefore reused for anything that fits, and
+ * is replaced if it is too small.
  */
 const maxExactBytes = 2 * 1024 * 1024
 /** Larger blocks are not kept for reuse, because they are rare. */
@@ -96,9 +98,9 @@ export class BlockPool {
   }
 
   /**
-   * Returns a block for a connection that now receives into `current`. At the limit, returns null and passes
-   * the block to `onBlock` later. Until then `current` does not count towards the limit, because connections
-   * could otherwise deadlock.
+   * Returns a new block for a connection that is currently receiving into `current`. If the memory limit is
+   * reached, returns null and passes the block to `onBlock` later. While the connection waits, `current` does
+   * not count towards the limit, because connections could otherwise deadlock.
    */
   takeOrWait(sizeBytes: number, current: Block, onBlock: (block: Block) => void): Block | null {
     if (sizeBytes <= uncountedBytes || this.#isFree) return this.take(sizeBytes)

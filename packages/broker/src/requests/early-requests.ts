@@ -76,8 +76,9 @@ export class EarlyRequests {
   }
 
   /**
-   * Call on each metadata update. A broker that joins gets everything in one request. A new controller first
-   * sends only the brokers, and later all topics together, which can be slow in a large cluster.
+   * Call this for each UpdateMetadata request. A broker that joins the cluster gets all metadata in one
+   * request. A new controller, however, first sends only the list of brokers, and sends all topics later,
+   * which can take long in a large cluster.
    */
   onMetadataUpdate({
     topicStates,

@@ -22,8 +22,9 @@ export interface RequestContext {
   /** Backpressure: while true, further requests of this connection stay in its socket. */
   readonly holdBack: (isHeldBack: boolean) => void
   /**
-   * Closes the connection once its requests are answered, if the features of the cluster have changed since
-   * it was opened. Clients fetch the features only when they connect, so this one's are stale.
+   * Closes the connection once its requests are answered, if the cluster's features have changed since it was
+   * opened. Clients fetch the features only when they connect, so the client must reconnect to learn of the
+   * change.
    */
   readonly reconnect: () => void
   /** Calls `listener` when the connection closes. Returns a function that unregisters it. */
@@ -51,7 +52,8 @@ export type Handler = Service & Permitted
 /** A deferred response. A connection's responses are sent in request order. */
 export interface Reply<R = unknown> {
   /**
-   * Says that the received bytes of the request are no longer needed, and whether they may be overwritten.
+   * Releases the buffer in which the request was received. `isReusable` says whether the buffer may be
+   * overwritten.
    */
   release(isReusable: boolean): void
   /** Sends the response; null if the client expects none. */
@@ -61,8 +63,8 @@ export interface Reply<R = unknown> {
 }
 
 /**
- * A request that is served while earlier ones of the same connection still wait for their responses. `begin`
- * must call `release` once, and either `send` or `close` once.
+ * The handler for a request that is served while earlier requests on the same connection still wait for their
+ * responses. `begin` must call `release` once, and either `send` or `close` once.
  */
 export interface PipelinedService extends Supported {
   begin(request: unknown, context: RequestContext, broker: Broker, reply: Reply): void

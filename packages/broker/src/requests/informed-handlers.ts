@@ -9,8 +9,8 @@ import type { Handler, PipelinedHandler, RequestContext } from './handler.ts'
 import { isBetweenBrokers } from './permissions.ts'
 
 /**
- * Requests whose responses do not depend on cluster metadata. A producer learns immediately that this broker
- * leads no partitions yet.
+ * The requests that are served without waiting for the cluster metadata. Produce is among them, so that a
+ * producer learns immediately that this broker leads no partitions yet.
  */
 const independent: ReadonlySet<number> = new Set([
   apiVersions.key,
@@ -28,8 +28,8 @@ interface Replicating {
 }
 
 /**
- * Holds client requests until the broker has the cluster metadata. Other brokers are served immediately: one
- * of them may be the controller.
+ * Holds client requests until the broker has the cluster metadata. Requests from other brokers are served
+ * immediately, because they may come from the controller, which sends that metadata.
  */
 export function informed(handler: Handler | PipelinedHandler): Handler | PipelinedHandler {
   const { api, permission } = handler

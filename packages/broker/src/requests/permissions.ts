@@ -21,8 +21,8 @@ export interface Permission {
 }
 
 /**
- * The resources that a request lists, each of which needs a permission. Unauthorized ones are denied
- * individually.
+ * The resources that a request lists, each of which needs a permission. Each unauthorized resource gets its
+ * own error in the response.
  */
 export interface Listed {
   readonly right: Right
@@ -88,8 +88,8 @@ interface Resource {
 }
 
 /**
- * The configuration of a topic or a group needs a permission on that resource, and any other one on the
- * cluster.
+ * Describes the permissions of a config request. The configuration of a topic or a group needs a permission
+ * on that topic or group. Any other configuration needs a permission on the cluster.
  */
 export function eachResource(operation: Operation, answered: string): Listed {
   return {

@@ -16,8 +16,9 @@ export function distinct<T>(items: readonly T[], keyOf: (item: T) => unknown): T
 }
 
 /**
- * Removes duplicates from a long list. A result can be thousands of times as large as its item, so a request
- * that names one group over and over could exhaust memory. Clients look results up by name.
+ * Removes duplicates from a long list in a request. The result for an item can be thousands of times as large
+ * as the item, so a request that names one group over and over could exhaust memory. Dropping duplicates is
+ * safe, because clients look results up by name.
  */
 export function withFewRepeats<T>(
   items: readonly T[],

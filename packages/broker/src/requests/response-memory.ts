@@ -17,8 +17,8 @@ export class ResponseMemory {
   }
 
   /**
-   * The current maximum response size. It shrinks while clients read slowly, so that together they hold at
-   * most the pool's limit plus 64 KB each.
+   * The current maximum response size. It shrinks while clients read slowly, so that their responses together
+   * hold at most the pool's limit plus 64 KB per client.
    */
   get fairBytes(): number {
     return Math.max(guaranteedBytes, Math.floor(this.#pool.unusedBytes / 4))
@@ -31,8 +31,9 @@ export class ResponseMemory {
   }
 
   /**
-   * Reserves memory for records that stay in their file until the response is sent. Only records that the
-   * system does not send from the file are read into it. Releases the slice.
+   * Reserves memory for records that stay in their file until the response is sent. The memory is filled only
+   * with the records that `sendfile` does not send. Takes ownership of the slice, which is released with the
+   * response.
    */
   reserve(slice: LogSlice): Buffer {
     const bytes = this.allocate(slice.length)
@@ -41,8 +42,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Call when the response is complete. Returns its memory and files, or null. Release them when the response
-   * has been sent.
+   * Call when the response is complete. Returns the memory and files that the response uses, or null if it
+   * uses none. Release them when the response has been sent.
    */
   finish(): ResponseParts | null {
     const parts = this.#parts

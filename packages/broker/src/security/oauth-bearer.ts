@@ -21,8 +21,8 @@ export interface TokenRules {
 }
 
 /**
- * Reads how a listener validates tokens. Without the provider's keys, anybody could forge tokens, so they are
- * required.
+ * Reads a listener's rules for validating OAuth tokens. The URL of the provider's keys is required, because
+ * without these keys anybody could forge tokens.
  */
 export function tokenRules(texts: ListenerTexts): TokenRules {
   const key = 'sasl.oauthbearer.jwks.endpoint.url'

@@ -42,7 +42,8 @@ export interface OutgoingSecurity {
 }
 
 /**
- * Adds TLS and SASL to outgoing connections. `security` is called for each, because certificates can change.
+ * Adds TLS and SASL to outgoing connections. `security` is called for each connection, because certificates
+ * can change.
  */
 export function securedNetwork(network: Network, clock: Clock, security: () => OutgoingSecurity): Network {
   return {

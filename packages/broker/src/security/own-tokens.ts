@@ -8,7 +8,7 @@ const defaultTimeoutMs = 10_000
 
 /**
  * Returns a function that fetches the tokens with which this broker authenticates to other brokers (KIP-768).
- * `options` are those of its login module.
+ * `options` are the options of the broker's JAAS login module.
  */
 export function ownTokens(
   texts: ListenerTexts,

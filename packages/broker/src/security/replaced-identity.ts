@@ -6,15 +6,15 @@ export interface AllowedChanges {
   readonly distinguishedName: boolean
   readonly alternativeNames: boolean
   /**
-   * Whether the CA may change. It must not if other brokers connect to the listener, because they still have
-   * the old key and trust stores.
+   * Whether the CA may change. It must not change if other brokers connect to the listener, because they
+   * still use the old key stores and trust stores.
    */
   readonly authority: boolean
 }
 
 /**
- * Explains why clients of a listener could reject its next key store, and names a fix; null if there is no
- * problem.
+ * Explains why a listener's clients could reject the replacement key store, and suggests a fix. Returns null
+ * if there is no problem.
  */
 export function replacementProblem(
   now: TlsIdentity,

@@ -30,9 +30,9 @@ export interface SaslAuthenticatorOptions {
   /** Serves ApiVersions, the only request that needs no authentication. */
   versions(request: DecodedRequest | UnsupportedVersionError): Buffer[]
   /**
-   * Called when the client has authenticated. The connection then belongs to the caller. The last response is
-   * sent just after this call. `received` is what a client has sent in the meantime, if its mechanism has no
-   * last response.
+   * Called when the client has authenticated. From then on, the callback's owner handles the connection. The
+   * final SASL response is sent just after this call. If the mechanism has no final response, the client may
+   * already have sent more bytes, which are passed in `received`.
    */
   onAdmitted(user: string, received: Buffer): void
   /** Called when the connection is being closed for this reason. */
@@ -42,8 +42,8 @@ export interface SaslAuthenticatorOptions {
 }
 
 /**
- * Authenticates a client, and only then lets its connection reach the broker. Its memory grows with the
- * received bytes, up to one message. Messages are processed one at a time.
+ * Authenticates a client, and only then lets its connection reach the broker. The receive buffer grows only
+ * as bytes arrive, and holds at most one message. Messages are processed one at a time.
  *
  *  SaslHandshake v1   SaslAuthenticate requests follow
  *  SaslHandshake v0   bare messages of the mechanism follow, each after its length (clients before Kafka 1.0)
@@ -204,8 +204,8 @@ export class SaslAuthenticator {
       clock.after(lingerMs, () => this.#connection.destroy())
     }
     if (lastWords.length === 0) return end()
-    // Some clients, such as kafka-python 3, lose bytes that arrive together with the end of the connection.
-    // So the client may close first.
+    // Delay closing the connection, so that the client can close it first. Some clients, such as kafka-python
+    // 3, lose bytes that arrive together with the end of the connection.
     for (const piece of lastWords) this.#connection.write(piece)
     clock.after(lingerMs, end)
   }

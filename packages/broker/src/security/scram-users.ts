@@ -39,7 +39,7 @@ export function readScramCredential(text: string): ScramCredential | null {
 
 /**
  * A decoy credential for a nonexistent user, which no password matches. It is stable across attempts, like a
- * real one, to prevent user enumeration.
+ * real credential, to prevent user enumeration.
  */
 export function decoyCredential(mechanism: ScramMechanism, user: string, secret: Buffer): ScramCredential {
   const derive = (purpose: string) =>

@@ -135,8 +135,8 @@ export class Security {
   }
 
   /**
-   * Reads the key stores whose settings would change if ZooKeeper held `config` for this broker. Returns why
-   * one of them cannot be used, or null.
+   * Validates a proposed dynamic `config` for this broker by reading the key stores whose settings it would
+   * change. Returns the reason why a key store cannot be used, or null.
    */
   async keyStoreProblem(config: Readonly<Record<string, string>>): Promise<string | null> {
     const { settings } = this.#broker
@@ -176,8 +176,8 @@ export class Security {
   }
 
   /**
-   * Reads the next key store of a running listener. Rejects if clients could reject the listener then
-   * (KIP-226).
+   * Reads the replacement key store of a running listener (KIP-226). Rejects if clients might no longer trust
+   * the listener with that key store.
    */
   async #readNext(listener: ListenerSettings, texts = this.#texts.get(listener.name)!): Promise<TlsIdentity> {
     const next = await this.#read(listener, texts)
@@ -226,8 +226,8 @@ export class Security {
   }
 
   /**
-   * Identifies who has connected. Returns the client if no SASL exchange is needed. Otherwise returns null,
-   * and the handshake that calls `onAdmitted` after authentication.
+   * Identifies who has connected. Returns the client if no SASL exchange is needed, and otherwise an
+   * authenticator that calls `onAdmitted` after authentication. Returns null if the connection is refused.
    */
   admit(
     connection: Connection,

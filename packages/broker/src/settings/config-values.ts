@@ -23,8 +23,8 @@ export interface ConfigSynonym {
 /** The effective value of a key. */
 export interface ConfigInForce extends Omit<ConfigSynonym, 'name'> {
   /**
-   * All values that the key could take, the effective one first. Each has the unit of its own name: hours in
-   * `log.retention.hours`.
+   * The values from all sources of this key, with the effective value first. Each value is in the unit of its
+   * own setting, for example hours for `log.retention.hours`.
    */
   synonyms: ConfigSynonym[]
 }

@@ -17,8 +17,8 @@ export interface ListenerSettings {
 type Parsed = Pick<ListenerSettings, 'name' | 'host' | 'port'>
 
 /**
- * Reads all listeners. Those without an advertised address get `localhost` until `withOwnName` fills in the
- * host name.
+ * Reads all listeners. Listeners without an advertised address get `localhost` until `withOwnName` fills in
+ * the host name.
  */
 export function readListeners(
   file: string,
@@ -90,8 +90,8 @@ function readAdvertised(
 }
 
 /**
- * Advertises this machine's host name for the listeners without an advertised address. Adds to `warnings`
- * what an operator should know.
+ * Advertises this machine's host name for the listeners without an advertised address. Any notes for the
+ * operator are appended to `warnings`.
  */
 export async function withOwnName(
   {

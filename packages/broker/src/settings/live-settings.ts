@@ -33,8 +33,8 @@ export function passwordEncryption(values: BrokerValues): PasswordEncryption | n
 }
 
 /**
- * Decrypts the passwords in this broker's dynamic configuration. Those that cannot be decrypted are omitted,
- * and `notes` says why.
+ * Decrypts the passwords in this broker's dynamic configuration. A password that cannot be decrypted is
+ * omitted, and the reason is appended to `notes`.
  */
 export function decodePasswords(
   texts: ReadonlyMap<string, string>,
@@ -141,9 +141,9 @@ function firstUsable(
 }
 
 /**
- * Returns why a dynamic configuration change is invalid, or null. Unknown keys are kept, as plugins may read
- * them. `changed` has the entries with a new value, `config` all entries. `isShared`: the change is
- * cluster-wide.
+ * Returns the reason why a dynamic configuration change is invalid, or null. Unknown keys are accepted,
+ * because plugins may read them. `config` has all entries, and `changed` has the entries with a new value.
+ * `isShared` is true for a cluster-wide change.
  */
 export function liveConfigProblem(
   { config, changed }: Readonly<Record<'config' | 'changed', Readonly<Record<string, string>>>>,

@@ -26,8 +26,9 @@ export function readLogDirs(file: string, values: BrokerValues, given: Given): r
 }
 
 /**
- * Checks the log directories before the broker starts. Rejects with a ConfigError if their data is elsewhere.
- * Returns warnings.
+ * Checks the log directories before the broker starts, and returns warnings. Rejects with a ConfigError if a
+ * directory holds KRaft data, or if it is empty while a directory with the same name in another character
+ * encoding has data.
  */
 export async function examineLogDirs(
   disk: Disk,
@@ -43,8 +44,8 @@ export async function examineLogDirs(
 }
 
 /**
- * KRaft writes version 1 of `meta.properties`. Its metadata is in a log that we cannot read, so its topics
- * would be unknown here.
+ * KRaft writes version 1 of `meta.properties`. A KRaft directory is refused, because this broker cannot read
+ * the KRaft metadata log, and so would not know the directory's topics.
  */
 async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySetting): Promise<void> {
   const content = await disk.readFile(join(path, 'meta.properties')).catch(error => {
@@ -75,8 +76,8 @@ export async function findStandaloneFolder(disk: Disk, logDirs: readonly string[
 }
 
 /**
- * Returns the data directory of a single node's embedded ZooKeeper server. Rejects if there are partitions
- * but that data is missing.
+ * Returns the data directory of a single node's embedded ZooKeeper server. Rejects if the log directories
+ * contain partitions but no ZooKeeper data.
  */
 export async function findEmbeddedZooKeeper(
   disk: Disk,

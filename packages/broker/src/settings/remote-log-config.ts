@@ -1,9 +1,9 @@
 import type { LocalRetention, TopicLogConfig } from '@vivarium/log-storage'
 
 /**
- * Returns the configuration of a log with remote storage. A topic's configuration is validated when it
- * changes, but the broker's defaults can contradict it later. No combination may delete records that the
- * total retention keeps.
+ * Returns the log configuration for a topic with remote storage. The topic's configuration is validated when
+ * it changes, but the broker's defaults can later contradict it. The limits are therefore adjusted, so that
+ * local retention never deletes records that the total retention must keep.
  */
 export function withRemoteStorage(
   config: TopicLogConfig,

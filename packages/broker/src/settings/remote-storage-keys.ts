@@ -10,8 +10,8 @@ const managerClass = 'io.aiven.kafka.tieredstorage.RemoteStorageManager'
 const metadataClass = 'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager'
 
 /**
- * Settings of tiered storage (KIP-405). Those that begin with `rsm.config.` have the names of Aiven's plugin
- * for Apache's brokers, so that both kinds of brokers can share a `server.properties`, and a bucket.
+ * The settings of tiered storage (KIP-405). The `rsm.config.` settings have the same names as in Aiven's
+ * plugin for Apache's brokers, so that both kinds of brokers can share a `server.properties` and a bucket.
  */
 // biome-ignore format: one line for each key
 export const remoteStorageKeys = {

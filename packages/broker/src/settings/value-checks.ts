@@ -39,7 +39,8 @@ export function throttledReplicasProblem(replicas: readonly string[]): string | 
 }
 
 /**
- * Kafka's releases with the number of protocol versions that led to each, which end in -IV0, -IV1 and so on.
+ * Kafka's releases, each with the number of its inter-broker protocol versions, whose names end in -IV0, -IV1
+ * and so on.
  */
 const releases: Readonly<Record<string, number>> = {
   '0.8.0': 0,

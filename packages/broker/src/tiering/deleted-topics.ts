@@ -8,7 +8,7 @@ import type { RemoteLog } from './remote-log.ts'
 
 /**
  * Whether remote storage holds segments of a topic that no longer uses them, because it was deleted or has
- * disabled remote storage. Both this broker's state and ZooKeeper must agree.
+ * disabled remote storage. Returns true only if both this broker's metadata and ZooKeeper say so.
  */
 export async function isGivenUp(
   { topic, topicId }: RemoteLog,

@@ -7,9 +7,9 @@ import type { MetadataTopic } from './metadata-topic.ts'
 const requestVersion = 4
 
 /**
- * Finds what a follower needs in order to start at its leader's local log start offset: where the remote part
- * before it ends, the leader epochs up to there, and the producer state. Rejects if remote storage does not
- * have that yet.
+ * Looks up the state that a follower needs in order to start at its leader's local log start offset: the end
+ * offset of the preceding remote segment, the leader epochs up to that offset, and the producer state.
+ * Rejects if remote storage does not have that segment yet.
  */
 export async function findRemotePart(
   partition: Partition,

@@ -19,8 +19,8 @@ const mountHint =
   'Fix: check that all brokers use the same bucket and prefix, or have mounted the same directory'
 
 /**
- * Reconciles three things that can lose data independently: a partition's log, the list in
- * `__remote_log_metadata`, and the store as this broker sees it.
+ * Reconciles three records of a partition's segments, each of which can lose data independently: the local
+ * log, the segment list in `__remote_log_metadata`, and the object store as this broker sees it.
  */
 export class Inventory {
   readonly #store: ObjectStore
@@ -49,9 +49,10 @@ export class Inventory {
   }
 
   /**
-   * Lets the log drop those local segments that this broker can see in the store. The list alone proves
-   * nothing: the leader may have written to an empty mount point, or to another bucket. Returns the problem
-   * if a listed segment is missing.
+   * Allows the log to delete the local segments whose copies this broker can see in the object store. An
+   * entry in `__remote_log_metadata` is not enough, because the leader may have written to an empty mount
+   * point, or to another bucket. Returns a description of the problem if a listed segment is missing from the
+   * store.
    */
   async confirm(log: PartitionLog, remote: RemoteLog): Promise<string | null> {
     const absent = new Set<RemoteSegment>()
@@ -76,8 +77,8 @@ export class Inventory {
   }
 
   /**
-   * Rejects if the store lacks the older records of the log. Then it is not the store that the other brokers
-   * use.
+   * Rejects if the object store lacks the log's remote segments, which means that this broker is not using
+   * the same store as the other brokers.
    */
   async checkStore(log: PartitionLog, remote: RemoteLog): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
@@ -101,8 +102,8 @@ export class Inventory {
   }
 
   /**
-   * Runs `discover` until it has succeeded once. Uploads need no list permission, so they continue without
-   * it.
+   * Runs `discover` until it has succeeded once. Errors are only logged, because uploads can continue without
+   * the permission to list the store.
    */
   async tryToDiscover(remote: RemoteLog): Promise<void> {
     if (this.hasListed(remote)) return
@@ -129,8 +130,9 @@ export class Inventory {
 
   async #discover(remote: RemoteLog): Promise<void> {
     const stored = await listSegments(this.#store, folderOf(remote))
-    // A segment is announced before its first object is stored, and leaves the list after its last one is
-    // removed.
+    // Read the metadata topic after listing the store. A segment is announced there before its first object
+    // is stored, and is marked as deleted only after its last object is removed, so a segment that is being
+    // copied cannot appear unlisted.
     if (stored.length > 0)
       await this.#topic.catchUp(this.#topic.partitionFor(remote.topicId, remote.partition))
     const abandoned = new Set(remote.abandoned.map(({ id }) => id))

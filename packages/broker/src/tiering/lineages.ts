@@ -9,7 +9,8 @@ import {
 import { lastEpochOf } from './remote-log.ts'
 
 /**
- * One history of a partition in remote storage. There are several after a lost disk or an unclean election.
+ * One history of a partition's records in remote storage. After a lost disk or an unclean election, a
+ * partition has several such histories.
  */
 export interface Lineage {
   /** The epoch of its last record, which distinguishes it from the others. */
@@ -31,9 +32,9 @@ export interface Run {
 type ReadIndexes = (segment: RemoteSegment) => Promise<SegmentIndexes>
 
 /**
- * Groups the segments of a partition into lineages, the newest first. A segment holds all leader epochs of
- * its log, so the last one of a lineage tells which others belong to it. `unreadable` has an error message
- * for each segment with corrupt indexes.
+ * Groups the segments of a partition into lineages, newest first. Each segment stores the whole leader epoch
+ * history of its log, so the last segment of a lineage shows which other segments belong to that lineage.
+ * `unreadable` has an error message for each segment with corrupt indexes.
  */
 export async function findLineages(
   segments: readonly RemoteSegment[],

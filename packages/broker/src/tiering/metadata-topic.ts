@@ -53,8 +53,9 @@ interface Reading {
 }
 
 /**
- * The topic that lists the segments in remote storage. A change takes effect when it is read back from the
- * topic, so all brokers agree on the order of changes. Each broker reads only the partitions that concern it.
+ * The internal topic that lists the segments in remote storage. A change takes effect when it is read back
+ * from the topic, so all brokers agree on the order of changes. Each broker reads only the partitions that
+ * concern it.
  */
 export class MetadataTopic {
   readonly #host: MetadataTopicHost
@@ -130,16 +131,16 @@ export class MetadataTopic {
   // ---- writing --------------------------------------------------------------------------------------------
 
   /**
-   * Announces segments of one partition. Resolves when all brokers will learn of them, whatever happens to
-   * this one.
+   * Adds new segments of one partition to the metadata topic. Resolves once the records are replicated, so
+   * that all brokers will learn of the segments even if this broker fails.
    */
   announce(segments: readonly RemoteSegment[]): Promise<void> {
     return this.#writeAll(segments, segment => [writeSegment(segment)])
   }
 
   /**
-   * Stores the next state of segments of one partition. Returns false if another leader has already advanced
-   * one of them.
+   * Moves segments of one partition to the given state. Returns false if another leader has already moved one
+   * of the segments to a later state.
    */
   async advance(
     segments: readonly RemoteSegment[],
@@ -151,8 +152,9 @@ export class MetadataTopic {
   }
 
   /**
-   * Lists complete segments of one partition as orphans. Both events of a segment are in one batch, or it
-   * might count as unfinished.
+   * Adds complete segments of one partition to the metadata topic as orphans. A segment's announcement and
+   * its `copied` event are written in the same batch, so that the segment can never look like an unfinished
+   * upload.
    */
   adopt(segments: readonly RemoteSegment[]): Promise<void> {
     return this.#writeAll(segments, segment => [

@@ -94,8 +94,8 @@ export class RemoteLog {
   }
 
   /**
-   * Segments that were abandoned before their copy was complete. Their writer may not have noticed, and may
-   * have stored more objects.
+   * The segments whose upload was abandoned before it completed. The broker that was uploading may not have
+   * noticed, and may have stored more objects since.
    */
   get abandoned(): readonly RemoteSegment[] {
     return this.#abandoned
@@ -121,8 +121,8 @@ export class RemoteLog {
   }
 
   /**
-   * Like `find`, but for an offset in a gap between two segments, which a restore can leave, it returns the
-   * later one.
+   * Like `find`, but returns the following segment if the offset lies in a gap between two segments. A
+   * restore can leave such a gap.
    */
   findOrNext(offset: number, epochs: LeaderEpochs): RemoteSegment | null {
     const found = this.find(offset, epochs)
@@ -156,8 +156,9 @@ export function lastEpochOf({ epochs, endOffset }: RemoteSegment): number {
 }
 
 /**
- * Whether a log with these epochs has the records of the segment. Two logs that have a record of the same
- * leader epoch at the same offset are equal up to there, so the last record decides.
+ * Whether the segment's records belong to the log with these leader epochs. It is enough to check the
+ * segment's last record, because two logs that have the same leader epoch at an offset are identical up to
+ * that offset.
  */
 export function isPartOf(segment: RemoteSegment, epochs: LeaderEpochs): boolean {
   const epoch = epochs.epochOf(segment.endOffset)

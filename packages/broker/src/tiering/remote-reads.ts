@@ -95,8 +95,8 @@ export class RemoteReads {
 
   /**
    * Reads whole batches, beginning with the first that ends at or after `offset`. After compaction, that may
-   * be in a later segment, or on the disk. Returns null if there is none yet, or if the offset has just
-   * expired.
+   * be in a later segment, or on the disk. Returns null if there is no such batch yet, or if the offset has
+   * just expired.
    */
   async read(
     log: PartitionLog,
@@ -183,8 +183,9 @@ export class RemoteReads {
   }
 
   /**
-   * Returns the first record that is only in remote storage and not older than `time`, or the newest one
-   * there. 'unavailable': remote storage is not responding.
+   * Searches the records that are only in remote storage. Returns the first record with a timestamp at or
+   * after `time`, or for 'newest' the record with the largest timestamp. Returns 'unavailable' if remote
+   * storage is not responding.
    */
   tryToFind(log: PartitionLog, time: number | 'newest'): Promise<TimestampedOffset | null | 'unavailable'> {
     return this.#attempt(log, 'The offset for a timestamp', () => this.#find(log, time))

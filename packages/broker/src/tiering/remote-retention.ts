@@ -17,8 +17,8 @@ export interface TotalRetention {
 }
 
 /**
- * Returns the closed segments to copy, oldest first. Their transactions have ended, so consumers need no
- * later state for them.
+ * Returns the closed segments to upload, oldest first. Only segments below the last stable offset qualify, so
+ * that the outcome of all their transactions is known at the time of the upload.
  */
 export function segmentsToCopy(
   { segments, lastStableOffset }: TieredLog,
@@ -32,10 +32,11 @@ export function segmentsToCopy(
 }
 
 /**
- * Returns the segments whose orphan mark must change: those whose records the leader's log has lost, and
- * those that it has regained. A log forgets the epochs before its start, so without a mark, an orphan there
- * would look like a segment whose records were deleted. `epochs` are those that the log had when its leader
- * was elected.
+ * Returns the remote segments whose orphan flag must change: segments whose records the leader's log has lost
+ * (`orphaned`), and segments whose records it has regained (`recovered`). The flag is needed because a log
+ * forgets the leader epochs before its start offset. Without the flag, an orphan in that range would look
+ * like a segment whose records were deleted. `epochs` are the log's leader epochs at the time of the leader's
+ * election.
  */
 export function orphanChanges(
   remote: RemoteLog,
@@ -54,7 +55,8 @@ export function orphanChanges(
 }
 
 /**
- * Returns the copied segments of the log, by ascending start offset. The marks of orphans must be up to date.
+ * Returns the remote segments that belong to the log, by ascending start offset. The segments' orphan flags
+ * must be up to date.
  */
 export function ownSegments(remote: RemoteLog, { leaderEpochs }: TieredLog): readonly RemoteSegment[] {
   const orphans = new Set(remote.orphans)
@@ -62,8 +64,8 @@ export function ownSegments(remote: RemoteLog, { leaderEpochs }: TieredLog): rea
 }
 
 /**
- * Returns the first offset that a log can still deliver: it is later than its start if remote storage lacks
- * the oldest records.
+ * Returns the first offset that a log can still serve. This is higher than the log start offset if remote
+ * storage lacks the oldest records.
  */
 export function firstAvailableOffset(log: TieredLog, remote: RemoteLog): number {
   const { logStartOffset, localLogStartOffset } = log
@@ -117,8 +119,8 @@ function isOld(
 }
 
 /**
- * Returns the orphans that exceed the retention of their topic. They get the part of `retention.bytes` that
- * the log leaves.
+ * Returns the orphaned segments that exceed their topic's retention. Orphans may use only the part of
+ * `retention.bytes` that the log itself does not use.
  */
 export function expiredOrphans(
   log: TieredLog,
@@ -140,7 +142,8 @@ export function expiredOrphans(
 }
 
 /**
- * Returns the segments before the log start offset, and unfinished ones. `isOurs`: this broker is copying it.
+ * Returns the remote segments that end before the log start offset, and the segments whose upload or deletion
+ * was left unfinished. `isOurs` identifies the segments that this broker is uploading, which are skipped.
  */
 export function segmentsToDelete(
   remote: RemoteLog,

@@ -58,9 +58,9 @@ interface Parts {
 }
 
 /**
- * Fills an empty partition with segments from remote storage. The leader adds what is missing to the store,
- * and then starts its log after the last segment, in one step. Followers do the same as any new replica. No
- * existing object is changed.
+ * Fills an empty partition with segments from remote storage. The leader first adds any missing segments to
+ * the store, and then restarts its log after the last segment in a single step. Followers catch up like any
+ * new replica. No existing object is changed.
  */
 export class Restorer {
   readonly #host: SegmentMaintenanceHost
@@ -231,8 +231,9 @@ export class Restorer {
   }
 
   /**
-   * New segments have the current leader epoch. If they stayed, they would pass for copies of the records
-   * that producers write next, so this retries as long as that epoch lasts.
+   * Withdraws the segments that a failed restore has added. They have the current leader epoch, so they would
+   * be mistaken for copies of the records that producers write next. The withdrawal is therefore retried for
+   * as long as that leader epoch lasts.
    */
   async #rollBack(partition: Partition, leaderEpoch: number, added: readonly NewSegment[]): Promise<void> {
     const segments = added.map(({ segment }) => segment)

@@ -26,7 +26,8 @@ import {
 } from './remote-retention.ts'
 
 /**
- * An earlier leader may still store objects for this many intervals after another one has abandoned its copy.
+ * After a new leader has abandoned an unfinished upload, the previous leader may keep storing its objects for
+ * this many maintenance intervals.
  */
 const lateIntervals = 20
 
@@ -91,8 +92,9 @@ export class SegmentMaintenance {
   }
 
   /**
-   * `remote` and its orphan marks must be up to date. Stops as soon as `isCurrent` returns false: then
-   * another broker leads.
+   * Deletes a partition's expired remote segments, and uploads its closed segments. `remote` and its orphan
+   * flags must be up to date. Stops as soon as `isCurrent` returns false, which means that another broker
+   * leads.
    */
   async maintain(
     partition: Partition,
@@ -212,8 +214,8 @@ export class SegmentMaintenance {
       await this.#topic.announce([segment])
       await this.upload(segment, local)
       if (!(await this.#topic.advance([segment], 'copied'))) {
-        // Another leader has abandoned the copy, and may have deleted the objects before this broker stored
-        // the last one.
+        // Another leader has abandoned this upload. Delete the objects again, because that leader may have
+        // deleted them before this broker stored the last object.
         await removeSegments(this.#store, [segment])
         return false
       }

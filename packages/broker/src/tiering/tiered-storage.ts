@@ -55,7 +55,7 @@ export interface TieringHost extends SegmentMaintenanceHost {
 
 /**
  * Tiered storage (KIP-405): leaders copy closed segments to a store that all brokers share, and every replica
- * then keeps only the newest on its disk. `__remote_log_metadata` lists what the store has.
+ * then keeps only the newest segments on its disk. `__remote_log_metadata` lists what the store has.
  */
 export class TieredStorage {
   readonly reads: RemoteReads
@@ -212,8 +212,8 @@ export class TieredStorage {
   }
 
   /**
-   * Partitions of the metadata topic that this broker leads. For these, it deletes the segments of topics
-   * that no longer exist.
+   * Returns the partitions of the metadata topic that this broker leads. If they list segments of topics that
+   * no longer exist, this broker deletes those segments.
    */
   #ledLists(): number[] {
     return [...this.#host.replicas.partitions()]
@@ -244,7 +244,7 @@ export class TieredStorage {
   }
 
   /**
-   * Runs the task unless the previous one of this name is still running. Failed tasks are retried in the next
+   * Runs the task unless a task with the same name is still running. Failed tasks are retried in the next
    * interval.
    */
   #schedule(name: string, task: () => Promise<void>): void {
@@ -274,8 +274,8 @@ export class TieredStorage {
   }
 
   /**
-   * Runs a restore with an up-to-date list. The log then has other epochs, and its segments are no longer
-   * orphans.
+   * Runs a restore once the partition's list of remote segments is up to date. Afterwards the orphan flags
+   * are updated, because the log has new leader epochs, and the restored segments are no longer orphans.
    */
   #restoreIn(partition: Partition, restore: (remote: RemoteLog) => Promise<void>): Promise<void> {
     return this.#enqueue(partition.log.name, async () => {

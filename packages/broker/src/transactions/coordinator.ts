@@ -151,9 +151,9 @@ export class TransactionCoordinator {
   ): Promise<number> {
     const { clock } = this.#broker
     const endMs = clock.monotonicMs() + maxWaitMs
-    // In transaction protocol 2 this request comes from partition leaders, each on one connection for all
-    // producers. Waiting for the previous transaction to complete would block the others. A pending write
-    // completes quickly.
+    // Wait for the previous transaction to complete only in transaction protocol 0. In protocol 2, this
+    // request comes from a partition leader, which uses one connection for all producers, so waiting would
+    // block the other producers. A pending write is always waited for, because it completes quickly.
     const isBusy = ({ isChanging, transaction }: Entry) =>
       isChanging || (protocol === 0 && transaction !== null && decide.isEnding(transaction))
     for (;;) {

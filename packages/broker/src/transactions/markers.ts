@@ -43,9 +43,9 @@ const fenced: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Sends transaction markers to partition leaders. Each broker has one request in flight at a time, which
- * batches all markers queued since the last. Retries failures for as long as this broker coordinates the
- * transaction.
+ * Sends transaction markers to partition leaders. At most one request per broker is in flight, and it carries
+ * all markers that were queued since the previous request. Failed markers are retried for as long as this
+ * broker coordinates the transaction.
  */
 export class TransactionMarkers {
   readonly #host: MarkerHost

@@ -55,7 +55,8 @@ export interface Transaction extends ProducerIdentity {
 export type Decision = Transaction | number
 
 /**
- * The last epoch that a producer gets. Afterwards it gets a new id, so that one epoch is left to fence it.
+ * The highest epoch that a producer is given. After that, the producer gets a new id, so that one higher
+ * epoch is always left for fencing it.
  */
 export const lastEpoch = 32_766
 const noPartitions: ReadonlySet<string> = new Set()
@@ -200,9 +201,9 @@ export function end(
 }
 
 /**
- * Like `end`, for transaction protocol 2: the producer continues with the next epoch, so that a late batch of
- * this transaction cannot become part of the next one (KIP-890). It may abort without knowing whether the
- * transaction has begun. `newProducerId` is an unused one if `needsSuccessor` asked for it.
+ * Like `end`, for transaction protocol 2. The producer continues with the next epoch, so that a late batch of
+ * this transaction cannot become part of the next transaction (KIP-890). An abort is accepted even if the
+ * transaction has not begun. `newProducerId` must be an unused producer id if `needsSuccessor` returned true.
  */
 export function endWithNewEpoch(
   current: Transaction | null,
@@ -240,8 +241,8 @@ export function needsSuccessor(current: Transaction): boolean {
 }
 
 /**
- * Whether this producer's last transaction has already ended: it missed the response, or the coordinator
- * aborted it.
+ * Whether this producer's last transaction has already ended without the producer knowing, because the
+ * response was lost or because the coordinator aborted the transaction.
  */
 function hasEnded(current: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
   if (current.status === 'Empty' || current.status === 'Ongoing') return false

@@ -97,8 +97,8 @@ export class TransactionVerification {
   }
 
   /**
-   * In protocol 2 a producer starts its next transaction while the markers of the previous one are still
-   * being written. Retrying here is faster than leaving it to the producer.
+   * In protocol 2 a producer starts its next transaction while the markers of its previous transaction are
+   * still being written. Retrying here is faster than leaving it to the producer.
    */
   async #verifyWithRetries(producer: TransactionalProducer, key: string): Promise<number> {
     const { clock, metrics } = this.#host
@@ -184,8 +184,9 @@ export class TransactionVerification {
 }
 
 /**
- * Responses carry only the transactional id, so producers that share one (the newer fences the older) go in
- * separate requests.
+ * Selects the verifications of one producer per transactional id, and leaves the rest for a later request. A
+ * fenced producer and its successor cannot share a request, because the response identifies them only by
+ * transactional id.
  */
 function oneProducerPerId(all: readonly PendingVerification[]): {
   verifications: PendingVerification[]

@@ -7,8 +7,9 @@
  *
  * The controller stores a kept topic in ZooKeeper before it tells any broker of the deletion. Brokers keep
  * its logs, offsets, share-group state and remote segments for as long as it is stored there. An undeleted
- * topic has its former id, and continues with higher leader epochs. The client drives an undelete, because
- * only it hears from all brokers which logs they still have (`admin/kept-topics.ts` of the Kafka client).
+ * topic has its former id, and continues with higher leader epochs. The admin client coordinates an undelete,
+ * because it collects from all brokers which logs they still have (`admin/kept-topics.ts` of the Kafka
+ * client).
  *
  * Invariants:
  * - A purged topic never comes back (`kept-topic-store.ts`).

@@ -3,8 +3,8 @@
  *
  * A transaction coordinator cannot write markers to a deleted topic, and it must not wait for an undelete
  * that may never come. Without its marker, the transaction would block `read_committed` consumers after the
- * undelete, or share the outcome of the producer's next transaction. So the outcome takes a detour through
- * ZooKeeper:
+ * undelete, or share the outcome of the producer's next transaction. The outcome is therefore passed on
+ * through ZooKeeper:
  *
  * 1. Before the coordinator skips a deleted topic, or sends the marker to a new topic of the same name, it
  *    saves the outcome under `/admin/kept_transactions/<topic id>`.

@@ -25,7 +25,10 @@ export class NameReservations {
     return this.#reservations.has(name)
   }
 
-  /** Whether an undelete is in progress, and another topic has had the name since the deletion. */
+  /**
+   * Whether an undelete of this name is in progress, and has to replace another topic that was created under
+   * the name after the deletion.
+   */
   isReplacing(name: string): boolean {
     return (this.#reservations.get(name)?.replacedTopicId ?? ZERO_UUID) !== ZERO_UUID
   }

@@ -7,8 +7,8 @@
  *     state of the log's topic id     the log is erased
  *     kept for an undelete            only if its disk is full
  *     purged by an operator           at once
- *     expired                         unless it has records from after the deletion; then ZooKeeper has
- *                                     forgotten an undelete
+ *     expired                         unless it has records from after the deletion, which means that
+ *                                     ZooKeeper has lost an undelete
  *     in use                          when the partition has a full ISR, and its leader confirms that it has
  *                                     the log's committed records
  *     unknown                         only if this broker saw the deletion itself, and the retention is over

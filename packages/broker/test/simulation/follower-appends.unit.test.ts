@@ -4,7 +4,7 @@ import { errorCode, incrementalAlterConfigs } from '@vivarium/kafka-protocol'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
 import { clusterWithOrders } from './orders.ts'
 
-test('with flush.messages=1, each follower has synced what the leader acknowledges (KAFKA-10533)', async () => {
+test('with flush.messages=1, acknowledged records survive a power loss on every follower (KAFKA-10533)', async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const { world, cluster, client } = await clusterWithOrders(seed, [[1, 2, 3]], {
       'log.flush.interval.messages': 1,

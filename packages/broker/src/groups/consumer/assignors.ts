@@ -32,8 +32,9 @@ export function assignorName(setting: string): string {
 }
 
 /**
- * Balances partitions evenly among members with the same subscription, and is sticky: a partition moves only
- * from a member that has at least two more than another subscriber of the topic.
+ * Balances partitions evenly among members with the same subscription. The assignor is sticky: a partition is
+ * taken from a member only if that member has at least two more partitions than another subscriber of the
+ * topic.
  */
 function uniform(
   members: readonly Subscriber[],

@@ -88,8 +88,8 @@ export class ClassicMembers {
   }
 
   /**
-   * Whether all classic members support one of the protocols. After a downgrade they assign partitions
-   * themselves again.
+   * Whether one of `protocols` is supported by all classic members. They need a common protocol, because they
+   * assign partitions themselves again once the group is downgraded.
    */
   #supportsOneOf(protocols: readonly MemberProtocol[]): boolean {
     const others = [...this.#group.current.members.values()].flatMap(({ classic }) => classic ?? [])

@@ -97,8 +97,8 @@ export function pause(group: ConsumerGroup, member: ConsumerMember): ConsumerGro
 }
 
 /**
- * Checks that a member of this epoch may use the group's offsets. Non-members may do so if the group is
- * empty.
+ * Checks that a member with this member epoch may use the group's offsets. Clients that are not members may
+ * use the offsets if the group is empty.
  */
 export function checkOffsetsAccess(group: ConsumerGroup, memberId: string, memberEpoch: number): number {
   if (memberEpoch < 0 && group.members.size === 0) return errorCode.NONE
@@ -120,8 +120,8 @@ function findMember(group: ConsumerGroup, request: Heartbeat): ConsumerMember | 
       : [...group.members.values()].find(candidate => candidate.instanceId === instanceId)
   if (former !== undefined && former !== known) {
     if (!isJoining) return errorCode.FENCED_INSTANCE_ID
-    // The new process replaces the old one and inherits its partitions. Classic members do not announce a
-    // temporary leave.
+    // A restarted static member replaces its previous entry and inherits its partitions. The previous entry
+    // must have left temporarily, except with the classic protocol, which has no way to announce that.
     const isReleased = former.epoch === pausing || former.classic !== null || request.classic !== null
     return isReleased ? { ...former, id: memberId } : errorCode.UNRELEASED_INSTANCE_ID
   }

@@ -35,8 +35,8 @@ export interface ConsumerMember {
 export interface ClassicClient {
   readonly sessionTimeoutMs: number
   /**
-   * Its supported assignors, each with its subscription. The coordinator computes the assignment on its
-   * behalf.
+   * The assignors that the classic member supports, each with its subscription. The coordinator computes the
+   * assignment on the member's behalf.
    */
   readonly protocols: readonly MemberProtocol[]
 }

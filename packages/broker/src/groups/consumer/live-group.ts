@@ -129,8 +129,8 @@ export class LiveGroup {
   // ---- time -----------------------------------------------------------------------------------------------
 
   /**
-   * Restarts the member's session timer. The rebalance timeout applies while it must revoke partitions, or if
-   * it `mustRejoin`.
+   * Restarts the member's session timer. The rebalance timeout also applies while the member has partitions
+   * to revoke, or if `mustRejoin` is true.
    */
   heard(member: ConsumerMember, nowMs: number, mustRejoin = false): void {
     const known = this.#sessions.get(member.id)

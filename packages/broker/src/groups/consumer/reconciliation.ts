@@ -4,8 +4,8 @@ import type { ConsumerGroup, ConsumerMember } from './group-state.ts'
 const none: Partitions = new Set()
 
 /**
- * Moves a member as close to its target assignment as possible: a partition gets no new owner before the old
- * one has revoked it.
+ * Moves a member as close to its target assignment as possible. A partition is not given to a new owner until
+ * its previous owner has revoked it.
  */
 export function reconcile(
   group: ConsumerGroup,

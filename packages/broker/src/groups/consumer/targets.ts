@@ -65,8 +65,8 @@ function regexesOf(
 }
 
 /**
- * Computes the target assignment with the assignor that most members prefer. The first in the list is the
- * default.
+ * Computes the target assignment with the assignor that most members prefer. The first assignor in `allowed`
+ * is the default.
  */
 export function withTargets(group: ConsumerGroup, allowed: readonly string[]): ConsumerGroup {
   const subscribers = Array.from(group.members.values(), member => ({

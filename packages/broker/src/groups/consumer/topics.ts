@@ -15,8 +15,8 @@ export function topicsFor(
   return {
     find: name => {
       const topic = metadata.topic(name)
-      // Members identify partitions by topic id. Topics from before Kafka 2.8 get theirs from the first
-      // controller that supports ids.
+      // Members identify partitions by topic id, so ignore a topic that has no id yet. Topics from before
+      // Kafka 2.8 get their ids from the first controller that supports topic ids.
       if (topic === null || topic.topicId === ZERO_UUID) return null
       return { id: topic.topicId, partitionCount: topic.partitions.size }
     },

@@ -51,8 +51,9 @@ export function quotasIn(texts: ReadonlyMap<string, string>): { key: QuotaKey; v
 }
 
 /**
- * Returns the entities whose quotas can limit a client. The first one with a quota decides. Clients with the
- * same `shared` share a limit: for example, all connections of a user if the quota names only users.
+ * Returns the entities whose quotas can limit a client, in order of precedence. The first entity that has a
+ * quota applies. Clients with the same `shared` key share one limit. For example, all connections of a user
+ * share a quota that is set for the user alone.
  */
 export function candidates(user: string, clientId: string): { path: string; shared: string }[] {
   const [u, c] = [sanitized(user), sanitized(clientId)]

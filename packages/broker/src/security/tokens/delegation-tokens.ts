@@ -33,7 +33,7 @@ type Found = DelegationToken | number
 
 /**
  * Delegation tokens, with which jobs authenticate as the user who started them, without the password
- * (KIP-48). ZooKeeper stores them without their HMAC, which every broker derives from the id and
+ * (KIP-48). ZooKeeper stores each token without its HMAC, which every broker derives from the token id and
  * `delegation.token.secret.key`.
  */
 export class DelegationTokens {

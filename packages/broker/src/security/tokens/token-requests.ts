@@ -3,8 +3,8 @@ import { anonymous, type Client } from '../client.ts'
 import type { DelegationTokens } from './delegation-tokens.ts'
 
 /**
- * Returns why a client may not use the token APIs at all, or null. A client that authenticated with a token
- * gets no others, or it could extend its access forever.
+ * Returns an error code if a client may not use the token APIs at all, and otherwise null. A client that
+ * authenticated with a token may not get further tokens, because it could then extend its access forever.
  */
 export function tokenRefusal(tokens: DelegationTokens | null, client: Client): number | null {
   if (client.principal === anonymous || client.login?.isToken === true)

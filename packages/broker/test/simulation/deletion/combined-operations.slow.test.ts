@@ -50,7 +50,7 @@ test('a drain that is cancelled while the original replicas are down loses no re
   assert.equal((await site.read()).length, 30)
 })
 
-test('a drain finishes when its receiving broker is lost and drained, too', async () => {
+test('a drain finishes if the broker that receives the replicas dies and is drained as well', async () => {
   const site = await duringSlowDrain(4)
   await site.kill(3)
   await command(site, 'start', [3], 1_000_000)

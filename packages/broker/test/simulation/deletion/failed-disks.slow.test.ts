@@ -39,7 +39,7 @@ test('a broker with a failed disk is drained, and erases its old log when the di
   assert.deepEqual(site.filesWith(2, 'secret'), [])
 })
 
-test('a deletion says that it waits for a failed disk, and stops waiting when that broker is drained', async () => {
+test('a topic deletion reports that it is waiting for a broker with a failed disk, and continues once that broker is drained', async () => {
   const site = await withTwoDirectories()
   await breakDirectory(site, 2)
   await site.delete()

@@ -135,8 +135,8 @@ export class Deliveries {
   }
 
   /**
-   * Number of records from the start offset on that are accepted or archived, counting changes that are not
-   * yet stored.
+   * The number of accepted or archived records at or after the start offset, including changes that are not
+   * stored yet.
    */
   get completeCount(): number {
     return doneIn(this.#runs)
@@ -174,8 +174,8 @@ export class Deliveries {
   // ---- acquiring ------------------------------------------------------------------------------------------
 
   /**
-   * Acquires records for a member. The batches must cover the log without gaps, from `readFrom` to the end of
-   * the last one.
+   * Acquires records for a member. `batches` must include every batch of the log from `readFrom` to the end
+   * of the last given batch.
    */
   acquire(
     memberId: string,
@@ -230,8 +230,8 @@ export class Deliveries {
   // ---- acknowledging --------------------------------------------------------------------------------------
 
   /**
-   * Validates a member's acknowledgements, in offset order. Returns the change to store, or an error, in
-   * which case none of them applies. Lock renewals apply immediately.
+   * Validates a member's acknowledgements, which must be in offset order. Returns the change to store, or an
+   * error code, in which case no acknowledgement is applied. Lock renewals apply immediately.
    */
   acknowledge(
     memberId: string,
@@ -272,8 +272,9 @@ export class Deliveries {
   }
 
   /**
-   * Returns the records that must be written to the dead-letter topic, and the change to store afterwards;
-   * null if there are none. If that cannot be stored, they are returned again.
+   * Returns the records that must be written to the dead-letter topic, and the state change to store
+   * afterwards. Returns null if there are no such records. If the change cannot be stored, a later call
+   * returns the same records again.
    */
   sendToDeadLetters(): { letters: DeadLetters[]; change: Change } | null {
     const batches: StateBatch[] = []
@@ -305,8 +306,9 @@ export class Deliveries {
   }
 
   /**
-   * Applies a change once it is stored. If storing failed, the records stay with their holder. Returns the
-   * records that reached the delivery limit and go to no dead-letter topic.
+   * Applies a change once it is stored. If storing it failed, the records stay with the member that acquired
+   * them. Returns the records that have reached the delivery limit and are archived without being written to
+   * a dead-letter topic.
    */
   settle(change: Change, isStored: boolean): StateBatch[] {
     const exhausted: StateBatch[] = []
@@ -338,8 +340,8 @@ export class Deliveries {
   }
 
   /**
-   * Drops the records before this offset, because they are no longer in the log. Returns how many were
-   * unfinished.
+   * Drops the records before this offset, because they are no longer in the log. Returns how many of them
+   * were neither accepted nor archived.
    */
   moveStart(offset: number): number {
     if (offset <= this.#start) return 0

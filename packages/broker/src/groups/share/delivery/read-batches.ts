@@ -8,8 +8,8 @@ export interface PositionedBatch extends ReadBatch {
 }
 
 /**
- * Finds the batches in records that were read from an offset. Control batches are never delivered, nor are
- * the batches of the transactions in `aborted`, which is in marker order.
+ * Splits the bytes that were read from offset `readFrom` into batches. Control batches and the batches of
+ * aborted transactions are marked as not deliverable. `aborted` is in the order of the abort markers.
  */
 export function batchesIn(
   records: Buffer,

@@ -12,8 +12,8 @@ export interface Wanted {
 }
 
 /**
- * Reads whole batches with the aborted transactions among them, from the disk or from remote storage. Returns
- * null if there are none, or fewer than `minBytes`.
+ * Reads whole batches from the local log or from remote storage, together with the list of aborted
+ * transactions in their range. Returns null if there are no batches, or fewer than `minBytes` bytes.
  */
 export async function readRecords(
   log: PartitionLog,
@@ -24,8 +24,8 @@ export async function readRecords(
   if (isRemote()) return (await remote?.tryToRead(log, fromOffset, { maxBytes, wantsAborted })) ?? null
   const slice = await log.slice(fromOffset, maxBytes, upTo)
   if (slice === null) return null
-  // The local segment may have been deleted in the meantime. These records then follow a gap, and the next
-  // fetch reads remote storage.
+  // Retention may have deleted the local segment in the meantime, in which case the slice starts after the
+  // requested offset. Return nothing, so that the next fetch reads from remote storage.
   if (slice.length < minBytes || isRemote()) {
     slice.release()
     return null

@@ -66,8 +66,8 @@ const outdated: ReadonlySet<number> = new Set([
 ])
 const retryMs = 1_000
 /**
- * How long the first fetch waits for the stored state. A new group starts with the records that arrive
- * afterwards.
+ * How long the first fetch waits for the share partition's stored state to load. For a new group, the load
+ * fixes the start offset, so the group gets the records that arrive afterwards.
  */
 const openingMs = 2_000
 
@@ -86,7 +86,8 @@ export class SharePartition {
   #deliveries: Deliveries | null = null
   #isReading = false
   /**
-   * Where the last read found nothing to deliver. Reading there again is useful only once the log has grown.
+   * The offset at which the last read found nothing to deliver, and the end of the readable log at that time.
+   * Reading at that offset again is useful only once the log has grown.
    */
   #lastEmptyRead: { offset: number; end: number } | null = null
   #deadLetterWrite: Promise<void> | null = null
@@ -170,15 +171,15 @@ export class SharePartition {
       let { errorCode: code, startOffset } = answer
       if (code === errorCode.NONE && startOffset < 0) {
         startOffset = await settingsOf(this.id.groupId).firstOffset(this.partition)
-        // Stored immediately: another leader would look up the latest offset again and miss the records that
-        // arrived in between.
+        // Store the start offset immediately. Otherwise the next leader would look up the latest offset
+        // again, and skip the records that arrived in between.
         code = await this.#write(startOffset, 0, [])
       }
       let { stateBatches } = answer
       const end = this.partition.log.logEndOffset
       if (code === errorCode.NONE && (stateBatches.at(-1)?.lastOffset ?? startOffset - 1) >= end) {
-        // An unclean leader election has lost records. The records that reuse their offsets must be
-        // delivered.
+        // An unclean leader election has truncated the log. Drop the state beyond the log's end, so that new
+        // records at those offsets are delivered.
         log.warn(`${this} ends at ${end}, before records that its members have acknowledged`)
         startOffset = Math.min(startOffset, end)
         stateBatches = stateBatches
@@ -288,8 +289,8 @@ export class SharePartition {
   }
 
   /**
-   * Wakes only the fetch that has waited longest. When it has its records, the next one is woken if there are
-   * more.
+   * Wakes only the fetch that has waited longest. Once that fetch has its records, the next fetch is woken if
+   * records remain.
    */
   serveNext(): void {
     if (this.#waiting.size === 0) return
@@ -389,7 +390,7 @@ export class SharePartition {
 
   // ---- storing --------------------------------------------------------------------------------------------
 
-  /** Stores changes sequentially. Those that arrive during a write are batched into the next one. */
+  /** Stores changes sequentially. Changes that arrive during a write are batched into the next write. */
   #store(batches: readonly StateBatch[]): Promise<number> {
     return new Promise(settle => {
       this.#unstored.push({ batches, settle })

@@ -19,9 +19,9 @@ import {
 import { replayedShare, shareChangesBetween, shareDeletionOf } from './stored-share-group.ts'
 
 /**
- * Where a share partition starts. An offset replaces any progress. The other values keep it; without
- * progress, the group starts at offset 0 (`beginning`) or according to `share.auto.offset.reset`
- * (`configured`).
+ * Where a share partition starts. A numeric offset replaces any existing progress, while the other two values
+ * keep it. Without existing progress, the group starts at offset 0 (`beginning`) or according to
+ * `share.auto.offset.reset` (`configured`).
  */
 type Start = number | 'beginning' | 'configured'
 
@@ -153,8 +153,8 @@ export class LiveShareGroup {
   // ---- share-partition state ------------------------------------------------------------------------------
 
   /**
-   * Initializes share partitions, or resets their start offsets. The group records them first, so that they
-   * can be deleted with it even if this coordinator crashes in between.
+   * Initializes share partitions, or resets their start offsets. The partitions are first recorded in the
+   * group's own state, so that they can be deleted with the group even if this coordinator crashes halfway.
    */
   async initialize(
     topics: ReadonlyMap<string, SharedTopic>,

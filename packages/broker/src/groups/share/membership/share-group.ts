@@ -166,9 +166,9 @@ export function uninitialized(group: ShareGroup, find: FindTopic): Map<string, S
 }
 
 /**
- * Whether the group already consumes a topic of this name. If so, partitions without state were added, or
- * re-created with their topic, after the group started, and all their records are delivered regardless of
- * `share.auto.offset.reset`.
+ * Whether the group already consumes a topic with this name. If so, a partition without share state must be
+ * newer than the group: it was added, or its topic was recreated. All records of such a partition are
+ * delivered, regardless of `share.auto.offset.reset`.
  */
 export function isReading({ initialized }: ShareGroup, topicName: string): boolean {
   return initialized.values().some(({ name }) => name === topicName)

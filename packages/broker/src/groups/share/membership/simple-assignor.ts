@@ -10,8 +10,8 @@ export interface ShareSubscriber {
 }
 
 /**
- * Divides partitions among members so that each partition has a reader and each member a partition, in equal
- * shares. Members keep what they have unless it is more than their share.
+ * Divides partitions evenly among members, so that every partition has at least one member and every member
+ * has at least one partition. Members keep their current partitions, unless they have more than their share.
  *
  *     2 partitions, 3 members:  a 0   b 1   c 0        3 partitions, 2 members:  a 0, 1   b 2
  */

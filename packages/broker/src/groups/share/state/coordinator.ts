@@ -111,8 +111,8 @@ export class ShareStateCoordinator {
   }
 
   /**
-   * Returns the progress for the partition's leader in this epoch, or an error. Earlier leaders are fenced
-   * from then on.
+   * Returns the stored progress to the partition's leader, or an error code. Also records `leaderEpoch`,
+   * which fences earlier leaders.
    */
   async read(id: SharePartitionId, leaderEpoch: number): Promise<ShareProgress | number> {
     const found = this.#find(id, { leaderEpoch, stateEpoch: -1 })

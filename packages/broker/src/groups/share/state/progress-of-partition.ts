@@ -43,8 +43,8 @@ export class ProgressOfPartition implements CoordinatorState {
 
   update(id: SharePartitionId, change: ProgressChange): void {
     const known = this.get(id)
-    // The snapshot before it was deleted together with the oldest records, so the state has been deleted,
-    // too.
+    // An update without a preceding snapshot belongs to a deleted state, whose snapshot has been pruned with
+    // the oldest records of the log. Ignore the update.
     if (known === null) return
     const progress = progressAfter(known.progress, change)
     this.#known.set(shareKey(id), { ...known, progress, updateCount: known.updateCount + 1 })

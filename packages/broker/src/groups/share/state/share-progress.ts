@@ -15,8 +15,8 @@ export interface SharePartitionId {
 }
 
 /**
- * The states of a record, with their codes in `__share_group_state`. Acquired records are not stored.
- * Archiving ones are on their way to the group's dead-letter topic.
+ * The states of a record, with their codes in `__share_group_state`. The `acquired` state is never stored. A
+ * record is `archiving` while it waits to be written to the group's dead-letter topic.
  */
 export const recordState = { available: 0, acquired: 1, accepted: 2, archiving: 3, archived: 4 } as const
 
@@ -41,8 +41,8 @@ export interface ShareProgress {
   /** Number of records from the start offset on that are accepted or archived; −1 if unknown. */
   readonly deliveryCompleteCount: number
   /**
-   * In the order of their offsets, without overlaps. Records between them have not been delivered, as far as
-   * is known.
+   * The record states, in offset order and without overlaps. Records between two batches are not known to
+   * have been delivered.
    */
   readonly stateBatches: readonly StateBatch[]
 }
@@ -65,8 +65,9 @@ export function progressAfter(before: ShareProgress, change: ProgressChange): Sh
 }
 
 /**
- * Combines two lists of batches. Where both cover a record, the later state wins: the one with the higher
- * delivery count, or the terminal one. So a write that arrives late, or twice, does no harm.
+ * Combines two lists of state batches. Where both lists cover a record, the later state wins, which is the
+ * state with the higher delivery count, or else the terminal state. A late or duplicate write therefore does
+ * no harm.
  *
  *     0–9 available, 1 delivery    +    5–6 accepted, 1 delivery    =    0–4 available, 5–6 accepted, 7–9 available
  */
@@ -145,8 +146,8 @@ export function deletionOf(id: SharePartitionId): StoredChange {
 }
 
 /**
- * A record of `__share_group_state`; null if its type is unknown. A snapshot without progress deletes the
- * state.
+ * Decodes a record of `__share_group_state`. Returns null if the record type is unknown. A snapshot whose
+ * `progress` is null is a tombstone, and deletes the state.
  */
 export function readChange(
   key: Buffer,

@@ -31,8 +31,8 @@ const retryBackoff = { initialMs: 20, maxMs: 500 }
 const retryTimeoutMs = 15_000
 
 /**
- * The client of the share coordinators. Retries while coordinators move. A group's operations that arrive
- * while a request is in flight are batched into the next one.
+ * The client of the share coordinators. It retries requests while a coordinator moves to another broker. A
+ * group's operations that arrive while a request is in flight are batched into the next request.
  */
 export class ShareStateStore {
   readonly #broker: ShareStoreHost
