@@ -22,8 +22,9 @@ function checkSize(sizeBytes: number, { maxMessageBytes }: TopicLogConfig): void
 }
 
 /**
- * Moves the cursor to the only batch that was sent for a partition, and throws a LogError if the log must
- * reject it. `findings` is the result of inspecting its records, if that is already done.
+ * Validates the single batch that was sent for a partition, and leaves the cursor on it. Throws a LogError if
+ * the log must reject the batch. `findings` is the result of inspecting the batch's records, if that has
+ * already been done.
  */
 export function checkAppended(
   batch: BatchCursor,

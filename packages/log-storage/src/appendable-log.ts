@@ -81,8 +81,8 @@ export class AppendableLog extends ReadableLog {
   readonly #expired = new Set<SegmentFiles>()
   #erasing = Promise.resolve()
   /**
-   * Nothing has changed since a graceful shutdown, so the log can close without touching the disk. A broker
-   * has thousands of idle logs.
+   * Whether nothing has changed since the last graceful shutdown. The log can then close without touching the
+   * disk, which matters because a broker may have thousands of idle logs.
    */
   protected isComplete: boolean
   protected state: 'open' | 'being truncated' | 'being moved' | 'closed' = 'open'
@@ -163,9 +163,9 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * A leader's append: assigns offsets and writes `leaderEpoch` into the batch, in place. `bytes` must not
-   * change before `written` resolves; after that the log does not use them any more. Without `findings` it
-   * validates client records itself. Throws a LogError.
+   * Appends a batch as the leader: assigns its offsets and writes `leaderEpoch` into it, in place. `bytes`
+   * must not change until `written` resolves, and may be reused afterwards. If `findings` is null, this
+   * method validates a client's records itself. Throws a LogError if the batch is rejected.
    */
   appendAsLeader(
     bytes: Buffer,
@@ -204,9 +204,9 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * Appends batches as the leader stored them. They must not change until `written` resolves. Throws a
-   * LogError if they do not follow the log end offset, and a CorruptBatchError if one is corrupt; the batches
-   * before it are appended.
+   * Appends batches exactly as the leader stored them. `bytes` must not change until `written` resolves.
+   * Throws a LogError if the batches do not continue from the log end offset. Throws a CorruptBatchError at
+   * the first corrupt batch, after appending the batches before it.
    */
   appendAsFollower(bytes: Buffer): { lastOffset: number } {
     this.#assertAppendable()
@@ -261,9 +261,9 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * Records that a leader epoch starts at `startOffset`. It is checkpointed only with its first record,
-   * because a broker becomes leader of thousands of partitions at startup, and most of them get no record for
-   * a while.
+   * Records that a leader epoch starts at `startOffset`. The epoch is checkpointed only when its first record
+   * is appended, because a broker becomes leader of thousands of partitions at startup, and most of them get
+   * no record for a while.
    */
   noteEpoch(epoch: number, startOffset: number): void {
     if (epoch < 0 || !this.leaderEpochs.assign(epoch, startOffset)) return

@@ -4,8 +4,8 @@ export interface EpochStart {
 }
 
 /**
- * The leader epoch cache: the start offset of each leader epoch. It shows up to where a follower's log agrees
- * with the leader's (KIP-101).
+ * The leader epoch cache: the start offset of each leader epoch. It shows the offset up to which a follower's
+ * log agrees with the leader's log (KIP-101).
  */
 export class LeaderEpochs {
   #entries: EpochStart[]
@@ -59,7 +59,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * Adds epochs that began before the first known one. If that one is among them, its earlier start is used.
+   * Adds epochs that began before the first known epoch. If `earlier` includes that epoch too, the start
+   * offset from `earlier` is used.
    */
   prepend(earlier: readonly EpochStart[]): void {
     const known = new Set(earlier.map(({ epoch }) => epoch))
@@ -67,8 +68,9 @@ export class LeaderEpochs {
   }
 
   /**
-   * Returns the largest epoch up to `epoch`, and its end: the start of the next epoch, or `logEndOffset` for
-   * the newest. Returns −1 and −1 if no such epoch is known.
+   * Returns the largest known epoch that is not greater than `epoch`, and its end offset. That is the start
+   * offset of the next epoch, or `logEndOffset` for the latest epoch. An epoch that precedes all known epochs
+   * ends where the first known epoch starts. Returns −1 and −1 if `epoch` is newer than all known epochs.
    */
   endOffsetFor(epoch: number, logEndOffset: number): { epoch: number; endOffset: number } {
     if (epoch === this.latest) return { epoch, endOffset: logEndOffset }

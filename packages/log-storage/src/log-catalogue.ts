@@ -123,8 +123,9 @@ export class LogCatalogue {
   }
 
   /**
-   * Removes the oldest segments. The log then begins with the next one, unless they `stayRemote`. Call `roll`
-   * before you remove all.
+   * Removes the oldest segments, and advances the log start offset to the next segment. With `stayRemote`,
+   * the segments remain in remote storage, and the log start offset does not change. To remove all records,
+   * call `roll` first.
    */
   dropOldest(count: number, { stayRemote }: { stayRemote: boolean }): readonly SegmentInfo[] {
     assert(count < this.#segments.length, 'the active segment stays')
@@ -202,8 +203,9 @@ export class LogCatalogue {
   // ---- truncating -----------------------------------------------------------------------------------------
 
   /**
-   * Plans a truncation to `offset`: shortens the segment that holds it and drops the later ones. Returns null
-   * if the whole log is after `offset`: then it must restart there.
+   * Plans a truncation to `offset`. Returns the segment that holds the offset and must be shortened, and the
+   * later segments to drop. Returns null if the whole log lies after `offset`, in which case the log must
+   * restart at that offset.
    */
   planTruncation(offset: number): { shortened: SegmentInfo; dropped: readonly SegmentInfo[] } | null {
     const index = this.indexOf(offset)

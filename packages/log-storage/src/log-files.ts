@@ -82,9 +82,10 @@ export class LogFiles {
   }
 
   /**
-   * Replaces adjacent segments with the one that compaction merged them into, whose files end in `.cleaned`.
-   * Once they end in `.swap`, crash recovery completes the replacement. Resolves to the new segment; null if
-   * retention or a truncation has removed one of the old ones.
+   * Replaces adjacent segments with the segment into which compaction has merged them. The new segment's
+   * files end in `.cleaned`. Once they have been renamed to `.swap`, crash recovery would complete the
+   * replacement. Resolves to the new segment, or to null if retention or a truncation has removed one of the
+   * old segments.
    */
   async replace(
     catalogue: LogCatalogue,
@@ -137,8 +138,8 @@ export class LogFiles {
   }
 
   /**
-   * Call when the segment is gone for good. It is not synced any more, and its files are closed after the
-   * last reader.
+   * Call this when a segment has been removed permanently. The segment is no longer synced, and its files are
+   * closed when the last reader has finished.
    */
   discard(files: SegmentFiles): void {
     files.isRetired = true

@@ -149,8 +149,9 @@ export class LogManager {
   }
 
   /**
-   * Creates a log in the directory with the fewest logs. `isNew`: this broker never had a replica of the
-   * partition. Otherwise this is rejected while a directory is offline, because the log may be there.
+   * Creates a log in the directory with the fewest logs. `isNew` means that this broker has never had a
+   * replica of the partition. If it is false, the call is rejected while any directory is offline, because
+   * the log may already exist in that directory.
    */
   async create(topic: string, partition: number, { isNew }: { isNew: boolean }): Promise<PartitionLog> {
     const usable = this.#directories.filter(({ failure }) => failure === null)
@@ -175,8 +176,8 @@ export class LogManager {
   }
 
   /**
-   * Deletes a partition. `uniqueName` distinguishes its directory until that is removed: 32 hexadecimal
-   * digits.
+   * Deletes a partition. `uniqueName` (32 hexadecimal digits) makes the name of its directory unique while
+   * the directory waits to be removed.
    */
   async delete(topic: string, partition: number, uniqueName: string): Promise<void> {
     await this.#abandon(topic, partition, { isDeleted: true })
@@ -185,8 +186,8 @@ export class LogManager {
   }
 
   /**
-   * Removes a partition, but keeps its files for the operator. Returns their directory; null if there is no
-   * such partition.
+   * Removes a partition, but keeps its files for the operator. Returns the directory that holds the files, or
+   * null if there is no such partition.
    */
   async setAside(topic: string, partition: number): Promise<string | null> {
     await this.#abandon(topic, partition)

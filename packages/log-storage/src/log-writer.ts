@@ -24,7 +24,7 @@ interface Waiter {
 
 /**
  * Writes appended batches to the disk, in order. Each write takes all batches that arrived during the
- * previous one. Syncs run in parallel; the durable offset advances only when a sync of everything before it
+ * previous write. Syncs run in parallel; the durable offset advances only when a sync of everything before it
  * has finished.
  *
  * After a write or a sync has failed, the log writes nothing more, and the durable offset stops advancing:

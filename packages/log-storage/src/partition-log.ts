@@ -20,8 +20,8 @@ import { type SegmentInfo, trustedUpTo } from './segments/segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
 /**
- * Appends are blocked while the tail of a moved log is copied. The tail is at most this size, or arrived
- * within this time.
+ * Appends are blocked while the last part of a log is copied to another log directory. That last copy starts
+ * once the remaining part is at most this large, or once a round of copying takes less than `lastCopyMs`.
  */
 const lastCopyBytes = 256 * 1024
 const lastCopyMs = 1_000
@@ -32,8 +32,8 @@ const lastCopyMs = 1_000
  */
 export class PartitionLog extends AppendableLog {
   /**
-   * Everything before it is in remote storage, according to the broker. Retention keeps later segments on the
-   * disk.
+   * The offset up to which the broker has confirmed that the records are in remote storage. Retention keeps
+   * later segments on the local disk.
    */
   remoteEndOffset = 0
   /** Compaction has failed. As in Kafka, it is not retried until the next restart. */
@@ -172,7 +172,7 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Removes all records and continues at `offset`, because the leader's log begins after the end of this one.
+   * Removes all records and continues at `offset`, because the leader's log begins after the end of this log.
    * `remote` describes the part before `offset` that is in remote storage.
    */
   async truncateFullyAndStartAt(offset: number, remote: RemotePart | null = null): Promise<void> {
@@ -335,9 +335,9 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Removes records whose key has a newer one, and expired tombstones, as far as the log can be compacted.
-   * Only one compaction runs at a time. It ends early, without an error, if the log is truncated, moved or
-   * closed, or if retention removes one of its segments.
+   * Compacts the cleanable part of the log: removes expired tombstones, and records that a newer record with
+   * the same key has superseded. Only one compaction runs at a time. It ends early, without an error, if the
+   * log is truncated, moved or closed, or if retention removes one of its segments.
    */
   async compact(run: Compact, budget: CompactionBudget, signal: AbortSignal): Promise<void> {
     await this.#compactor.compact(run, budget, this.dirtiness(), signal)
@@ -398,10 +398,10 @@ export class PartitionLog extends AppendableLog {
   // ---- moving ---------------------------------------------------------------------------------------------
 
   /**
-   * Copies the log to another directory while it is in use, and continues there. Appends are rejected only
-   * while the tail is copied. `enter` replaces the log with the copy: it gives the directory its final name,
-   * returns that, and calls `onEntered` at the moment from which the other directory has the log. After an
-   * error before that moment, the log continues where it is.
+   * Copies the log to another log directory while it is in use, and then switches to the copy. Appends are
+   * rejected only while the tail is copied. The `enter` callback renames the copy to its final name, and
+   * returns that name. It calls `onEntered` at the moment when the other directory takes over the log. After
+   * an error before that moment, the log stays in its old directory.
    */
   async moveTo(
     context: LogContext,
@@ -489,8 +489,8 @@ export class PartitionLog extends AppendableLog {
 
   /**
    * Writes a producer snapshot. If the last segment has batches, this needs no sync: the snapshot has a
-   * checksum, and recovery can use the batches instead. An empty segment has only the snapshot, which must
-   * then survive a power loss.
+   * checksum, and recovery can use the batches instead. If the last segment is empty, the snapshot is the
+   * only source of the producer state, and is synced.
    */
   async #writeLastSnapshot(): Promise<void> {
     if (this.files.active.info.sizeBytes === 0)

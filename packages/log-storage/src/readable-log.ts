@@ -131,8 +131,8 @@ export class ReadableLog {
   }
 
   /**
-   * Reads whole batches, beginning with the one that holds `offset`. Returns at least one, even above
-   * `maxBytes` (KIP-74), but none that reaches past `upTo`.
+   * Reads whole batches, starting with the batch that holds `offset`. The first batch is returned even if it
+   * exceeds `maxBytes` (KIP-74). No batch that extends past `upTo` is returned.
    */
   async read(offset: number, maxBytes: number, upTo: number): Promise<Buffer[]> {
     const slice = await this.slice(offset, maxBytes, upTo)
@@ -197,8 +197,8 @@ export class ReadableLog {
   }
 
   /**
-   * Returns the base offset of each segment, newest first, preceded by the log end offset. Old consumers
-   * search this list for a time (ListOffsets 0). The time of a segment is that of its newest record.
+   * Returns the base offset of each segment, newest first, preceded by the log end offset. ListOffsets v0
+   * searches this list by time. Each segment is listed with the timestamp of its newest record.
    */
   segmentBounds(): TimestampedOffset[] {
     const bounds = this.#catalogue.segments.map(({ baseOffset, newestMs }) => ({
@@ -221,8 +221,9 @@ export class ReadableLog {
   }
 
   /**
-   * Visits the segments, beginning with the one for `offset`, while `visit` returns true. Resolves to false
-   * if a segment was replaced before its turn: the caller must start again.
+   * Visits the segments, starting with the segment that holds `offset`, for as long as `visit` returns true.
+   * Resolves to false if a segment was replaced before it was visited, in which case the caller must start
+   * again.
    */
   async #visit(offset: number, visit: (files: SegmentFiles) => Promise<boolean>): Promise<boolean> {
     const { segments } = this.#catalogue

@@ -7,8 +7,8 @@ import { RecordCursor } from './record-cursor.ts'
 /** The effect of compaction on a batch as a whole. */
 export interface BatchRetention {
   /**
-   * Whether all its records are removed, because the transaction was aborted or the marker is no longer
-   * needed.
+   * Whether all records of the batch are removed, because their transaction was aborted, or because the batch
+   * is a marker that is no longer needed.
    */
   isDropped: boolean
   /**
@@ -17,7 +17,8 @@ export interface BatchRetention {
    */
   keepsHeader: boolean
   /**
-   * A marker whose transaction has no data left. It gets a delete horizon, and is removed after that time.
+   * Whether the batch is a marker whose transaction has no records left. Such a marker gets a delete horizon,
+   * and is removed after that time.
    */
   isIdleMarker: boolean
 }
@@ -31,9 +32,10 @@ export interface FilterOptions {
 }
 
 /**
- * Returns the part of a batch that compaction keeps: null for nothing, 'unchanged' for all of it. Offsets,
- * sequence and producer stay the same. Records are copied without decoding, unless the batch gets a delete
- * horizon: that replaces the base timestamp, to which the timestamps of the records are relative.
+ * Returns the part of a batch that survives compaction: null if nothing does, and 'unchanged' if everything
+ * does. Offsets, sequence numbers and producer id stay the same. Records are copied without decoding, unless
+ * the batch gets a delete horizon. The horizon replaces the base timestamp, so the records' timestamp deltas
+ * must then be rewritten.
  */
 export function filterBatch(
   batch: BatchCursor,

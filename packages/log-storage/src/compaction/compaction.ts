@@ -50,8 +50,8 @@ export interface CompactionJob extends CompactionBudget {
   firstDirtyOffset: number
   aborted: readonly AbortedTransaction[]
   /**
-   * Active producers with the last offset at which they wrote data; −1 if the log has only a marker of
-   * theirs.
+   * The active producers, each with the offset of its last data record. The offset is −1 if the log has only
+   * a transaction marker of that producer.
    */
   producers: readonly { id: number; epoch: number; lastOffset: number }[]
   nowMs: number
@@ -78,8 +78,8 @@ export interface CompactedGroup {
   /** Whether it is a single segment from which nothing was removed. Then there are no new files. */
   isUnchanged?: boolean
   /**
-   * The earliest delete horizon: when another compaction can remove a tombstone or a marker from it; infinity
-   * if there is none.
+   * The earliest delete horizon in the new segment, which is the time from which a later compaction can
+   * remove a tombstone or a marker. Infinity if the segment has no delete horizon.
    */
   deleteHorizonMs?: number
   /**
@@ -91,9 +91,9 @@ export interface CompactedGroup {
 }
 
 /**
- * Runs a job and returns the offset up to which the log is clean. Calls `replace` for each group, which
- * resolves when its new segment has replaced the old ones. Rejects soon after `signal` is aborted. May do the
- * work in another thread.
+ * Runs a compaction job, possibly in another thread, and returns the offset up to which the log is clean.
+ * Calls `replace` for each compacted group of segments. That callback resolves when the group's new segment
+ * has replaced the old segments. Rejects soon after `signal` is aborted.
  */
 export type Compact = (
   job: CompactionJob,
@@ -144,8 +144,8 @@ class Compaction {
   // ---- reading keys ---------------------------------------------------------------------------------------
 
   /**
-   * Fills the map batch by batch, from the first dirty offset on. Resolves to false if it is full before the
-   * segments end.
+   * Fills the key map batch by batch, starting at the first dirty offset. Resolves to false if the map fills
+   * up before all segments have been read.
    */
   async #learnKeys(): Promise<boolean> {
     const { segments, firstDirtyOffset, aborted } = this.#job
@@ -172,8 +172,8 @@ class Compaction {
   }
 
   /**
-   * Returns false if the map is full. It may then hold some keys of this batch. That is harmless, because
-   * compaction leaves records after `latestOffset` as they are.
+   * Returns false if the map is full. The map may then hold some keys of this batch. That is harmless,
+   * because compaction leaves records after `latestOffset` as they are.
    */
   #learnBatch(batch: BatchCursor): boolean {
     const { firstDirtyOffset } = this.#job
@@ -338,8 +338,8 @@ class Compaction {
   }
 
   /**
-   * Whether only this batch preserves its producer's state: its last sequence number, or the epoch of its
-   * last marker.
+   * Whether this batch is needed to rebuild its producer's state, because it holds the producer's last
+   * sequence number, or the epoch of the producer's last marker.
    */
   #isLastOfProducer(batch: BatchCursor): boolean {
     if (batch.producerId < 0) return false
@@ -352,7 +352,8 @@ class Compaction {
   // ---- files ----------------------------------------------------------------------------------------------
 
   /**
-   * Visits every batch of a segment, and calls `afterChunk` while the batches visited last are still valid.
+   * Visits every batch of a segment. The file is read in chunks, and `afterChunk` is called after each chunk,
+   * before the memory of that chunk's batches is reused.
    */
   async #scan(
     baseOffset: number,

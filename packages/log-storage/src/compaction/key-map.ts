@@ -8,9 +8,9 @@ const slotBytes = 4 * slotWords
 const maxRelativeOffset = 2 ** 31 - 1
 
 /**
- * The cleaner's offset map: the latest offset of each key, in bounded memory: a hash table with linear
- * probing. It stores hashes instead of keys. After a collision, compaction would delete the record of another
- * key, so each map hashes with its own random key, which producers cannot know.
+ * The cleaner's offset map, which holds the latest offset of each record key in bounded memory. It is a hash
+ * table with linear probing that stores hashes instead of keys. A hash collision would make compaction delete
+ * the record of another key, so each map uses its own random hash seed, which producers cannot know.
  */
 export class KeyMap {
   readonly #hash = new SipHash(getRandomValues(new Int32Array(4)))

@@ -4,7 +4,8 @@ import type { AbortedTransaction } from '../segments/aborted-transactions.ts'
 
 /**
  * Tracks transactions during one pass over a log. Data of aborted transactions can be removed immediately.
- * Readers of a transaction's data need its marker, so the marker stays until a pass finds no such data.
+ * Readers of a transaction's data need its marker, so the marker is kept until a pass finds no data of that
+ * transaction.
  */
 export class SeenTransactions {
   /** By producer, oldest first. */
@@ -29,8 +30,8 @@ export class SeenTransactions {
   }
 
   /**
-   * Records a control batch. Returns whether its transaction still has data, and the transaction if it was
-   * aborted.
+   * Records a control batch. Returns whether the batch's transaction still has data in the log. For an abort
+   * marker, also returns the aborted transaction.
    */
   onControlBatch(batch: BatchCursor): { hasData: boolean; aborted: AbortedTransaction | null } {
     const [marker] = decodeRecords(batch.buffer.subarray(batch.start, batch.position))

@@ -1,7 +1,7 @@
 /**
- * SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, 2012): a keyed hash for short inputs.
- * Compaction hashes each key twice, and a call of node:crypto takes longer than everything else that it does
- * with a record.
+ * SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, 2012): a keyed hash for short inputs. It is
+ * implemented here because compaction hashes each record key twice, and a call into node:crypto would take
+ * longer than all of compaction's other work on the record.
  */
 export class SipHash {
   readonly #key: Int32Array
@@ -28,8 +28,8 @@ export class SipHash {
     let h2 = key[1]! ^ 0x6c796765
     let l3 = key[2]! ^ 0x79746573
     let h3 = key[3]! ^ 0x74656462
-    // One step for each word of the input, the last of which has the length, and one for each half of the
-    // output.
+    // The loop has one step for each 64-bit word of the input, and two more steps for the two halves of the
+    // output. The last input word includes the input's length.
     const words = ((end - start) >>> 3) + 1
     for (let step = 0; step < words + 2; step++) {
       let low = 0

@@ -7,15 +7,15 @@ import type { KnownState } from '../recovery/log-recovery.ts'
 import type { WorkQueue } from '../work-queue.ts'
 
 /**
- * Each file holds one offset per log. For a log that did not open, `kept` returns the offset to write again,
- * for the next startup.
+ * The checkpoint files, each of which holds one offset per log. For a log that failed to open, `kept` returns
+ * the offset to write back, so that it is preserved for the next startup.
  */
 const checkpoints = {
   recoveryPoints: {
     file: 'recovery-point-offset-checkpoint',
     offsetOf: (log: PartitionLog) => log.recoveryPoint,
-    // Without a line, the next startup would recover the whole log and truncate it at the corruption. That is
-    // an operator's decision.
+    // Always write an entry. Without one, the next startup would recover the whole log and truncate it at the
+    // corruption, which only an operator may decide.
     kept: (known: KnownState) => known.recoveryPoint ?? 0,
   },
   startOffsets: {
@@ -121,8 +121,8 @@ export class DirectoryCheckpoints {
   }
 
   /**
-   * Resolves when no file lists a removed log of this name. After a crash, its offsets would be used for the
-   * new log.
+   * Resolves when no checkpoint file lists the removed log with this name any more. Otherwise, after a crash,
+   * the removed log's offsets would be applied to a new log with the same name.
    */
   async forget(key: string): Promise<void> {
     const stale = names.filter(name => this.#outdated.get(name)!.has(key))
@@ -130,8 +130,8 @@ export class DirectoryCheckpoints {
   }
 
   /**
-   * Reads the files. Returns a function that returns the known state of a log by its topic and partition.
-   * `present` names the logs in the directory.
+   * Reads the checkpoint files, and returns a function that looks up a log's checkpointed state by topic and
+   * partition. `present` lists the logs that exist in the directory.
    */
   async read(isClean: boolean, present: ReadonlySet<string>, log: Log): Promise<(key: string) => KnownState> {
     // A log that the file does not list was created after it was written.

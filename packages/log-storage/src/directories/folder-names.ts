@@ -6,7 +6,7 @@
  * | `orders-0`                        | a replica                                  | opened                           |
  * | `orders-0.<32 hex digits>-delete` | an unfinished deletion                     | removed                          |
  * | `orders-0.<32 hex digits>-future` | a replica being moved to this directory    | removed, and the move restarts   |
- * | `orders-0.<32 hex digits>-stray`  | a replica that the cluster knew nothing of | left to the operator             |
+ * | `orders-0.<32 hex digits>-stray`  | a replica that was unknown to the cluster  | left to the operator             |
  * | the same, with a `kept.json`      | a deleted topic that is kept               | listed in `kept-logs.ts`         |
  * | the same, with `unassigned.json`  | a replica that was taken from this broker  | listed in `kept-logs.ts`         |
  * | anything else                     | somebody else                              | the broker refuses to start      |
@@ -18,8 +18,8 @@ export interface FolderName {
 }
 
 /**
- * Names that Kafka itself creates beside partitions, `lost+found` at the root of a file system, and a single
- * node's metadata.
+ * The directories that are not partitions but are allowed in a log directory: Kafka's own directories,
+ * `lost+found` at the root of a file system, and the data of a single node's embedded ZooKeeper server.
  */
 const foreign = new Set([
   'remote-log-index-cache',
@@ -39,8 +39,8 @@ export function parseFolderName(name: string): FolderName | 'foreign' | null {
 }
 
 /**
- * Returns the name of a directory that no longer, or not yet, serves its partition. `unique`: 32 hexadecimal
- * digits.
+ * Returns the directory name for a log that is being deleted, is being moved here, or has been set aside.
+ * `unique` must be 32 hexadecimal digits.
  */
 export function folderNameFor(
   topic: string,

@@ -35,9 +35,9 @@ export class LogCopy {
   }
 
   /**
-   * Updates the copy to these segments, which must not grow in the meantime. Then the copy survives a power
-   * loss. Resolves to false if a segment's records could not all be found, because retention or a truncation
-   * has removed them.
+   * Updates the copy to match these segments, and makes it durable. The segments must not grow in the
+   * meantime. Resolves to false if a segment could not be copied completely, because retention or a
+   * truncation has removed its records.
    */
   async follow(segments: readonly SegmentFiles[]): Promise<boolean> {
     const wanted = new Set(segments.map(({ info }) => info))

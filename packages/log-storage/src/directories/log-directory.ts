@@ -28,7 +28,8 @@ export interface LogDirectoryOptions {
   /** Called at the first disk error. From then on, writes to this directory cannot be trusted. */
   onFailure(error: Error): void
   /**
-   * Called when a single log has failed. It is offline until the next restart, and the others stay in use.
+   * Called when a single log has failed. That log is offline until the next restart, and the other logs stay
+   * in use.
    */
   onLogFailure?(log: PartitionLog, error: Error): void
 }
@@ -45,8 +46,8 @@ export class LogDirectory {
   readonly #context: LogContext
   readonly #partitions = new Map<string, PartitionLog>()
   /**
-   * Logs that have failed or did not open, with their state for the checkpoints, which is kept for the next
-   * startup.
+   * The logs that have failed or could not be opened, each with its last known offsets. The offsets stay in
+   * the checkpoint files for the next startup.
    */
   readonly #damaged = new Map<string, KnownState>()
   /** Partitions that were being moved here when the broker stopped. */
@@ -61,8 +62,8 @@ export class LogDirectory {
   readonly #checkpoints: DirectoryCheckpoints
   readonly #spellings: FolderSpellings
   /**
-   * Logs that are being moved here, or away. They belong to another directory, but the checkpoints here
-   * describe them.
+   * The logs that are being moved into or out of this directory. They belong to the other directory at this
+   * moment, but this directory's checkpoint files must list them too.
    */
   readonly #arriving = new Map<string, PartitionLog>()
 
@@ -172,11 +173,11 @@ export class LogDirectory {
     const known = await this.#checkpoints.read(isClean, new Set(waiting.map(keyOf)), log)
     const configs = new Map<string, TopicLogConfig>()
     await each(waiting, next => this.#openKnown(next, known(keyOf(next)), { summaries, configs }))
-    // Logs may be shorter than their recovery points say. New records there are not durable yet
-    // (KAFKA-10101).
+    // Rewrite the recovery points, because a log may now end before its stored recovery point. New records
+    // below that point would be trusted after a crash although they were never synced (KAFKA-10101).
     await this.#checkpoints.save('recoveryPoints')
-    // Nothing has been appended yet. So if this startup fails before then, for example on a full disk, the
-    // next one still need not recover the logs.
+    // Remove the clean shutdown marker as late as possible. Nothing has been appended yet, so if startup
+    // fails before this point, for example on a full disk, the next startup still need not recover the logs.
     await disk.remove(join(this.path, cleanShutdownFile))
     await summaries.remove()
     // If a power loss restored these files, the next startup would trust corrupt logs.
@@ -294,8 +295,8 @@ export class LogDirectory {
   }
 
   /**
-   * Syncs the directory. Calls made before a sync starts are coalesced into it, because thousands of logs may
-   * be created together.
+   * Syncs the directory. All calls that are made before an fsync starts share that fsync, because thousands
+   * of logs may be created together.
    */
   #syncNames(): Promise<void> {
     const sync = () => {
@@ -314,8 +315,8 @@ export class LogDirectory {
   }
 
   /**
-   * Removes a partition, but keeps its files for the operator. Returns their directory; null if there is no
-   * such partition.
+   * Removes a partition, but keeps its files for the operator. Returns the directory that holds the files, or
+   * null if there is no such partition.
    */
   async setAside(topic: string, partition: number, uniqueName: string): Promise<string | null> {
     if (!(await this.#close(topic, partition))) return null
@@ -352,9 +353,9 @@ export class LogDirectory {
   }
 
   /**
-   * Takes over a log from another directory. `copy` copies it to the given directory, and then calls `enter`,
-   * which moves the copy into place. After a crash, the log is in the old directory before that moment, and
-   * here after it.
+   * Takes over a log from another log directory. The `copy` callback copies the log to the given folder, and
+   * then calls `enter`, which renames the copy into place. A crash before the rename leaves the log in the
+   * old directory, and a crash after the rename leaves it in this directory.
    */
   async receive(
     log: PartitionLog,
@@ -375,8 +376,8 @@ export class LogDirectory {
     const home = join(this.path, `${topic}-${partition}`)
     let incomplete: string | null = folder
     const enter = async (onEntered?: () => void | Promise<void>) => {
-      // Store these offsets first, because a crash may follow the rename immediately. Without them, deleted
-      // records would return, and the gaps of compaction would count as lost writes.
+      // Checkpoint the log's offsets here before the rename, because a crash may follow immediately. Without
+      // these offsets, deleted records would reappear, and compaction gaps would be mistaken for lost writes.
       this.#arriving.set(key, log)
       for (const name of ['startOffsets', 'cleanedOffsets', 'expiredOffsets', 'recoveryPoints'] as const)
         await this.#checkpoints.save(name)
@@ -394,8 +395,8 @@ export class LogDirectory {
       try {
         await onEntered?.()
       } finally {
-        // Only after the log has released its old files, because Windows cannot rename a directory with open
-        // files.
+        // Remove the old directory only after the log has closed its old files, because Windows cannot rename
+        // a directory with open files.
         await from.#release(topic, partition, uniqueName)
       }
       return home
@@ -427,8 +428,8 @@ export class LogDirectory {
   }
 
   /**
-   * Renames the directory immediately, so that a new partition of the same name does not find it, and removes
-   * it in the background.
+   * Renames a partition's directory immediately, so that a new partition with the same name cannot pick up
+   * its files. The renamed directory is then removed in the background.
    */
   async #removeFolder(topic: string, partition: number, uniqueName: string): Promise<void> {
     const { disk, log } = this.#world

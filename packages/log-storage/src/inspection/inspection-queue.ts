@@ -1,8 +1,8 @@
 import type { Findings } from './inspection.ts'
 
 /**
- * Appends batches in the order in which they arrived, although other threads decompress the records of some
- * first.
+ * Appends batches in their order of arrival, even if some of them must first wait for another thread to
+ * decompress their records.
  */
 export class InspectionQueue {
   /** Resolves when all batches received so far are appended or rejected. */
@@ -10,8 +10,8 @@ export class InspectionQueue {
   #waiting = 0
 
   /**
-   * Calls `append` when all earlier batches are done: immediately if there is nothing to wait for. Without
-   * findings, `append` must inspect the records itself.
+   * Calls `append` once all earlier batches are done, which is immediately if there is nothing to wait for.
+   * If `append` gets null instead of findings, it must inspect the records itself.
    */
   enter(found: Promise<Findings> | null, append: (findings: Findings | null) => void): void {
     if (found === null && this.#waiting === 0) return append(null)

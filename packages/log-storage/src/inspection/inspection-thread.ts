@@ -4,8 +4,8 @@ import { HelperThread } from '@vivarium/platform/internal'
 import { type Findings, type Inspect, inspectRecords, type RecordRules } from './inspection.ts'
 
 /**
- * A thread starts when this many compressed bytes arrive within a second. For fewer, it would cost more than
- * it saves.
+ * The worker thread is started once this many compressed bytes arrive within a second. Below that rate, the
+ * thread would cost more than it saves.
  */
 const busyBytes = 1024 * 1024
 /** The cost of inspecting an uncompressed byte, relative to a compressed byte. */
@@ -93,8 +93,8 @@ export function serveInspections(port: MessagePort): void {
       const bytes = Buffer.from(ring, start, end - start)
       return { ...inspectRecords(bytes, rules), isValidated: isValid(new BatchCursor(bytes)) }
     }
-    // Node frees the results of native codecs only between event-loop ticks, and delivers up to a thousand
-    // messages in one.
+    // Handle each message in an event-loop tick of its own. Node frees the results of native codecs only
+    // between ticks, and delivers up to a thousand messages in one tick.
     port.on('message', (requests: readonly InspectionRequest[]) =>
       setImmediate(() => port.postMessage(requests.map(answerTo))),
     )

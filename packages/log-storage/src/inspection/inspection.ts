@@ -16,7 +16,8 @@ const maxRecordBytes = 256 * 1024 * 1024
 const minThreadBytes = { compressed: 16 * 1024, uncompressed: 256 * 1024 }
 
 /**
- * The topic's rules for each record. Plain data like the findings, so that both can be sent between threads.
+ * The topic's validation rules for each record. The rules and the findings are plain data, so that both can
+ * be sent between threads.
  */
 export interface RecordRules {
   needsKeys: boolean

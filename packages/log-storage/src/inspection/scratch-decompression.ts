@@ -9,9 +9,9 @@ const [gzip, lz4, zstd] = [1, 3, 4]
 let scratch: Buffer | null = null
 
 /**
- * Decompresses the records of a batch into memory that the next call overwrites. For a small batch, a new
- * context and new memory would cost ten times as much as the work itself. Returns null for anything but a
- * flawless, ordinary input: `decompress` must handle that.
+ * Decompresses the records of a batch into a scratch buffer that the next call overwrites. For a small batch,
+ * allocating a new codec context and buffer would cost ten times as much as the decompression. Returns null
+ * if the input is invalid or unusual. The caller must then fall back to `decompress`.
  */
 export function decompressToScratch(type: number, stored: Buffer): Buffer | null {
   if (type !== gzip && type !== lz4 && type !== zstd) return null
@@ -83,8 +83,8 @@ const decoders: Readonly<Record<number, Decoder>> = {
 }
 
 /**
- * Follows the block headers (RFC 8878). The context would take the next batch for the rest of an incomplete
- * frame.
+ * Whether the bytes are exactly one complete zstd frame, judging by its block headers (RFC 8878). After an
+ * incomplete frame, the reused decompression context would treat the next batch as the rest of that frame.
  */
 function isOneZstdFrame(bytes: Buffer): boolean {
   if (bytes.length < 6 || bytes.readUInt32LE(0) !== 0xfd2fb528) return false

@@ -2,10 +2,10 @@
  * Finds the damage in one log, and keeps readers away from it.
  *
  * Brokers send batches to readers without checking them, so damage can stay unnoticed for months. The
- * verifier reads a segment when the scrubber asks, when a read looks odd, and before compaction or retention
- * would hide the evidence. It divides the segment into intact and flawed parts (`survey.ts`), and compares
- * the indexes with the batches (`index-audit.ts`). It changes no record: that is the job of
- * `log-repairer.ts`.
+ * verifier reads a segment when the scrubber asks, when a read finds something suspicious, and before
+ * compaction or retention would hide the evidence. It divides the segment into intact and flawed parts
+ * (`survey.ts`), and compares the indexes with the batches (`index-audit.ts`). It changes no record: that is
+ * the job of `log-repairer.ts`.
  *
  * Invariants:
  * - A reader gets the intact parts of a damaged segment, but never moves on past missing records.

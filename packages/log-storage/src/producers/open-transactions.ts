@@ -6,8 +6,8 @@ const isOpen = -1
  */
 export class OpenTransactions {
   /**
-   * The marker's offset, or `isOpen`, by the transaction's first offset. Ascending, because transactions are
-   * added in the order of the log.
+   * Maps each transaction's first offset to the offset of its marker, or to `isOpen` if it has no marker yet.
+   * The keys are in ascending order, because transactions are added in log order.
    */
   readonly #markerOffsets = new Map<number, number>()
   /** The first offsets of the transactions that have no commit or abort marker yet. */
@@ -19,8 +19,8 @@ export class OpenTransactions {
   }
 
   /**
-   * Sets the marker of the transaction that began at `firstOffset`. Returns the last stable offset that
-   * results from the markers alone.
+   * Records the marker of the transaction that began at `firstOffset`. Returns the last stable offset as it
+   * would be if all markers were already replicated.
    */
   complete(firstOffset: number, markerOffset: number): number {
     this.#markerOffsets.set(firstOffset, markerOffset)

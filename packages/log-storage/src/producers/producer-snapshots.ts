@@ -13,8 +13,8 @@ async function snapshotOffsets({ disk, folder }: SegmentLocation): Promise<numbe
 }
 
 /**
- * Removes producer snapshots after `offset`, because the log may have lost their batches. Returns the offsets
- * of the remaining ones.
+ * Removes producer snapshots after `offset`, because the log may have lost the batches that they cover.
+ * Returns the offsets of the remaining snapshots.
  */
 export async function removeSnapshotsAfter(location: SegmentLocation, offset: number): Promise<number[]> {
   const all = await snapshotOffsets(location)

@@ -39,8 +39,8 @@ interface AppendedBatch {
 interface Producer {
   epoch: number
   /**
-   * The five newest, oldest first. Only these can be retried, because a producer has at most five requests in
-   * flight.
+   * The producer's five newest batches, oldest first. Only these batches can be retried, because a producer
+   * has at most five requests in flight.
    */
   batches: AppendedBatch[]
   lastTimestampMs: number
@@ -77,8 +77,8 @@ interface AwaitedAdmission {
   /** The lowest sequence number received so far. The transaction must not start with a higher one. */
   lowestSequence: number
   /**
-   * The producer gets a new epoch for each transaction. So the marker of the previous one may arrive while
-   * the verification is pending.
+   * Whether the producer gets a new epoch for each transaction. If so, the marker of its previous transaction
+   * may arrive while the verification is pending.
    */
   hasNewEpoch: boolean
   /** Whether it already existed when `expire` last ran. */
@@ -93,8 +93,9 @@ export const restored = Number.NEGATIVE_INFINITY
 
 const keptBatches = 5
 /**
- * Far above the usual `delivery.timeout.ms`, yet short enough that a replica which copies old records drops
- * their producers soon.
+ * How long after its last append a producer is assumed to be able to retry. This is far above the usual
+ * `delivery.timeout.ms`, but short enough that a replica which copies old records soon expires their
+ * producers.
  */
 const retryWindowMs = 3_600_000
 const commit = 1
@@ -117,7 +118,7 @@ export class ProducerState {
   /**
    * Decides whether the batch at `cursor` may be appended. Returns 'new', or the batch that it duplicates.
    * Throws a LogError for a stale epoch, an out-of-order sequence number, or an unverified transaction. Does
-   * not check the sequence numbers of coordinator writes, which are always the same.
+   * not check the sequence numbers of coordinator writes, because those sequence numbers never change.
    */
   check(
     cursor: BatchCursor,
@@ -199,8 +200,8 @@ export class ProducerState {
   }
 
   /**
-   * With a newer epoch, a producer begins another transaction, even if the marker of the previous one has not
-   * arrived yet.
+   * Whether the producer has an open transaction in this epoch. A newer epoch means a new transaction, even
+   * if the marker of the previous transaction has not arrived yet.
    */
   hasOpenTransaction(producerId: number, producerEpoch: number): boolean {
     const known = this.#producers.get(producerId)
@@ -208,10 +209,11 @@ export class ProducerState {
   }
 
   /**
-   * Call before verifying with the coordinator that the producer may start a transaction here. `grant` then
-   * admits the producer. It returns false if the transaction's marker arrived in the meantime, because the
-   * transaction is over. `hasNewEpoch`: the producer gets a new epoch for each transaction, so a marker with
-   * this epoch belongs to the previous one.
+   * Call this before verifying with the coordinator that the producer may start a transaction in this
+   * partition, and call the returned `grant` afterwards to admit the producer. `grant` returns false if the
+   * transaction's marker has arrived in the meantime, because the transaction is then over. `hasNewEpoch`
+   * means that the producer gets a new epoch for each transaction, so that a marker with this epoch belongs
+   * to the previous transaction.
    */
   awaitAdmission(
     { producerId, producerEpoch: epoch }: { producerId: number; producerEpoch: number },
@@ -329,7 +331,8 @@ export class ProducerState {
 
   /**
    * Expires producers whose last record is `expirationMs` old and that have no open transaction. A producer
-   * of old records, such as a backfill, is kept while it may retry its last batches.
+   * that writes records with old timestamps, such as a backfill job, is kept for as long as it may retry its
+   * last batches.
    */
   expire(nowMs: number, expirationMs: number): void {
     const graceMs = Math.min(expirationMs, retryWindowMs)

@@ -4,9 +4,9 @@ import { scanBatches } from '../segments/batch-scan.ts'
 import { offsetName, segmentEndings } from '../segments/segment-files.ts'
 
 /**
- * Files that removal and compaction leave in a log's directory when they are interrupted. Compaction writes
- * `.cleaned` files, syncs them, renames them to `.swap`, removes the segments they replace, and renames them
- * to their final names.
+ * Cleans up the files that an interrupted segment removal or compaction has left in a log's directory.
+ * Compaction writes `.cleaned` files, syncs them, renames them to `.swap`, removes the segments that they
+ * replace, and finally gives the new files their normal names.
  *
  * | found                     | the crash came                          | done                                              |
  * |---------------------------|-----------------------------------------|---------------------------------------------------|
@@ -16,10 +16,10 @@ import { offsetName, segmentEndings } from '../segments/segment-files.ts'
  * | `.swap` alone             | while results were being swapped in     | what they replace is removed, and they are renamed|
  * | an index without its log  | in the middle of a removal              | removed                                           |
  *
- * `names` are those of the files in the directory. Returns the names left afterwards, and the base offsets of
- * segments that compaction may have replaced shortly before the crash. `wasInterrupted` is false if there
- * were only indexes to remove: a log without records has them, and if a power loss restores them, the next
- * startup removes them again.
+ * `names` lists the files in the directory. Returns the names left afterwards, and the base offsets of
+ * segments that compaction may have replaced shortly before the crash. `wasInterrupted` is false if only
+ * index files were removed. Such files are normal in a log without records, and if a power loss restores
+ * them, the next startup removes them again.
  */
 export async function finishInterruptedWork(
   disk: Disk,

@@ -70,7 +70,7 @@ interface RecoveryOptions extends KnownState {
  * |--------------------------------------------------|---------------------------------|-------------------------------------|
  * | segment before the recovery point                | any shutdown                    | trusted, with its indexes           |
  * | segment from the recovery point on               | crash                           | batches validated, indexes rebuilt  |
- * | … that ends in a torn or corrupt batch           | power loss during a write       | truncated; later segments go        |
+ * | … that ends in a torn or corrupt batch           | power loss during a write       | truncated; later segments deleted   |
  * | … that ends before the next one begins           | power loss: a write was lost    | the same, but not where compaction  |
  * |                                                  |                                 | may have made the gap               |
  * | … with a batch of an older leader epoch          | power loss after a truncation   | truncated                           |
@@ -140,9 +140,10 @@ export async function recoverLog(location: SegmentLocation, options: RecoveryOpt
   let unstoredEpochStart = Number.POSITIVE_INFINITY
   if (!isClean || (storedEpochs[0]?.startOffset ?? end) > start) {
     await restoreFirstEpochs(epochs, files, start)
-    // Checkpointing the epochs also syncs the directory. Most logs have not changed, and a broker with
-    // thousands of them would need minutes. Anything that a crash may have kept from reaching the disk is
-    // stored with the next record, and the recovery point does not pass it until then.
+    // Rewrite the epoch checkpoint only if something has changed. Writing it also syncs the directory, which
+    // would take minutes on a broker with thousands of logs. If the write is skipped, epochs that may not
+    // have reached the disk before the crash are stored with the next record, and the recovery point does not
+    // advance past them until then.
     if (!isAsFound || !isDeepStrictEqual(epochs.entries, storedEpochs)) await storeEpochs(location, epochs)
     else unstoredEpochStart = firstFrom(epochs, options.recoveryPoint ?? 0)
   }
@@ -165,8 +166,8 @@ export async function recoverLog(location: SegmentLocation, options: RecoveryOpt
 }
 
 /**
- * Where a log starts, given its first segment and its checkpoint. With tiered storage, the earlier segments
- * are in remote storage.
+ * Returns a log's start offset, given its first local segment and its checkpointed start offset. With tiered
+ * storage, the log may start before the first local segment.
  */
 export function startOffsetOf(first: SegmentInfo, logStartOffset: number, config: TopicLogConfig): number {
   return isRemote(config) ? logStartOffset : Math.max(first.baseOffset, logStartOffset)
@@ -290,8 +291,8 @@ class Segments {
   }
 
   /**
-   * Recovers a segment. Returns false if it ends too early: then later segments are no longer part of the
-   * log.
+   * Recovers a segment. Returns false if the segment ends earlier than expected, in which case the later
+   * segments are no longer part of the log.
    */
   async #rebuild(
     base: number,
@@ -318,8 +319,8 @@ class Segments {
       if (!isTrusted) this.#epochs[noteEpoch](batch.partitionLeaderEpoch, batch.baseOffset)
       return true
     }
-    // A sync before the crash may have failed. The next sync would then skip those bytes, and the recovery
-    // point would advance past them.
+    // Write the batches after the recovery point again, because an fsync may have failed before the crash.
+    // The next fsync would then skip those bytes, and the recovery point would still advance past them.
     const rewriteFrom = isTrusted ? Number.POSITIVE_INFINITY : (recoveryPoint ?? 0)
     const { files, droppedBytes } = await SegmentFiles.rebuild(this.#location, base, check, {
       rewriteFrom,

@@ -26,8 +26,8 @@ const ordinaryName =
   /^(\d{20}\.(log|index|timeindex|txnindex|snapshot|\d+\.damaged)|leader-epoch-checkpoint|partition\.metadata)$/
 
 /**
- * The state of a log according to its summary. Null if the directory does not hold exactly the segments that
- * it describes.
+ * Builds the state of a log from the summary that a graceful shutdown has written. Returns null if the
+ * directory does not hold exactly the segments that the summary describes.
  */
 export function resumeLog(
   place: SegmentLocation,

@@ -8,8 +8,8 @@ import type { LogSummary } from './log-summary.ts'
 const fileName = '.log-summaries'
 
 /**
- * The summaries of a directory's logs, from a graceful shutdown. With them, startup opens no file of a log
- * until that is used.
+ * The file in which a graceful shutdown stores a summary of each log in a log directory. With these
+ * summaries, startup need not open a log's files until the log is used.
  *
  * Each line holds a directory's name, a checksum and a summary. The checksum also covers the name, size and
  * modification time of every file in the directory. So a summary is ignored if it is corrupt, or if anybody

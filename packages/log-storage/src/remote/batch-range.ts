@@ -21,8 +21,8 @@ export class BatchRange {
   readonly #ends: number[] = []
 
   /**
-   * Finds the whole batches in `bytes`, beginning with the one that holds `offset`. It ends before a corrupt
-   * batch, and throws a CorruptBatchError if that is the first one.
+   * Finds the whole batches in `bytes`, starting with the batch that holds `offset`. The range ends before
+   * the first corrupt batch. Throws a CorruptBatchError if the range would then be empty.
    */
   constructor(bytes: Buffer, position: number, offset: number, segment: RemoteSegment) {
     const batch = new BatchCursor(bytes)
@@ -65,8 +65,9 @@ export class BatchRange {
   }
 
   /**
-   * Returns batches from the one that holds `offset` on, and the offset after them: at least one, even above
-   * `maxBytes` (KIP-74), but none that reaches past `upTo`. Returns null if there is none.
+   * Returns batches, starting with the batch that holds `offset`, and the offset after them. The first batch
+   * is returned even if it exceeds `maxBytes` (KIP-74). No batch that extends past `upTo` is returned.
+   * Returns null if no batch qualifies.
    */
   slice(offset: number, maxBytes: number, upTo: number): { bytes: Buffer; endOffset: number } | null {
     const first = this.#nextOffsets.findIndex(next => next > offset)

@@ -27,8 +27,9 @@ export interface LocalSegment extends SegmentContent {
 }
 
 /**
- * Opens a closed segment for a copy, which reaches up to the next segment even if its last records were
- * compacted away. Returns null if it has been removed in the meantime.
+ * Opens a closed segment for an upload to remote storage. The uploaded range extends to the start of the next
+ * segment, even if compaction has removed the segment's last records. Returns null if the segment has been
+ * removed in the meantime.
  */
 export async function openSegment(
   disk: Disk,
@@ -114,8 +115,8 @@ class HeldSlice {
 }
 
 /**
- * Rebuilds the producer state from the local batches. Needed for logs whose previous broker removed the
- * snapshot.
+ * Rebuilds the producer state from the local batches. This is needed if the broker that used the log before
+ * has removed the producer snapshot.
  */
 async function producersAt(log: PartitionLog, offset: number): Promise<Buffer> {
   const producers = new ProducerState()

@@ -17,8 +17,8 @@ export type IndexLocations = Readonly<Record<IndexName, IndexLocation | null>>
 
 /**
  * Describes a segment's objects, in the format of Aiven's plugin for Apache's brokers (SegmentManifestV1).
- * The plugin can divide a segment into chunks that it compresses or encrypts. Without either, chunks only set
- * its read size.
+ * The plugin can divide a segment into chunks that it compresses or encrypts. Without compression or
+ * encryption, the chunk size only sets how much the plugin reads at a time.
  */
 export function writeManifest(
   segment: RemoteSegment,

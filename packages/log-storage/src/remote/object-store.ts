@@ -128,8 +128,8 @@ const putBackoff = { initialMs: 300, maxMs: 5_000 }
 const maxRetryingMs = 10_000
 
 /**
- * Retries a failed `put`. Most service errors clear within seconds, and without the object its whole segment
- * would be uploaded again.
+ * Wraps a store so that a failed `put` is retried. Most service errors clear within seconds, and giving up on
+ * one object would mean uploading its whole segment again.
  */
 export function persistent(store: ObjectStore, clock: Clock): ObjectStore {
   const put = async (name: string, content: ObjectContent) => {

@@ -20,9 +20,9 @@ export interface CachedRange {
 }
 
 /**
- * Divides a fixed amount of memory among the segments that are being read. The more there are, the smaller
- * their requests get, so that no range is evicted before its consumer has read it, only to be downloaded
- * again. Pure.
+ * Divides a fixed amount of memory among the remote segments that are being read. The more segments are read
+ * at once, the smaller each download gets. Otherwise a range could be evicted before its consumer has read
+ * it, and would have to be downloaded again. This class does no I/O.
  */
 export class RangeCache {
   readonly #capacityBytes: number

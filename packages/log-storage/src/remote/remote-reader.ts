@@ -32,8 +32,8 @@ export interface ReadCounts {
 
 /**
  * Reads segments from remote storage. One request downloads up to a few megabytes, which serve many fetches,
- * and the next range is prefetched. Consumers that read the same part share it. Every batch is verified
- * before a reader gets it.
+ * and the next range is prefetched. Consumers that read the same range share the download. Every batch is
+ * verified before a reader gets it.
  */
 export class RemoteReader {
   readonly counts: ReadCounts = { requests: 0, bytes: 0, errors: 0 }
@@ -56,9 +56,9 @@ export class RemoteReader {
   }
 
   /**
-   * Returns whole batches, beginning with the first that ends at or after `offset`, and the offset after
-   * them. At least one batch, even above `maxBytes`, but none that reaches past `upTo`. Returns null if the
-   * segment has no such batch. The bytes stay valid.
+   * Returns whole batches, starting with the first batch that ends at or after `offset`, and the offset after
+   * them. The first batch is returned even if it exceeds `maxBytes`. No batch that extends past `upTo` is
+   * returned. Returns null if the segment has no such batch. The returned bytes are never overwritten.
    */
   async read(
     segment: RemoteSegment,

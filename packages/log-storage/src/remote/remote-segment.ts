@@ -35,8 +35,8 @@ export interface RemotePart {
 }
 
 /**
- * Returns what a log keeps when it is truncated to `offset`, before its first local segment; null if it keeps
- * nothing.
+ * Returns the remote part that a log keeps when it is truncated to an `offset` before its first local
+ * segment. Returns null if no remote part remains.
  */
 export function remotePartBefore(
   { config, logStartOffset, leaderEpochs }: ReadableLog & { config: TopicLogConfig },

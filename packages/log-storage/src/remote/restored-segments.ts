@@ -13,12 +13,12 @@ const downloadBytes = 8 * 1024 * 1024
 const abortMarkerKey = Buffer.alloc(4)
 
 /**
- * Returns the content for a copy of `source` in another partition, whose only leader epoch is `epoch`.
- * Clients ignore metadata that is older than the epoch of a batch they have read, so the batches cannot keep
- * their own.
+ * Returns the content for a copy of the segment `source` in another partition, with `epoch` as the leader
+ * epoch of every batch. The batches cannot keep their original epochs, because clients ignore metadata whose
+ * leader epoch is older than the epoch of a batch that they have read.
  *
- * Replicas take the producer state from the last segment. `isLast` leaves it empty: in another cluster, other
- * producers have these ids.
+ * Replicas take the producer state from the last segment. With `isLast`, that state is left empty, because in
+ * another cluster the same producer ids belong to other producers.
  */
 export async function copiedContent(
   store: ObjectStore,
@@ -54,8 +54,8 @@ export async function copiedContent(
 }
 
 /**
- * Returns a segment that begins at `startOffset` with an abort marker for each open transaction. `epochs`
- * ends with its own.
+ * Returns a segment that begins at `startOffset` and holds an abort marker for each open transaction. The
+ * last entry of `epochs` is the leader epoch of this segment.
  */
 export function abortingContent(
   open: readonly ActiveProducer[],

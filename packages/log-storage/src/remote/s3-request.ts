@@ -14,8 +14,8 @@ export interface S3Client {
 }
 
 /**
- * One request, with what the SDK lacks: it neither listens for errors in a request body nor times out while
- * reading a response body.
+ * Wraps one S3 request to fill two gaps in the AWS SDK, which neither listens for errors in a request body
+ * nor times out while reading a response body.
  */
 export class S3Request {
   /** Rejects when the request is aborted. */

@@ -10,7 +10,7 @@ export function firstBatchBytes(bytes: Buffer): number {
 
 /**
  * Regroups the bytes of a segment into pieces of whole batches. Throws a CorruptBatchError that names `where`
- * if one is corrupt.
+ * if a batch is corrupt.
  */
 export async function* verifiedBatches(pieces: AsyncIterable<Buffer>, where: string): AsyncGenerator<Buffer> {
   let pending: Buffer[] = []

@@ -12,8 +12,8 @@ export function recordBytesOf(batch: BatchCursor): Buffer {
 }
 
 /**
- * Returns the batch with other records. Offsets, sequence numbers, producer, and everything that `header`
- * leaves out stay the same.
+ * Returns a copy of the batch with different records. Offsets, sequence numbers, producer id, and all fields
+ * that `header` does not set stay the same.
  */
 export function withRecords(
   batch: BatchCursor,

@@ -25,8 +25,8 @@ export class OpenFiles {
   }
 
   /**
-   * Counts a file that is about to be opened, and closes idle ones if necessary. Files in use stay open, even
-   * above the limit.
+   * Counts a file that is about to be opened, and closes idle files if necessary. Files in use stay open,
+   * even above the limit.
    */
   async add(): Promise<void> {
     this.#count++

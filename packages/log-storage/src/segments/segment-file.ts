@@ -10,7 +10,8 @@ export interface SegmentFileOptions {
 
 /**
  * The file with a segment's batches. It is opened on demand, and closed while idle if too many files are
- * open. Readers hold a reference while they read, and it is closed permanently after the last one.
+ * open. Readers hold a reference while they read, and a permanent close waits until the last reader has
+ * finished.
  */
 export class SegmentFile {
   /** Changes when the file is renamed. */
@@ -138,8 +139,8 @@ export class SegmentFile {
   }
 
   /**
-   * Closes the file until it is needed again. Syncs first, because a new descriptor may not report that a
-   * write failed.
+   * Closes the file until it is needed again. Syncs first, because a new file descriptor may not report the
+   * failure of an earlier write.
    */
   rest(): Promise<void> {
     const file = this.#file

@@ -18,7 +18,8 @@ export function offsetName(offset: number): string {
 }
 
 /**
- * File extensions of a segment. The `.log` file is renamed first, because the others are useless without it.
+ * File extensions of a segment. The `.log` file is renamed first, because the other files are useless without
+ * it.
  */
 export const segmentEndings = ['log', 'index', 'timeindex', 'txnindex'] as const
 
@@ -40,7 +41,8 @@ export interface SegmentLocation {
 export type FolderContents = ReadonlyMap<string, { sizeBytes: number; modifiedMs: number }>
 
 /**
- * The values that `load` would have to read from a segment's files. A list, because there may be a million.
+ * The values that `load` would otherwise read from a segment's files. A tuple is used because it is compact,
+ * and a broker may have a million segments.
  */
 export type SegmentSummary = readonly [
   baseOffset: number,
@@ -63,8 +65,8 @@ export class SegmentFiles {
   readonly info: SegmentInfo
   #suffix: string
   /**
-   * Whether the segment is removed for good. As long as a power loss could restore it, it must be synced like
-   * the others.
+   * Whether the segment's removal is durable. As long as a power loss could bring the segment back, it must
+   * be synced like any other segment.
    */
   isRetired = false
   readonly #location: SegmentLocation
@@ -99,8 +101,9 @@ export class SegmentFiles {
   // ---- opening --------------------------------------------------------------------------------------------
 
   /**
-   * Opens a segment that was closed gracefully. Returns null if its indexes cannot be trusted. Reads the last
-   * segment of a log from its last index entry on, because only its batches tell where the log ends.
+   * Opens a segment that was closed gracefully. Returns null if its indexes cannot be trusted. For the last
+   * segment of a log, also reads the batches after the last index entry, because only they show where the log
+   * ends.
    */
   static async load(
     location: SegmentLocation,
@@ -225,8 +228,8 @@ export class SegmentFiles {
   /**
    * Reads the whole segment, truncates it before the first invalid batch, and rebuilds the indexes. `visit`
    * can also reject a batch; then the segment ends before it. Rewrites the batches from `rewriteFrom` on:
-   * after a failed sync, the kernel may treat bytes as stored that never reached the disk, and only a new
-   * write stores them.
+   * after a failed sync, the kernel may treat bytes as stored that never reached the disk, and only writing
+   * them again puts them on the disk.
    */
   static async rebuild(
     location: SegmentLocation,
@@ -317,8 +320,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Appends bytes to the file. They must not change until it resolves; after that, they are not used any
-   * more.
+   * Appends bytes to the file. The buffers must not change until the promise resolves, and may be reused
+   * afterwards.
    */
   write(buffers: readonly Buffer[], sizeBytes: number, nextOffset: number): Promise<void> {
     return this.#batches.write(buffers, sizeBytes, nextOffset)
@@ -367,9 +370,9 @@ export class SegmentFiles {
   }
 
   /**
-   * Returns the file range of whole batches, beginning with the one that holds `offset`: at least one, even
-   * above `maxBytes` (KIP-74), but none that reaches past `upTo`. Returns null if the segment has no such
-   * batch. Holds the segment until `release`.
+   * Returns a file range of whole batches, starting with the batch that holds `offset`. The first batch is
+   * included even if it exceeds `maxBytes` (KIP-74). No batch that extends past `upTo` is included. Returns
+   * null if the segment has no such batch. The segment stays open until the slice is released.
    */
   slice(offset: number, maxBytes: number, upTo: number): Promise<LogSlice | null> {
     return this.#batches.slice(offset, maxBytes, upTo)
@@ -424,8 +427,8 @@ export class SegmentFiles {
   // ---- closing --------------------------------------------------------------------------------------------
 
   /**
-   * Removes every batch that reaches `offset`. Returns the shortened segment; this object then only serves
-   * its current readers.
+   * Removes every batch that has a record at or after `offset`. Returns a new object for the shortened
+   * segment. This object then serves only its current readers.
    */
   async truncateTo(offset: number): Promise<SegmentFiles> {
     const { info } = this

@@ -15,7 +15,8 @@ export interface TimestampedOffset {
 export class SegmentInfo {
   readonly baseOffset: number
   /**
-   * Time at which the segment was created. For one found on the disk, the time of the last write to its file.
+   * The time at which the segment was created. For a segment that was loaded from disk, this is its file's
+   * modification time.
    */
   readonly createdMs: number
   /** Time of the last append. */
@@ -33,8 +34,9 @@ export class SegmentInfo {
   indexEntries = 0
   unindexedBytes = 0
   /**
-   * The earliest delete horizon: when compaction can remove a tombstone or a marker from it; infinity if
-   * there is none. Null for a segment that was found on the disk, until the log cleaner has read it.
+   * The segment's earliest delete horizon, which is the time from which compaction can remove a tombstone or
+   * a marker. Infinity if the segment has no delete horizon. Null for a segment that was loaded from disk,
+   * until the log cleaner has read it.
    */
   deleteHorizonMs: number | null = Number.POSITIVE_INFINITY
   /** Whether its files are complete and synced, so that crash recovery can trust them. */
@@ -61,7 +63,8 @@ export class SegmentInfo {
   }
 
   /**
-   * The time that retention uses: that of the newest record or, without timestamps, that of the last change.
+   * The timestamp that retention uses: the largest record timestamp or, if the records have no timestamps,
+   * the time of the segment's last change.
    */
   get newestMs(): number {
     return this.largestTimestampMs >= 0 ? this.largestTimestampMs : this.changedMs
@@ -74,8 +77,8 @@ export class SegmentInfo {
 }
 
 /**
- * Returns the part of `point` that crash recovery may trust. It ends before the first closed segment with
- * incomplete files.
+ * Returns the recovery point that crash recovery may trust. This is `point`, lowered so that it lies before
+ * the end of the first closed segment whose files are not finalized yet.
  */
 export function trustedUpTo(segments: readonly SegmentInfo[], point: number): number {
   let trusted = point

@@ -13,8 +13,8 @@ export function firstSince(
       if (record.timestampMs >= timestampMs && record.offset >= fromOffset)
         return { offset: record.offset, timestampMs: record.timestampMs }
   } catch (error) {
-    // Earlier versions stored every batch with a valid checksum. Skip unreadable records: no consumer can
-    // begin there.
+    // Earlier releases accepted any batch with a valid checksum, even if its records were malformed. Skip
+    // such records, because no consumer can start reading there.
     if (!(error instanceof MalformedBytesError)) throw error
   }
   return null

@@ -17,7 +17,8 @@ const baseOffsetBytes = 8
 const headersChunkBytes = 4096
 
 /**
- * Finds batches in a segment's file. Readers see only those that have been written to the operating system.
+ * Finds batches in a segment's file. Readers see only the batches that have been written to the operating
+ * system.
  */
 export class WrittenBatches {
   readonly #file: SegmentFile
@@ -47,8 +48,8 @@ export class WrittenBatches {
   }
 
   /**
-   * Appends bytes to the file. They must not change until it resolves; after that, they are not used any
-   * more.
+   * Appends bytes to the file. The buffers must not change until the promise resolves, and may be reused
+   * afterwards.
    */
   async write(buffers: readonly Buffer[], sizeBytes: number, nextOffset: number): Promise<void> {
     await this.#file.write(buffers, this.#sizeBytes)
@@ -57,9 +58,9 @@ export class WrittenBatches {
   }
 
   /**
-   * Returns the file range of whole batches, beginning with the one that holds `offset`: at least one, even
-   * above `maxBytes` (KIP-74), but none that reaches past `upTo`. Returns null if the segment has no such
-   * batch. Holds the segment until `release`.
+   * Returns a file range of whole batches, starting with the batch that holds `offset`. The first batch is
+   * included even if it exceeds `maxBytes` (KIP-74). No batch that extends past `upTo` is included. Returns
+   * null if the segment has no such batch. The segment stays open until the slice is released.
    */
   async slice(offset: number, maxBytes: number, upTo: number): Promise<LogSlice | null> {
     await this.#file.hold()
@@ -110,8 +111,8 @@ export class WrittenBatches {
   }
 
   /**
-   * Returns the last start of a batch after `position` and up to `max`; the end of the first batch if that is
-   * later.
+   * Returns the file position of the last batch boundary after `position` that is not beyond `max`. If even
+   * the first batch ends beyond `max`, returns the end of that batch.
    */
   #lastBoundary(position: number, max: number): Promise<number> {
     let isFirst = true
@@ -149,8 +150,8 @@ export class WrittenBatches {
   }
 
   /**
-   * Returns the base offset of the batch at `position`, and remembers its position, because the reader will
-   * ask for it next.
+   * Returns the base offset of the batch at `position`, and caches the batch's position, because the reader
+   * will ask for that offset next.
    */
   async #baseOffsetAt(position: number): Promise<number> {
     const bytes = Buffer.allocUnsafe(baseOffsetBytes)
