@@ -71,7 +71,7 @@ test('a backup reports an excluded znode that does not exist, and a restore repo
   assert.match(target.warnings.join(), /leaves out the znodes in \/config\/users/)
 })
 
-test('the backup of a restore that failed before creating its topic is not pruned, even after the restore’s lease is gone', async () => {
+test('a backup is not pruned if a restore from it failed before creating its topic, even after the restore’s lease has expired', async () => {
   const site = await filled()
   const expected = await site.read('t')
   await site.backUp()

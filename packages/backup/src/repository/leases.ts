@@ -1,13 +1,13 @@
 /**
  * Leases keep a backup from being pruned while someone reads it.
  *
- * A reader may be connected to another cluster or to none, so the lock in ZooKeeper cannot protect it. It
- * writes the object `lease.BACKUP.HOLDER.EXPIRY` instead. The expiry is part of the name, so one listing
- * tells the pruner everything, and a reader that was killed does not hold its backup indefinitely.
+ * A reader may be connected to another cluster or to none, so the lock in ZooKeeper cannot protect it. The
+ * reader writes the object `lease.BACKUP.HOLDER.EXPIRY` instead. The expiry is part of the name, so one
+ * listing tells the pruner everything, and a reader that was killed does not hold its backup indefinitely.
  *
  * A reader writes its lease and then reads the manifest. The pruner removes a manifest and then lists the
- * leases again. At least one of the two therefore sees the other: either the reader fails before it has
- * begun, or the pruner puts the manifest back.
+ * leases again. If the two race, at least one of them therefore notices: either the reader finds no manifest
+ * and fails before it reads any data, or the pruner finds the lease and puts the manifest back.
  */
 import { contentOf } from '@vivarium/log-storage/internal'
 import { type Clock, type Random, sleep } from '@vivarium/platform'

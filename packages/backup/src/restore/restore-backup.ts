@@ -13,7 +13,8 @@
  *
  * Invariants:
  * - A topic is claimed only while it is closed and empty, so all its records come from one backup.
- * - A claimed topic that is open is complete. A repetition does not touch it, or its groups' positions.
+ * - A claimed topic that is open to producers is fully restored. A repeated restore changes neither that
+ *   topic nor its groups' positions.
  */
 import { paths, readConfig } from '@vivarium/broker/metadata'
 import { Admin, ServerError } from '@vivarium/kafka-client'

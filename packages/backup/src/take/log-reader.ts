@@ -8,7 +8,7 @@
  *
  *     response                              action
  *     valid batches without a gap           accept them
- *     a bad checksum, or offsets that fall  read from another in-sync replica
+ *     a bad checksum or decreasing offsets  read from another in-sync replica
  *     a gap                                 have the broker verify its segments, and read them again
  *     no records                            have the broker confirm that the range is intact and empty
  *

@@ -13,10 +13,11 @@
  *        log, later           b=1  (a=null has expired)  c=1
  *        copy            a=1  b=1                        c=1      a restore would bring back the key a
  *
- *    Unless tombstones.ts proves that nothing can have expired, the copy is reconciled with the log. Compaction
- *    removes a record no later than its tombstone. So if the segments are read again from the newest to the
- *    oldest, all from one replica, every record that is still there has its tombstone in a segment that was
- *    read before. Only the segments that have changed are stored again.
+ *    Unless tombstones.ts proves that nothing can have expired, the copy is reconciled with the log.
+ *    Compaction removes a record no later than its tombstone. The segments are therefore read again from the
+ *    newest to the oldest, all from one replica. If a deleted record is still in the log when it is read, its
+ *    tombstone was still there when the newer segments were read. Only the segments that have changed are
+ *    stored again.
  *
  * Invariant: after a complete round, a consumer of the copy reaches the same state as a consumer of the log
  * up to the cut.
@@ -83,8 +84,8 @@ export class PartitionCopy {
    */
   #copied: OffsetRange = { startOffset: 0, endOffset: 0 }
   /**
-   * The topic's `delete.retention.ms` at the moment when `#copied.endOffset` was the log end offset, together
-   * with that moment's time. All records that are not copied yet were written afterwards.
+   * The time of the cut that ended at `#copied.endOffset`, and the topic's `delete.retention.ms` at that
+   * time. All records that are not copied yet were written after that cut.
    */
   #retention: RetentionAtCut | null = null
   /**

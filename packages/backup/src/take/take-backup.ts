@@ -28,7 +28,8 @@ import { selectExpired } from './expire-backups.ts'
 
 const maxRounds = 40
 /**
- * A few rounds are normal. Each round can take long, so the operator is told well before the backup gives up.
+ * The number of copy rounds after which the operator is warned. A few rounds are normal, but each round can
+ * take long, so the warning comes well before the backup gives up.
  */
 const roundsBeforeWarning = 10
 const adviceIfOvertaken =

@@ -62,9 +62,10 @@ export function compareWithCluster(connections: Connections, backup: Backup): Pr
         continue
       }
       const result = await compareTopic(connections, { saved, live, onBytes })
-      // The live topic may share only its name with the backed-up topic: in the original cluster if its topic
-      // id has changed, and in another cluster if it is a topic that the monitor creates by itself. It may
-      // also be a restored copy, so report it as recreated only if its records do not match.
+      // The live topic may be unrelated to the backed-up topic of the same name. In the original cluster, a
+      // different topic id suggests that. In another cluster, the monitor may have created the topic by
+      // itself. In both cases the topic may also be a restored copy, so report it as recreated only if its
+      // records do not match.
       const mayBeUnrelated =
         cluster.clusterId === backup.clusterId ? live.topicId !== saved.topicId : monitoringTopics.test(topic)
       const matchesBackup = result.equalRecords > 0 && result.mismatches.length === 0
