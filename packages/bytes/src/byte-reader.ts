@@ -10,7 +10,7 @@ export class MalformedBytesError extends Error {
  * Reads big-endian values from a buffer, one after another.
  *
  * Each read checks that enough bytes are left. A truncated or hostile buffer causes a MalformedBytesError,
- * never a wrong value. Slices share memory with the buffer: copy those that you keep.
+ * never a wrong value. Slices share memory with the buffer: copy any slice that you keep.
  */
 export class ByteReader {
   readonly buffer: Buffer
@@ -18,8 +18,8 @@ export class ByteReader {
   /** Where reading must stop, exclusive. */
   readonly end: number
   /**
-   * How many more array elements may be read. An element of three bytes can take a hundred times as much
-   * memory.
+   * How many more array elements may be read. The limit bounds memory use: an element of three bytes can take
+   * a hundred times as much memory once it is decoded.
    */
   elementsLeft = 0x3fff_ffff
 

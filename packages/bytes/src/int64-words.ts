@@ -1,6 +1,6 @@
 /**
- * Memory for one 64-bit number, viewed as a whole and as two halves. Node's readBigInt64BE creates three
- * bigints for each number; this way creates only one.
+ * Scratch memory for one 64-bit number, viewed both as a whole and as two 32-bit halves. Reading a number
+ * through this memory creates one bigint, whereas Node's readBigInt64BE creates three.
  */
 const int64: BigInt64Array = new BigInt64Array(1)
 const int64Words: Uint32Array = new Uint32Array(int64.buffer)
