@@ -34,8 +34,8 @@ export async function describeFeatures(cluster: Cluster): Promise<Feature[]> {
 const types = { upgrade: 1, safeDowngrade: 2 } as const
 
 /**
- * Changes the level of a feature; 0 switches it off. With ZooKeeper, brokers choose the levels themselves and
- * refuse this. A lower level needs `isDowngrade`, and is refused if data would be lost.
+ * Changes the level of a feature; level 0 disables it. ZooKeeper-based brokers choose the levels themselves
+ * and reject this request. Lowering a level requires `isDowngrade`, and is rejected if data would be lost.
  */
 export async function updateFeature(
   cluster: Cluster,

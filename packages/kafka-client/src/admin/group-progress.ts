@@ -6,8 +6,8 @@ import { describeGroup } from './groups.ts'
 import { shareGroupProgress } from './share-groups.ts'
 
 /**
- * Returns how far a group of any type has got: its committed offsets. A share group finishes records in any
- * order. Its offsets are as far from the ends as there are unfinished jobs.
+ * Returns the progress of a group of any type as committed offsets. A share group finishes records in any
+ * order and has no single committed offset, so its offset is computed as the log end offset minus the lag.
  */
 export async function groupProgress(cluster: Cluster, groupId: string): Promise<PartitionOffset[]> {
   const { type } = await describeGroup(cluster, groupId)

@@ -58,7 +58,7 @@ export interface GroupFilter {
   states?: readonly string[]
   types?: readonly GroupType[]
   /**
-   * Whether to leave out brokers that do not answer, instead of waiting until others have taken over their
+   * Whether to skip brokers that do not respond, instead of waiting until other brokers have taken over their
    * groups. Default: false.
    */
   mayBePartial?: boolean
@@ -158,8 +158,8 @@ function partitionsIn(assignment: Buffer): readonly TopicPartition[] {
 }
 
 /**
- * Returns null if the group does not exist. Metadata and assignments have the form that classic members give
- * them.
+ * Describes a group that uses the consumer protocol (KIP-848), or returns null if the group does not exist.
+ * Member metadata and assignments are returned in the format of the classic protocol.
  */
 async function describeNewGroup(cluster: Cluster, groupId: string): Promise<GroupInfo | null> {
   if ((await anyBroker(cluster)).versionOf(consumerGroupDescribe) === null) return null
@@ -232,7 +232,8 @@ function describedGroup(group: DescribedGroup): Pick<GroupInfo, 'state' | 'proto
 const firstForOthers = 3
 
 /**
- * Removes members, for example after a crash, so that others get their partitions at once. Needs Kafka 2.4.
+ * Removes members from a group, for example after a crash, so that their partitions are reassigned
+ * immediately. Needs Kafka 2.4.
  */
 export async function removeMembers(
   cluster: Cluster,
@@ -270,8 +271,9 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
 }
 
 /**
- * Deletes the offsets that a group has committed for some partitions. No member may read their topics. If it
- * rejects with a PartitionsError, the offsets of the other partitions are deleted.
+ * Deletes a group's committed offsets for the given partitions. No member may be subscribed to their topics.
+ * A PartitionsError lists the partitions that failed; the offsets of the remaining partitions are still
+ * deleted.
  */
 export async function deleteOffsets(
   cluster: Cluster,

@@ -52,8 +52,9 @@ export async function logDirectories(
 }
 
 /**
- * Moves replicas of a broker to another of its log directories. If it rejects with a PartitionsError, the
- * others move. The copies are listed as `isFuture` until they are complete.
+ * Moves replicas of a broker to another log directory of that broker. A PartitionsError lists the partitions
+ * that failed; the remaining replicas still move. The new copies are listed with `isFuture` until they are
+ * complete.
  */
 export async function moveToDirectory(
   cluster: Cluster,

@@ -8,12 +8,13 @@ const timeoutMs = 5_000
 const recheckBackoff = { initialMs: 5, maxMs: 200 }
 
 /**
- * Waits until `hasIt` holds for each broker. A controller confirms a change when it has stored it, and
- * brokers learn of it later: until then they act on the old state, and accept records for a deleted topic,
- * for example.
+ * Waits until `hasIt` returns true for every broker. The controller confirms a change as soon as it has
+ * stored the change, but the brokers learn of it later. Until then they act on the old state: for example,
+ * they accept records for a deleted topic.
  *
- * The change is stored, so this never rejects. It warns of a broker that cannot be asked or stays behind. The
- * latter also happens if somebody else has changed the same thing again.
+ * Never rejects, because the change is already stored. Instead, it logs a warning if a broker cannot be
+ * queried or does not report the change in time. A broker also fails to report the change if another client
+ * has overwritten it.
  */
 export async function untilPropagated(
   cluster: Cluster,

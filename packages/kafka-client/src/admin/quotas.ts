@@ -3,8 +3,8 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { check } from '../common/errors.ts'
 
 /**
- * The clients to which a quota applies. The name null means the default for all that have no quota of their
- * own.
+ * The clients to which a quota applies. A null name selects the default quota, which applies to all clients
+ * without a quota of their own.
  */
 export type QuotaEntity = { readonly [type in 'user' | 'client-id' | 'ip']?: string | null }
 

@@ -25,8 +25,8 @@ export interface OngoingReassignment extends TopicPartition {
 const types = { preferred: 0, unclean: 1 } as const
 
 /**
- * Starts to reassign partitions. `listReassignments` lists those that have not ended. If it rejects with a
- * PartitionsError, the others are reassigned.
+ * Starts partition reassignments. `listReassignments` lists the reassignments that are still in progress. A
+ * PartitionsError lists the partitions that failed; the remaining partitions are still reassigned.
  */
 export async function reassignPartitions(
   cluster: Cluster,
@@ -76,8 +76,9 @@ export interface Election extends TopicPartition {
 }
 
 /**
- * Makes the first replica the leader of partitions, or of all (null), if it is in sync. With `isUnclean`,
- * elects any replica for those without a leader; records that it lacks are lost.
+ * Elects the preferred replica as the leader of each given partition, or of all partitions for null, provided
+ * that the replica is in sync. With `isUnclean`, a leaderless partition may get an out-of-sync leader, and
+ * the records which that replica lacks are lost.
  */
 export async function electLeaders(
   cluster: Cluster,

@@ -11,8 +11,9 @@ interface Refused {
 }
 
 /**
- * Deletes all records before the given offsets; −1 stands for the end. Returns the first offset that each
- * partition has now. If it rejects with a PartitionsError, the records of the other partitions are deleted.
+ * Deletes all records before the given offsets; −1 stands for the end of the log. Returns the new log start
+ * offset of each partition. A PartitionsError lists the partitions that failed; the records of the remaining
+ * partitions are still deleted.
  */
 export async function deleteRecordsBefore(
   cluster: Cluster,

@@ -64,7 +64,9 @@ export class ReplicationThrottles {
   }
 
   /**
-   * Partitions often move because a broker is slow. Waiting for it once for each topic would take too long.
+   * Sets or removes throttle settings. For topics, this does not wait until the brokers report the change:
+   * partitions are often reassigned because a broker is slow, and waiting for that broker once per topic
+   * would take too long.
    */
   #alter(owner: ConfigResource, keys: readonly string[], value: string | null): Promise<void> {
     const changes = Object.fromEntries(keys.map(key => [key, value]))

@@ -112,8 +112,8 @@ export async function shareGroupProgress(cluster: Cluster, groupId: string): Pro
 }
 
 /**
- * Lets a share group without members begin at other offsets, to repeat jobs or to skip them. `offsetsOf`
- * finds the first or last offset, or that for a time.
+ * Resets the start offsets of a share group that has no members, in order to repeat or skip jobs. Use
+ * `offsetsOf` to look up the earliest or latest offset, or the offset for a timestamp.
  */
 export async function resetShareGroup(
   cluster: Cluster,
@@ -139,8 +139,8 @@ export async function resetShareGroup(
 }
 
 /**
- * Makes a share group without members forget its progress with some topics. `deleteGroup` deletes the whole
- * group.
+ * Deletes a share group's offsets for the given topics. The group must have no members. To delete the whole
+ * group, use `deleteGroup`.
  */
 export async function deleteShareGroupOffsets(
   cluster: Cluster,

@@ -25,8 +25,8 @@ export interface DelegationToken {
 }
 
 /**
- * Creates a token for this client's user, or for another `owner`. Without `maxLifetimeMs`, it lives as long
- * as the brokers allow.
+ * Creates a delegation token for this client's user, or for another `owner`. Without `maxLifetimeMs`, the
+ * token gets the longest lifetime that the brokers allow.
  */
 export async function createDelegationToken(
   cluster: Cluster,
@@ -72,8 +72,8 @@ export async function listDelegationTokens(
 }
 
 /**
- * Lets a token live for `periodMs` from now; −1: as long as the brokers allow. Returns the time at which it
- * ends.
+ * Renews a delegation token for `periodMs` from now, or for as long as the brokers allow if `periodMs` is −1.
+ * Returns the new expiry time.
  */
 export async function renewDelegationToken(cluster: Cluster, hmac: Buffer, periodMs = -1): Promise<number> {
   const answer = await cluster.any(renewTokenApi, { hmac, renewPeriodMs: periodMs })

@@ -80,8 +80,8 @@ export async function createTopics(
     checkSettings(topic.configs ?? {})
   }
   if (validateOnly) return cluster.retry(() => create(cluster, topics, mustBeNew, true))
-  // Brokers report that a topic exists until its deletion has ended. So a topic that is missing afterwards is
-  // created again.
+  // While a topic is being deleted, brokers still report that it exists. If such a topic turns out to be
+  // missing afterwards, try again to create it.
   let missing = topics
   let isRetry = false
   await cluster.retry(async () => {
@@ -99,8 +99,8 @@ export async function createTopics(
 }
 
 /**
- * Waits until the number of partitions that each broker reports for each of the topics is right. A missing
- * topic has none.
+ * Waits until every broker reports the expected number of partitions for each topic. A missing topic counts
+ * as having 0 partitions.
  */
 function untilKnown(
   cluster: Cluster,
@@ -121,8 +121,8 @@ const firstWithDefaults = 4
 const settings = { partitions: 'num.partitions', replicationFactor: 'default.replication.factor' } as const
 
 /**
- * The counts that stand for the brokers' defaults: −1, or the defaults themselves if the brokers do not
- * understand that.
+ * Returns the partition count and replication factor that select the brokers' defaults. Both are −1 if the
+ * brokers understand that value; otherwise the defaults are read from a broker's configuration.
  */
 async function defaultCounts(cluster: Cluster) {
   const broker = await anyBroker(cluster)
@@ -181,9 +181,9 @@ async function create(
 }
 
 /**
- * Raises the number of partitions of a topic to `count`, and waits until the brokers know them. Keys may then
- * go to other partitions than before. `replicas` has the brokers of the new partitions; by default, the
- * controller chooses them.
+ * Raises a topic's number of partitions to `count`, and waits until the brokers know the new partitions.
+ * Existing keys may then map to different partitions. `replicas` lists the brokers for each new partition; by
+ * default, the controller chooses the brokers.
  */
 export async function addPartitions(
   cluster: Cluster,
@@ -204,8 +204,8 @@ export async function addPartitions(
 }
 
 /**
- * Deletes topics with all their records, and waits until the brokers no longer list them. Ignores those that
- * do not exist.
+ * Deletes topics with all their records, and waits until the brokers no longer list them. Topics that do not
+ * exist are ignored.
  */
 export async function deleteTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
   checkNames(names, 'topic names')

@@ -41,8 +41,8 @@ export interface ProducerInfo extends TopicPartition {
 }
 
 /**
- * Lists transactional ids with their last transactions. `olderThanMs` finds only those that have been open
- * for longer (Kafka 3.8).
+ * Lists transactional ids with their last transactions. With `olderThanMs`, lists only transactions that have
+ * been open for longer than that (needs Kafka 3.8).
  */
 export async function listTransactions(
   cluster: Cluster,
@@ -103,7 +103,8 @@ export async function describeTransaction(
 }
 
 /**
- * Lists the producers that partitions remember: those of their leaders, or of another replica on `broker`.
+ * Lists the producers for which the given partitions keep producer state. Queries each partition's leader, or
+ * the replica on `broker` if that option is set.
  */
 export async function describeProducers(
   cluster: Cluster,
@@ -149,8 +150,9 @@ async function producersAt(cluster: Cluster, broker: number, partitions: readonl
 }
 
 /**
- * Ends an open transaction in one partition, without its coordinator. This is for transactions that the
- * coordinator has forgotten: they hold up consumers indefinitely. `describeProducers` shows the producer.
+ * Aborts an open transaction in one partition, bypassing the transaction coordinator. Use it for hanging
+ * transactions, which the coordinator has forgotten and which block `read_committed` consumers indefinitely.
+ * Use `describeProducers` to find the producer.
  */
 export async function abortTransaction(
   cluster: Cluster,

@@ -27,8 +27,8 @@ import { brokersWith, checked, commitRestored } from './own-requests.ts'
 const deletionTimeoutMs = 3_000
 const reservationMs = 30_000
 /**
- * How long to wait for a group with the consumer protocol (KIP-848), even if the group reports `Stable`. Such
- * a group notices that a topic was deleted only at its next heartbeat, by default within 5 s.
+ * How long to wait for a group that uses the consumer protocol (KIP-848), even if the group reports `Stable`.
+ * Such a group notices that a topic was deleted only at its next heartbeat, by default within 5 s.
  */
 const heartbeatMs = 6_000
 /**

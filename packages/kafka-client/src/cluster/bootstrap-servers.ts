@@ -4,8 +4,8 @@ import type { Address } from './connection.ts'
 const example = "such as 'localhost:9092'"
 
 /**
- * Parses addresses in an array or separated by commas; people also write semicolons. IPv6 addresses need
- * brackets, such as `[::1]:9092`.
+ * Parses broker addresses, given as an array or as a string separated by commas or semicolons. IPv6 addresses
+ * need brackets, such as `[::1]:9092`.
  */
 export function parseBootstrapServers(options: { bootstrapServers: string | readonly string[] }): Address[] {
   const { bootstrapServers: servers } = options ?? {}

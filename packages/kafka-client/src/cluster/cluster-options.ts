@@ -44,13 +44,13 @@ export interface ClusterOptions {
   /** Age at which metadata is refreshed, which shows new topics and partitions. Default: 5 minutes. */
   metadataMaxAgeMs?: number
   /**
-   * A connection that was idle for longer is replaced before its next request: a firewall may have dropped
-   * it. Default: 9 minutes.
+   * A connection that has been idle for longer than this is replaced before its next request, because a
+   * firewall may have dropped it. Default: 9 minutes.
    */
   connectionsMaxIdleMs?: number
   /**
-   * Opens the connections, for example through a proxy. With `tls`, it must return a `TLSSocket` and apply
-   * those options itself.
+   * A custom function that opens connections, for example through a proxy. If the `tls` option is set, the
+   * function must apply that option itself and return a `TLSSocket`.
    */
   openSocket?: ((broker: { host: string; port: number }) => Promise<Socket>) | undefined
   /** Replace the built-in compression codecs, for example to choose a level. */
@@ -129,8 +129,8 @@ function refuseWeaker(source: string, asked: readonly (keyof Protections)[], pro
 }
 
 /**
- * Picks the options of a `Cluster` out of wider ones. Keeps unknown ones that ask for protection, so that
- * they are refused.
+ * Extracts the options of a `Cluster` from a larger options object. Unknown options that seem to ask for TLS
+ * or authentication are kept too, so that the `Cluster` rejects them instead of connecting unprotected.
  */
 export function clusterOptionsOf(options: ClusterOptions): ClusterOptions {
   const isKept = ([name, value]: [string, unknown]) =>

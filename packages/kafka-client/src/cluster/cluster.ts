@@ -268,8 +268,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Whether a topic was described recently enough to trust its number of partitions. Looks it up again before
-   * it gets too old.
+   * Whether a topic's cached metadata is recent enough to trust its number of partitions. Also refreshes the
+   * metadata in the background if it is about to expire.
    */
   isCurrent(name: string): boolean {
     const nowMs = this.clock.monotonicMs()
@@ -291,8 +291,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * The epoch of a partition's leader from the last metadata. Requests name it, so that a replica that no
-   * longer leads does not answer them (KIP-320). -1 if it is unknown.
+   * Returns a partition's leader epoch from the latest metadata, or -1 if it is unknown. Requests carry the
+   * epoch, so that a former leader rejects them (KIP-320).
    */
   leaderEpochOf(topic: string, partition: number): number {
     return this.known(topic)?.partitions[partition]?.leaderEpoch ?? -1

@@ -8,8 +8,8 @@ import {
 } from './connection.ts'
 
 /**
- * Each lane uses its own connection to a broker, because brokers answer the requests of a connection in
- * order: a slow one delays the rest.
+ * A lane is a kind of traffic that has its own connection to each broker. A broker answers the requests on a
+ * connection in order, so a slow request would otherwise delay unrelated requests.
  */
 export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'join' | 'jobs'} ${string}`
 
@@ -90,7 +90,8 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns the connection if it is open and usable, which spares most requests the waiting for `connect`.
+   * Returns the connection if it is already open and usable, so that most requests do not have to await
+   * `connect`.
    */
   usable({ host, port }: Address, lane: Lane): BrokerConnection | null {
     const connecting = this.#connections.get(`${host}:${port} ${lane}`)

@@ -41,8 +41,8 @@ export interface ConnectionSettings extends Pick<ClusterOptions, 'openSocket' | 
 
 const maxResponseBytes = 256 * 1024 * 1024
 /**
- * Brokers with this version of Produce answer at once and expect the client to wait, instead of waiting
- * themselves (KIP-219).
+ * From this version of Produce on, a broker that throttles a client responds immediately and expects the
+ * client to pause. Older brokers delay the response instead (KIP-219).
  */
 const firstQuietProduce = 6
 const longestQuietMs = 60_000
@@ -50,9 +50,9 @@ const longestQuietMs = 60_000
 const usableShare = 0.85
 
 /**
- * Highest versions this package uses, unless a caller asks for others. Later ones name topics by id (Fetch
- * 13, OffsetCommit 10), contain several groups (OffsetFetch 8, FindCoordinator 4, LeaveGroup 3), or belong to
- * transaction version 2.
+ * The highest request versions that this package uses, unless a caller asks for other versions. Later
+ * versions identify topics by id (Fetch 13, OffsetCommit 10), batch several groups (OffsetFetch 8,
+ * FindCoordinator 4, LeaveGroup 3), or belong to transaction version 2.
  */
 const highestVersions: Readonly<Record<string, number>> = {
   Produce: 11,
@@ -71,8 +71,8 @@ const highestVersions: Readonly<Record<string, number>> = {
 }
 
 /**
- * Extensions that all brokers of a cluster have, and their levels (KIP-584). The epoch grows with each
- * change.
+ * The features that all brokers of a cluster support, and their levels (KIP-584). The epoch increases with
+ * each change.
  */
 export interface ClusterFeatures {
   readonly epoch: number
@@ -116,8 +116,8 @@ export class BrokerConnection {
   /** Callbacks that end the waiting of requests. */
   readonly #quiet = new Set<() => void>()
   /**
-   * Brokers close connections whose SASL session has ended. So after this time, new requests use another
-   * connection.
+   * The time after which new requests use a new connection, because the broker closes this connection when
+   * its SASL session expires.
    */
   #replaceAfterMs = Number.POSITIVE_INFINITY
 
@@ -260,8 +260,8 @@ export class BrokerConnection {
   }
 
   /**
-   * Sends no requests for the time that the broker asks for. Older brokers wait themselves before they
-   * answer.
+   * Applies quota throttling: sends no requests for the throttle time in the response. Older brokers delay
+   * the response instead.
    */
   #obey(answer: { throttleTimeMs?: number }): void {
     const { throttleTimeMs = 0 } = answer
@@ -299,8 +299,8 @@ export class BrokerConnection {
     const { tls, sasl } = this.#settings
     if (this.versions.size === 0)
       return ` before it answered${tls === undefined ? '; it may expect TLS (option `tls`)' : ''}`
-    // Produce is never the first request of a client, so the brokers have served it without authentication
-    // before.
+    // A failed Produce request is no sign of missing authentication. Produce is never a client's first
+    // request, so the brokers have already served this client without authentication.
     const mayNeedSasl =
       sasl === undefined && this.#waiting.values().every(({ apiKey }) => apiKey !== produce.key)
     return mayNeedSasl ? ' after the first request; it may expect authentication (option `sasl`)' : ''
@@ -418,8 +418,8 @@ async function connect(address: Address, settings: ConnectionSettings): Promise<
 }
 
 /**
- * A server that expects TLS answers other bytes with an alert. Its first byte is 21, the second is the
- * protocol's major version.
+ * Whether the bytes start a TLS alert, which is how a server that expects TLS responds to plaintext. The
+ * first byte of an alert is 21, and the second byte is the protocol's major version.
  */
 function isTlsAlert(bytes: Buffer): boolean {
   return bytes[0] === 21 && bytes[1] === 3

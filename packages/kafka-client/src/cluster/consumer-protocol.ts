@@ -68,8 +68,8 @@ export function encodeCooperativeSubscription(topics: readonly string[], holding
 }
 
 /**
- * Ignores the version: later ones only append fields, and assignors for kafkajs put a version of their own
- * there.
+ * Decodes a subscription regardless of its version. Later versions only append fields, and assignors written
+ * for kafkajs put their own version number in that field.
  */
 export function decodeSubscription(bytes: Buffer): Subscription {
   const { topics, userData } = decodeStored(consumerProtocolSubscription, withVersion(bytes, 0)).value

@@ -16,8 +16,8 @@ export class Dialer {
   readonly #pool: ConnectionPool
   readonly #log: ClientLog
   /**
-   * Addresses that the program gave, or that have accepted a connection. Others are known only because a
-   * broker advertises them.
+   * The addresses that the application has configured, or that have accepted a connection. Any other address
+   * is known only because a broker advertises it.
    */
   readonly #provenAddresses: Set<string>
 
@@ -62,8 +62,8 @@ export class Dialer {
   }
 
   /**
-   * Connects, and explains at once the most common mistake: a broker that advertises an address which clients
-   * cannot reach.
+   * Connects to a broker. If that fails, immediately explains the most common misconfiguration: a broker
+   * advertises an address that clients cannot reach.
    */
   async connect(address: KnownAddress, lane: Lane): Promise<BrokerConnection> {
     const name = formatAddress(address)

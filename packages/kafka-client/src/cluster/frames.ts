@@ -7,9 +7,9 @@ const lengthBytes = 4
 const shortBytes = 16 * 1024
 
 /**
- * Divides the bytes of a connection into frames of `int32 length` + payload. A long frame is read into memory
- * of its own, which the program's records then share: nothing is copied, and no other data keeps that memory
- * in use.
+ * Splits the bytes of a connection into frames of `int32 length` + payload. A large frame is read into a
+ * dedicated buffer, and the records that the application receives are slices of that buffer. Nothing is
+ * copied, and no unrelated data keeps the buffer alive.
  */
 export class Frames implements Receiver {
   readonly #maxFrameBytes: number

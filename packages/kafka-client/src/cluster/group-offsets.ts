@@ -58,8 +58,9 @@ export async function commitOffsets(
 }
 
 /**
- * Commits offsets. A broker that has just started may not know a topic yet, and refuses only its partitions.
- * Returns these, with the error. Throws if it refuses others.
+ * Commits offsets without retrying failed partitions. Returns the offsets that were rejected with a retriable
+ * error, together with that error. For example, a broker that has just started may not know a topic yet.
+ * Throws if a partition is rejected with a non-retriable error.
  */
 export async function commitOnce(
   cluster: Cluster,
@@ -103,9 +104,9 @@ export function firstCommitError(answer: {
 }
 
 /**
- * Reads a group's committed offsets. Omits partitions without one. Waits for open transactions that contain
- * offsets of the same partitions, unless `awaitsTransactions` is false: members need the final offsets,
- * whereas others only want to see the group's progress.
+ * Reads a group's committed offsets, and omits partitions that have none. Unless `awaitsTransactions` is
+ * false, waits for open transactions that contain offsets for these partitions. Group members must wait,
+ * because they need the final offsets; callers that only display the group's progress need not.
  */
 export async function committedOffsets(
   cluster: Cluster,

@@ -14,8 +14,8 @@ function isGssapi(sasl: Sasl | GssapiSasl | SaslMechanism): sasl is GssapiSasl {
 }
 
 /**
- * Turns Kerberos credentials into their mechanism, and returns others as they are. `warn` is told about
- * tickets that cannot be renewed. Throws a KafkaError if an option is invalid.
+ * Converts Kerberos credentials to a GSSAPI mechanism, and returns any other SASL credentials unchanged.
+ * Calls `warn` if a ticket cannot be renewed. Throws a KafkaError if an option is invalid.
  */
 export function withGssapi(
   sasl: Sasl | GssapiSasl | SaslMechanism,

@@ -36,8 +36,8 @@ export function logOf(cluster: AnyCluster): ClientLog {
 }
 
 /**
- * Warns of options that `subject` does not have. Throws if one asks for a protection that the connections
- * lack.
+ * Logs a warning for each option that `subject` does not support. Throws if an unknown option asks for TLS or
+ * authentication and the cluster's connections do not use it.
  */
 export function checkOptionNames(cluster: AnyCluster, subject: string, options: object, known: object): void {
   const { log, protections } = internalsOf(cluster)

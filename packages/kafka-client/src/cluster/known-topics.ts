@@ -33,8 +33,9 @@ interface Known {
 }
 
 /**
- * A known topic counts as deleted after brokers have reported it missing for this long. Brokers that have
- * just started learn of other brokers first, and of topics later.
+ * A known topic counts as deleted only after brokers have reported it missing for this long. A broker that
+ * has just started learns of the other brokers before it learns of the topics, so it may briefly report an
+ * existing topic as missing.
  */
 export const disbeliefMs = 5_000
 /** Topics in use are looked up again at this share of their greatest age, so that callers never wait. */
@@ -77,8 +78,8 @@ export class KnownTopics {
   }
 
   /**
-   * Whether brokers report one of these topics, or any (null), as missing, but not for long enough to believe
-   * it.
+   * Whether brokers report any of the named topics as missing, but have not done so for long enough to treat
+   * the topic as deleted. If `names` is null, checks all known topics.
    */
   hasDoubts(names: readonly string[] | null): boolean {
     const isDenied = (known: Known | undefined) => known !== undefined && known.deniedSinceMs !== null
@@ -88,8 +89,9 @@ export class KnownTopics {
   }
 
   /**
-   * Processes an answer, which describes all topics if `isWhole`. Returns those that exist. Throws at the end
-   * if the client may not see one of them.
+   * Applies a Metadata response, and returns the topics that exist. `isWhole` is true if the response covers
+   * all topics of the cluster. If a topic has an error, such as an authorization failure, throws that error
+   * after processing the other topics.
    */
   learn(answer: MetadataResponse, isWhole: boolean, nowMs: number): TopicInfo[] {
     const found: TopicInfo[] = []

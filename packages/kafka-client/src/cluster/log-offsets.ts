@@ -18,8 +18,8 @@ export function missingPartition(cluster: Cluster, { topic, partition }: TopicPa
 }
 
 /**
- * Waits a little for partitions that were just created. Returns those that still do not exist, with an error
- * for each.
+ * Returns the partitions that do not exist, each with an error. Waits briefly first, because a missing
+ * partition may have just been created.
  */
 export async function findMissing(
   cluster: Cluster,
@@ -52,12 +52,12 @@ async function needAll(cluster: Cluster, partitions: readonly TopicPartition[]):
 const debuggingConsumer = -2
 
 /**
- * Returns the first or last offset of partitions, or the offset of the first record since a time (the last
- * offset, if there is none). With `isReadCommitted`, the last offset is that before the first open
- * transaction.
+ * Returns each partition's earliest or latest offset, or the offset of its first record at or after a
+ * timestamp. If there is no such record, returns the latest offset. With `isReadCommitted`, the latest offset
+ * is the last stable offset.
  *
- * `latest` is the end for consumers, which excludes records that only the leader has. `written` includes
- * these.
+ * `latest` is the high watermark, which excludes records that are not replicated yet. `written` is the
+ * leader's log end offset, which includes those records.
  */
 export async function offsetsOf(
   cluster: Cluster,
@@ -110,14 +110,15 @@ const specialTimes = {
 } as const
 
 /**
- * An offset to look up: one of Kafka's special ones, or the first at or after a timestamp in milliseconds.
+ * An offset to look up: the name of one of Kafka's special offsets, or a timestamp in milliseconds, which
+ * selects the first record at or after that time.
  */
 export type OffsetSpec = keyof typeof specialTimes | number
 
 /**
- * Like `offsetsOf`, but omits partitions without such an offset: all their records are older, or none is in
- * remote storage. Also finds the record with the highest timestamp, the first on the leader's disk, and the
- * last in remote storage.
+ * Like `offsetsOf`, but omits partitions that have no matching offset, because all their records are older
+ * than the timestamp or no record is in remote storage. Can also look up the record with the highest
+ * timestamp, the first offset on the leader's disk, and the last offset in remote storage.
  */
 export async function listOffsets(
   cluster: Cluster,

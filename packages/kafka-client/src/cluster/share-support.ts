@@ -4,7 +4,8 @@ import { anyBroker } from './any-broker.ts'
 import type { Cluster } from './cluster.ts'
 
 /**
- * Lowest and highest version of the requests for share groups since Kafka 4.1. Older ones were for previews.
+ * The range of versions of the share group requests that Kafka 4.1 and later use. Lower versions belong to
+ * preview releases.
  */
 export const shareGroupVersions = [1, 99] as const
 

@@ -26,13 +26,13 @@ export class TopicWatch {
   readonly #onChange: (mustAssign: boolean) => void
   #counts: ReadonlyMap<string, number> | null = null
   /**
-   * Numbers of partitions that this member has assigned, by topic. Includes topics that only other members
-   * read.
+   * The partition count of each topic that this member used when it computed the assignment as group leader.
+   * Includes topics to which only other members subscribe.
    */
   #assigned: ReadonlyMap<string, number> = new Map()
   /**
-   * The topics at the start of the program. Partitions added later contain only records that are newer than
-   * the program.
+   * The topics as they were when the application started. A partition that was added later contains only
+   * records that were written after that start.
    */
   #first: ReadonlyMap<string, TopicInfo> = new Map()
   #timer: Timer | null = null
@@ -43,8 +43,9 @@ export class TopicWatch {
     cluster: Cluster,
     wanted: readonly (string | RegExp)[],
     /**
-     * Called when topics were added or deleted, or have more partitions. `mustAssign`: a group needs this
-     * member to join again, because its own topics have other names, or it has not assigned all partitions.
+     * Called when a topic was added or deleted, or has gained partitions. `mustAssign` is true if this member
+     * must rejoin its group: either the set of its subscribed topics has changed, or the assignment that it
+     * computed as group leader lacks some partitions.
      */
     onChange: (mustAssign: boolean) => void,
   ) {
@@ -82,8 +83,8 @@ export class TopicWatch {
   }
 
   /**
-   * Notes which partitions this member has assigned to its group, which depends on it to notice new ones.
-   * None: another did.
+   * Records the partition counts that this member used when it computed the assignment as group leader. The
+   * group relies on its leader to notice new partitions. `counts` is empty if another member is the leader.
    */
   assigned(counts: ReadonlyMap<string, number>): void {
     this.#assigned = counts

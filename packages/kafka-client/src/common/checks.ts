@@ -18,8 +18,8 @@ export function checkChoice(option: string, value: unknown, choices: readonly (s
 }
 
 /**
- * Throws a KafkaError if an option is less than its value in `least`, or is not a number.
- * `Number(process.env.UNSET)` would otherwise switch off a limit, or stall the program without a word.
+ * Throws a KafkaError if an option is not a number, or is less than its minimum in `least`. Without this
+ * check, a NaN from `Number(process.env.UNSET)` would silently disable a limit or stall the application.
  */
 export function checkNumbers<T extends object>(options: T, least: { [Option in keyof T]?: number }): void {
   for (const [option, limit] of Object.entries(least) as [keyof T & string, number][]) {
@@ -46,8 +46,8 @@ export function checkReader(
 }
 
 /**
- * Throws a KafkaError unless `list` is an array of objects that have this text. `example` shows the right
- * form.
+ * Throws a KafkaError unless `list` is an array of objects whose property `key` is a string. The error
+ * message shows `example` as the correct form.
  */
 export function checkList(list: unknown, key: string, example: string): void {
   const hasText = (item: unknown) =>
@@ -60,7 +60,8 @@ export function checkList(list: unknown, key: string, example: string): void {
 }
 
 /**
- * Throws a KafkaError unless `names` is an array of strings. A single string would be taken letter by letter.
+ * Throws a KafkaError unless `names` is an array of strings. Without this check, a single string would be
+ * treated as a list of its characters.
  */
 export function checkNames(names: unknown, what: string): void {
   if (!Array.isArray(names) || names.some(name => typeof name !== 'string'))

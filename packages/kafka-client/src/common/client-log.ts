@@ -17,8 +17,8 @@ interface Problem {
 }
 
 /**
- * A temporary error becomes a warning when it has lasted this long. Shorter ones are routine, such as a
- * leader change.
+ * A temporary error is logged as a warning once it has lasted this long. Shorter failures, such as a leader
+ * change, are routine.
  */
 const lastingMs = 3_000
 const publishIntervalMs = 5_000
@@ -29,8 +29,8 @@ const maxProblems = 1_000
 const never = Number.NEGATIVE_INFINITY
 
 /**
- * Reports a client's problems to its logger and to the `warning` channel: one that lasts at intervals, not
- * with each attempt.
+ * Reports a client's problems to its logger and to the `warning` channel. A persistent problem is reported at
+ * intervals, not on every failed attempt.
  */
 export class ClientLog {
   readonly #clientId: string

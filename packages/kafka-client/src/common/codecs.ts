@@ -23,8 +23,8 @@ export function codecOf(codecs: Codecs | undefined, compression: Compression | u
 }
 
 /**
- * Decompresses the batches that have a custom codec. A failure counts as damage when a reader gets to its
- * batch.
+ * Decompresses the batches whose compression type has a custom codec. If a codec fails, the error is stored,
+ * and is reported as a damaged batch when the reader reaches that batch.
  */
 export async function decompressAll(bytes: Buffer, codecs: Codecs): Promise<Decompressed> {
   const results = new Map<number, Buffer | MalformedBytesError>()

@@ -95,8 +95,8 @@ export interface CommitOutcome extends GroupEvent {
 }
 
 /**
- * A change of a consumer's partitions. `assigned` lists all that it has now; `lost` ones were taken without a
- * last commit.
+ * A change of a consumer's assignment. For `assigned`, the event lists all partitions that the consumer now
+ * has. For `lost`, it lists the partitions that were taken away without a final commit.
  */
 export interface Rebalance extends GroupEvent {
   type: 'assigned' | 'revoked' | 'lost'

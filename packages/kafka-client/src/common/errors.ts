@@ -46,21 +46,22 @@ export class ConnectionError extends KafkaError {
 export class RequestTimeoutError extends ConnectionError {}
 
 /**
- * No OAuth token or Kerberos ticket could be obtained for a new connection. Its issuer may only be down for a
- * moment.
+ * No OAuth token or Kerberos ticket could be obtained for a new connection. The error may be temporary,
+ * because the OAuth provider or the KDC may be down only briefly.
  */
 export class TokenError extends ConnectionError {}
 
 /**
- * Throw it from a handler if no retry can succeed: the record goes to the dead-letter topic at once, or ends
- * the loop.
+ * Throw this error from a handler if no retry can succeed. The record then goes to the dead-letter topic
+ * immediately. If there is no dead-letter topic, the error stops the consumer loop.
  */
 export class NonRetriableError extends Error {
   override name = 'NonRetriableError'
 }
 
 /**
- * A producer holds `maxBufferedBytes` already, and has taken none of the records. `ready()` waits for room.
+ * The producer already buffers `maxBufferedBytes`, and has accepted none of the call's records. Await
+ * `ready()` to wait for free space.
  */
 export class BufferFullError extends KafkaError {
   override name = 'BufferFullError'
@@ -94,8 +95,8 @@ export interface Refusal {
 }
 
 /**
- * Brokers did what was asked for some partitions, and refused it for others. `code` is that of the first
- * refusal.
+ * A request succeeded for some partitions and failed for others. `code` is the error code of the first failed
+ * partition.
  */
 export class PartitionsError extends ServerError {
   override name = 'PartitionsError'

@@ -23,9 +23,10 @@ const maxBatchBytes = 256 * 1024 * 1024
 const noHeaders: readonly Header[] = []
 
 /**
- * Iterates over fetched records without an object per record. `next` moves to the next one, whose values are
- * then in the fields. Key and value are in `buffer`, which may be kept. Skips control records, records of
- * aborted transactions, and records before `from`, which brokers send as part of whole batches.
+ * Iterates over fetched records without creating an object per record. `next` advances to the next record,
+ * and stores its values in the cursor's fields. The key and value are in `buffer`, which the caller may keep.
+ * The cursor skips control records, records of aborted transactions, and records before the offset `from`,
+ * which arrive because brokers send whole batches.
  */
 export class RecordCursor {
   buffer: Buffer = Buffer.alloc(0)
@@ -167,8 +168,8 @@ export class RecordCursor {
   }
 
   /**
-   * Brokers do not convert messages that were written before Kafka 0.11. Such a message contains one record,
-   * or several that are compressed.
+   * Opens a message in the formats from before Kafka 0.11, which brokers send unconverted. Such a message
+   * contains either one record or several compressed records.
    */
   #openMessage({ buffer, start, sizeBytes, isLogAppendTime, maxTimestampMs }: BatchCursor): void {
     const records = [...decodeRecords(buffer.subarray(start, start + sizeBytes))]

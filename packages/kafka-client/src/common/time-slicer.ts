@@ -1,14 +1,16 @@
 import { type Clock, Fifo } from '@vivarium/platform'
 
 /**
- * Longest time for which a busy program may delay sockets and timers, unless a single record takes longer.
+ * The longest time for which a busy application may block the event loop, unless a single record takes
+ * longer.
  */
 const longestTurnMs = 10
 
 /**
- * Lets the event loop run between the records of a program that computes and never waits. A promise that is
- * settled already gives timers and sockets no turn. So such a program would send no heartbeat until it has
- * processed all fetched records, and the group would give them to another member, too.
+ * Yields to the event loop between records if the application's handler is CPU-bound. Awaiting a promise that
+ * is already settled does not let timers and sockets run. Without yielding, the consumer would send no
+ * heartbeat until all fetched records were processed, and the group would give the same records to another
+ * member.
  */
 export class TimeSlicer {
   readonly #clock: Clock
@@ -21,8 +23,9 @@ export class TimeSlicer {
   }
 
   /**
-   * Call it before the program gets a record. Returns null if it may at once. Otherwise each caller gets a
-   * turn of its own.
+   * Call this before passing a record to the application. Returns null if the current time slice has time
+   * left. Otherwise returns a promise to await; each waiting caller resumes in a separate event loop
+   * iteration.
    */
   next(): Promise<void> | null {
     const nowMs = this.#clock.monotonicMs()

@@ -28,14 +28,15 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   /** Most records to return at once. Default: all that have been fetched. */
   maxRecords?: number
   /**
-   * Longest time that the program may work on records without asking for more. After that, other members get
-   * its partitions, until it asks again. A rebalance waits this long for the work. Default: 5 minutes; with
-   * `poll`, only a rebalance enforces that.
+   * The longest time that the application may spend on records before it asks for more. After this time, the
+   * consumer's partitions go to other members until the application asks for records again. A rebalance waits
+   * this long for records in progress. Default: 5 minutes. If the application uses `poll`, the default is
+   * enforced only during a rebalance.
    */
   maxPollIntervalMs?: number
   /**
-   * This machine's rack. Records come from a replica there, if the brokers have a `replica.selector.class`
-   * (KIP-392).
+   * The rack of this machine. The consumer fetches from a replica in the same rack, if the brokers have a
+   * `replica.selector.class` (KIP-392).
    */
   rackId?: string
   /**
@@ -49,13 +50,13 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   assignors?: readonly (AssignorName | CustomAssignor)[]
   /**
    * `consumer` lets the coordinator assign the partitions, so that a rebalance stops no member (KIP-848).
-   * Needs Kafka 4 or brokers of Vivarium. While a group changes its protocol, it may have members of both
-   * kinds. Default: `classic`.
+   * Needs Kafka 4 or Vivarium's brokers. While a group migrates, it may have members with either protocol.
+   * Default: `classic`.
    */
   protocol?: 'classic' | 'consumer'
   /**
-   * Called after each rebalance with all partitions of this consumer. Records wait for its promise, so it can
-   * `seek`.
+   * Called after each rebalance with all partitions of this consumer. No records are delivered until the
+   * callback's promise settles, so the callback can call `seek`.
    */
   onAssigned?: (partitions: readonly TopicPartition[]) => void
   /**
@@ -113,8 +114,8 @@ const optionNames: OptionNames<GroupConsumerOptions> = {
 
 export const defaultMaxPollIntervalMs = 300_000
 /**
- * Part of the rebalance timeout in which the program may finish its work. The rest is for the commit and for
- * joining.
+ * The fraction of the rebalance timeout that the application gets to finish its records in progress. The
+ * remaining time is for committing and rejoining.
  */
 export const shareForWork = 0.8
 /** Leaves time for the commit even if handlers are quick. */

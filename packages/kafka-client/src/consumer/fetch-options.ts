@@ -9,7 +9,8 @@ export interface FetchOptions {
   /** Default: 250. */
   fetchMaxWaitMs?: number
   /**
-   * Most bytes in one response. Fetching also stops while this many wait for the program. Default: 50 MiB.
+   * The maximum size of one fetch response, in bytes. Fetching also pauses while this many bytes are buffered
+   * for the application. Default: 50 MiB.
    */
   fetchMaxBytes?: number
   /** The same for each partition. A larger batch is still read. Default: 1 MiB. */
@@ -46,13 +47,13 @@ export interface ReaderOptions {
   maxBytes?: number | undefined
   maxPartitionBytes?: number | undefined
   /**
-   * Where to continue if the next offset no longer exists, because old records were deleted. Without it,
-   * `poll` throws.
+   * Where to continue if the next offset no longer exists, because old records were deleted. If this option
+   * is not set, `poll` throws in that case.
    */
   outOfRange?: 'earliest' | 'latest' | ((topic: string) => 'earliest' | 'latest') | undefined
   /**
-   * This machine's rack. Records then come from a replica there, if the brokers' `replica.selector.class`
-   * chooses one (KIP-392).
+   * The rack of this machine. Records are fetched from a replica in the same rack, if the brokers'
+   * `replica.selector.class` selects one (KIP-392).
    */
   rackId?: string | undefined
   /** Whether to wait for partitions that do not exist yet. Without it, `poll` throws after some seconds. */

@@ -50,8 +50,9 @@ export async function fetchFrom(
 }
 
 /**
- * Puts first the partitions that have waited longest, so a topic may appear several times. Brokers fill a
- * response in this order, and exceed their limits only for the first records.
+ * Orders partitions so that those which have waited longest come first. A topic may therefore appear several
+ * times. The order matters because brokers fill a response in request order, and exceed the size limits only
+ * for the first records in the response.
  */
 function inFairOrder(list: readonly Reading[]): { topic: string; partitions: Reading[] }[] {
   const runs: { topic: string; partitions: Reading[] }[] = []

@@ -277,7 +277,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Returns the records before the first that cannot be decoded now. The next `poll` gets the others again.
+   * Decodes records up to the first record that cannot be decoded now. That record and the records after it
+   * are given back, so that the next `poll` returns them again.
    */
   async #decode(
     decoder: Decoder,

@@ -6,8 +6,8 @@ import { KafkaError } from '../common/errors.ts'
 import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
 
 /**
- * A step of a consumer, for its option `onEvent`. Only the classic protocol reports `joined`, `rebalancing`
- * and `heartbeat`.
+ * An event that a consumer passes to its `onEvent` callback. Only the classic protocol reports `joined`,
+ * `rebalancing` and `heartbeat`.
  */
 export type ConsumerEvent =
   | {
@@ -16,8 +16,8 @@ export type ConsumerEvent =
       leaderId: string
       assignor: string
       /**
-       * The partitions that the leader has assigned. The consumer ignores those of topics to which it has not
-       * subscribed.
+       * The partitions that the group leader has assigned. The consumer ignores partitions of topics to which
+       * it has not subscribed.
        */
       partitions: readonly TopicPartition[]
     }
@@ -26,8 +26,8 @@ export type ConsumerEvent =
   /** `partitions` is the number of partitions with records in the response. */
   | { type: 'fetched'; brokerId: number; partitions: number; durationMs: number }
   /**
-   * The offsets from `offset` to before `nextOffset` have no records for the program, only markers or aborted
-   * ones.
+   * The offsets from `offset` up to, but not including, `nextOffset` contain only transaction markers or
+   * aborted records, so the application gets no records for them.
    */
   | {
       type: 'skipped'

@@ -29,8 +29,9 @@ export class Inbox {
   #failure: KafkaError | null = null
 
   /**
-   * `fetchAgain` is called for a partition whose records are damaged from `next` on, and `onSkipped` for one
-   * without records before `next`.
+   * `fetchAgain` is called if a partition's fetched records are damaged from `position.next` on. `onSkipped`
+   * is called if the position has advanced to `position.next` over offsets that contain no records for the
+   * application.
    */
   constructor(
     positions: Positions,
@@ -61,8 +62,10 @@ export class Inbox {
   }
 
   /**
-   * Turns records into objects. Keeps those of partitions that are being given up, are paused, or are still
-   * being processed. Throws DamagedRecordsError if records are damaged in the log, not only in transit.
+   * Removes fetched records from the inbox and returns them as objects. A partition's records stay in the
+   * inbox while the partition is being revoked or is paused, or while its earlier records are still being
+   * processed. Throws a DamagedRecordsError if records are damaged in the broker's log, rather than only in
+   * transit.
    */
   take(max: Portion): Batch[] {
     if (this.#failure !== null) {
@@ -84,8 +87,8 @@ export class Inbox {
       }
       left -= records.length
       if (records.length > 0 && records[0]!.offset < position.done) {
-        // The log was truncated, or the topic is new, with the name of an old one. So these records are not
-        // processed yet.
+        // The offsets have gone backwards, because the log was truncated or the topic was recreated. These
+        // are new records, so they have not been processed yet.
         position.done = records[0]!.offset
         position.committed = null
       }

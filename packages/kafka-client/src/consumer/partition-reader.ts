@@ -27,8 +27,8 @@ import {
 } from './reading.ts'
 
 /**
- * The records of one partition from one response. It can be empty; `records.nextOffset` is still the reader's
- * new position.
+ * The records of one partition from one fetch response. Even if there are no records, `records.nextOffset` is
+ * the reader's new position.
  */
 export interface Fetched extends TopicPartition {
   records: RecordCursor
@@ -46,22 +46,22 @@ export interface Fetched extends TopicPartition {
 const retryBackoffMs = 100
 const shortestWaitMs = 10
 /**
- * An answer that is this much too late may never arrive: the broker may hang, and its partitions may have new
- * leaders.
+ * A fetch response that is overdue by this much may never arrive: the broker may hang, and its partitions may
+ * have new leaders.
  */
 const lateMs = 1_000
 
 /**
  * Reads chosen partitions, and fetches the next records while the caller processes the last ones. Follows
- * partitions to new leaders. Memory is limited: a partition is not fetched again before its records are taken
- * by `poll`.
+ * partitions to new leaders. Memory use is bounded, because a partition is not fetched again until `poll` has
+ * taken its records.
  */
 export class PartitionReader {
   readonly #cluster: Cluster
   readonly #options: ReturnType<typeof withDefaults>
   /**
-   * Connections of its own: a broker answers nothing else on a connection while a fetch waits there for
-   * records.
+   * The reader uses dedicated connections, because a broker answers no other request on a connection while a
+   * fetch is waiting there for records.
    */
   readonly #lane: Lane
   readonly #timeSlicer: TimeSlicer
@@ -88,8 +88,8 @@ export class PartitionReader {
   }
 
   /**
-   * Starts to read a partition at an offset. If it is being read already, moves to that offset. `epochs` are
-   * those of the records before it.
+   * Starts reading a partition at an offset, or seeks to that offset if the partition is already being read.
+   * `epochs` are the leader epochs of the records before the offset.
    */
   add({ topic, partition }: TopicPartition, offset: number, epochs = new LeaderEpochs()): void {
     this.remove({ topic, partition })
@@ -143,8 +143,8 @@ export class PartitionReader {
   }
 
   /**
-   * Returns the end of a partition that a broker named last, with or without records; null before its first
-   * answer.
+   * Returns a partition's end offset from the latest fetch response, even if that response had no records.
+   * Returns null before the first response.
    */
   knownEndOf({ topic, partition }: TopicPartition): KnownEnd | null {
     return this.#reading.get(`${topic} ${partition}`)?.knownEnd ?? null
@@ -190,8 +190,8 @@ export class PartitionReader {
   }
 
   /**
-   * Leaves out records of open and aborted transactions from now on. The caller must add all partitions
-   * again, to replace records that are already fetched.
+   * Hides records of open and aborted transactions from now on. The caller must call `add` again for every
+   * partition, so that records which are already buffered are fetched again.
    */
   readCommitted(): void {
     this.#isReadCommitted = true
@@ -212,8 +212,8 @@ export class PartitionReader {
   }
 
   /**
-   * Pumps once after all calls of this turn. A pump for each of thousands of partitions would take quadratic
-   * time.
+   * Schedules a single call of `#pump` in a microtask. Calling `#pump` for each of thousands of added
+   * partitions would take quadratic time.
    */
   #pumpSoon(): void {
     if (this.#isPumpDue) return
@@ -255,8 +255,8 @@ export class PartitionReader {
         pushTo(byLeader, leader, reading)
       }
     }
-    // While some partitions wait for `poll`, fetches for the others return sooner, so that these can be added
-    // to the next one.
+    // A partition with buffered records is not fetched until `poll` has taken them. While there are such
+    // partitions, use a shorter fetch wait time, so that they can soon be included in the next fetch.
     const { maxWaitMs } = this.#options
     const waitMs = hasFull ? Math.min(this.#shortWaitMs, maxWaitMs) : maxWaitMs
     if (hasFull && byLeader.size > 0) this.#shortWaitMs = Math.min(this.#shortWaitMs * 2, maxWaitMs)
@@ -351,8 +351,8 @@ export class PartitionReader {
   }
 
   /**
-   * Goes back to where the new leader's log differs. It has other records at the offsets that were read
-   * since.
+   * Moves the position back to the offset at which the new leader's log diverges from the records that were
+   * read. From that offset on, the leader may have different records.
    */
   #rewind(reading: Reading, offset: number): void {
     const { topic, partition, position } = reading
@@ -490,8 +490,8 @@ export class PartitionReader {
         `offset ${position} of ${topic}-${partition} is out of range; reading continues at the ${side} offset, ${offset}`,
       ),
     )
-    // At the end, no record follows that would show the new position. A caller that reads up to an offset
-    // would wait forever.
+    // At the end of the log, no record follows that would reveal the new position, so report the position
+    // explicitly. Otherwise a caller that reads up to a given offset would wait forever.
     if (isAtEnd || offset < position) return this.#skipTo(reading, offset)
     reading.position = offset
     reading.epochs = reading.epochs.before(0)

@@ -13,8 +13,9 @@ const partsOfLimit = 4
 const resting = Number.NEGATIVE_INFINITY
 
 /**
- * Notices a program that hangs. Counts quarters of the timeout, so that a machine that was suspended does not
- * look like a hanging program.
+ * Detects an application that hangs while processing records. The watchdog counts timer ticks of a quarter of
+ * the timeout instead of measuring elapsed time, so that a suspended machine is not mistaken for a hanging
+ * application.
  */
 export class PollWatchdog {
   readonly #clock: Clock
@@ -49,8 +50,8 @@ export class PollWatchdog {
   }
 
   /**
-   * The program has finished a part of the work. It gets the next one later, for example after the end of a
-   * transaction.
+   * Stops timing this work for now. The application has finished some of its records and must wait for the
+   * rest, for example until a transaction has ended.
    */
   rest(work: Work): void {
     work.idleParts = resting

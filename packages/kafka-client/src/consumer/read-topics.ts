@@ -124,8 +124,8 @@ async function* readBytes(
   // block never runs, and the remaining timers would keep the process alive.
   cluster.closing.addEventListener('abort', close)
   try {
-    // Cached metadata may lack added partitions, and the watch reports only those that are added after its
-    // first look.
+    // Refresh the metadata first. The cache may lack recently added partitions, and the topic watch reports
+    // only partitions that are added after its first metadata request.
     await (untilEnd ? cluster.refresh(names) : watch.counts())
     const starts = await startingOffsets(cluster, from, readerOptions, signal)
     const open = new Map<string, number>()

@@ -131,8 +131,8 @@ export function isReplicaExpired(reading: Reading, nowMs: number, maxAgeMs: numb
 }
 
 /**
- * Whether a partition has a leader that may lack records which were already read, as after an unclean
- * election.
+ * Whether the position must be validated, because the partition has a new leader that may lack records which
+ * were already read, as after an unclean election.
  */
 export function needsValidation(reading: Reading, leaderEpoch: number): boolean {
   if (leaderEpoch <= reading.validatedEpoch) return false
@@ -180,8 +180,8 @@ export async function validate(
       const { position, epochs } = validation.reading
       if (code !== errorCode.NONE)
         validation.error = new ServerError(code, `validating the position in ${topic}-${partition}`)
-      // A leader that does not know the epoch names no offset. The next fetch then shows whether the position
-      // is in range.
+      // A leader that does not know the leader epoch returns no end offset. The next fetch then shows whether
+      // the position is in range.
       else if (endOffset >= 0) validation.commonEnd = Math.min(position, endOffset, epochs.endOf(leaderEpoch))
     }
   return [...validations.values()]

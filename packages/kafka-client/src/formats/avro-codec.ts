@@ -23,8 +23,8 @@ interface Tap {
 }
 
 /**
- * avsc doubles a long to encode it, which rounds those beyond ±2⁵² although it accepts them. This type leaves
- * them to `largeLong`.
+ * An Avro long that accepts only values within ±2⁵². avsc accepts larger values too, but rounds them, because
+ * it doubles a long to encode it. This type throws for such values, so that `largeLong` handles them.
  */
 class SmallLong extends avsc.types.LongType {
   _read(tap: Tap): number {
@@ -76,8 +76,8 @@ export class AvroCodec {
     try {
       this.#type = typeOf(schema, smallLong)
     } catch {
-      // Either a default is a long beyond 2^53, or the schema is invalid. In the second case this throws with
-      // the reason.
+      // Either a default value in the schema is a long beyond 2^53, or the schema is invalid. If the schema
+      // is invalid, `#large` throws an error that gives the reason.
       this.#type = this.#large
     }
   }

@@ -14,9 +14,10 @@ export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMe
 
 /**
  * Avro with a schema registry, as Confluent's serializers write it. `subject` is `<topic>-value` or
- * `<topic>-key`. Writing registers `schema`; reading never does. Without a schema, the newest one of the
- * subject is used. Records with older and newer schemas are converted to the one in use. A long beyond ±2⁵³
- * is a bigint. The type of the values follows from the schema, or is given: `avro<Order>(…)`.
+ * `<topic>-key`. Writing registers `schema`; reading never does. If `schema` is omitted, the subject's latest
+ * schema is used. Records that were written with an older or newer schema are converted to the schema in use.
+ * A long beyond ±2⁵³ is a bigint. The type of the values follows from the schema, or is given:
+ * `avro<Order>(…)`.
  *
  * @example topic('orders', { value: avro<Order>(schemaRegistry('http://localhost:8081'), 'orders-value') })
  */

@@ -43,8 +43,9 @@ export class Decoder {
   }
 
   /**
-   * Loads the schemas of records. Returns null if they are all known. The promise rejects with a retriable
-   * KafkaError if the registry is down, which is not the fault of a record.
+   * Loads the schemas that are needed to decode these records. Returns null if all schemas are already
+   * cached. If the registry is down, the promise rejects with a retriable KafkaError, so that no record is
+   * treated as invalid.
    */
   prepare(records: readonly ReceivedRecord[]): Promise<unknown> | null {
     let loading: Promise<void>[] | null = null

@@ -14,8 +14,8 @@ Promise.resolve()
   })`
 
 /**
- * Fetches in another thread while this one waits. Only a format that is used without `prepareSerialize` or
- * `prepareDeserialize` comes here.
+ * Makes a blocking HTTP request: another thread runs the request while this thread waits. Needed only if a
+ * format is used without `prepareSerialize` or `prepareDeserialize`.
  */
 export function fetchNow(request: FetchRequest, timeoutMs: number): FetchAnswer {
   const { port1, port2 } = new MessageChannel()

@@ -11,8 +11,9 @@ export interface Format<T> extends WriteFormat<T> {
    */
   readonly prepareDeserialize?: (bytes: Buffer, start: number, end: number) => Promise<void> | undefined
   /**
-   * Returns the format in which a stream application keeps values that it has read with this one. Writing
-   * them must not make the reader's schema a version of the topic's subject.
+   * Returns the format that a stream application uses to store values in its state after reading them with
+   * this format. Writing the state must not register the reader's schema as a new version of the topic's
+   * subject.
    */
   readonly forState?: (applicationId: string) => Format<T>
 }

@@ -8,8 +8,9 @@ const place = Symbol.for('@vivarium/kafka-client local registries')
 const shared = globalThis as { [place]?: Map<string, LocalAnswer> }
 
 /**
- * Announces a schema registry inside this process, such as that of a test cluster. Formats wait for their
- * schemas, and a thread that waits cannot serve them over HTTP. Returns a function that takes it back.
+ * Registers a schema registry that runs in this process, such as the registry of a test cluster, so that
+ * formats call it directly. HTTP would deadlock: a format blocks the thread while it waits for a schema, so
+ * the same thread could not serve the request. Returns a function that removes the registration.
  */
 export function announceRegistry(url: string, answer: LocalAnswer): () => void {
   shared[place] ??= new Map()

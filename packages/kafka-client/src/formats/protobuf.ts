@@ -74,8 +74,9 @@ function formatOf<D extends DescMessage>(
 const builtIn = /^(google\/protobuf\/|confluent\/(meta|type\/decimal)$)/
 
 /**
- * Registers the imports of a file under their own names, and returns the file as it is registered. `versions`
- * holds those done.
+ * Registers each import of a `.proto` file under a subject named after the import. Returns the file's schema
+ * and references, ready to be registered. `versions` holds the version of each import that is already
+ * registered.
  */
 function* withReferences(
   session: RegistrySession,

@@ -15,8 +15,8 @@ export interface SchemaWithReferences {
 type AvroNode = string | readonly AvroNode[] | { readonly [key: string]: unknown }
 
 /**
- * Returns an Avro schema that contains the types of other subjects, each where it is used first. Schemas of
- * other kinds stay as they are: their readers do not need them.
+ * Returns a self-contained Avro schema: each type from a referenced subject is inlined at its first use.
+ * Schemas in other formats are returned unchanged, because their readers do not need the referenced types.
  */
 export function selfContained(
   found: SchemaWithReferences,

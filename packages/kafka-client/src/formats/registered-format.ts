@@ -25,8 +25,8 @@ export function registeredFormat<T>(
 }
 
 /**
- * Returns a session that adds no version to `subject`. A schema that it lacks goes to a subject of the
- * application.
+ * Returns a registry session that never adds a version to `subject`. If `subject` does not have a schema yet,
+ * the schema is registered under a subject that is prefixed with the application id.
  */
 function sparing(session: RegistrySession, subject: string, applicationId: string): RegistrySession {
   const context = inContextOf(subject, '')

@@ -22,7 +22,8 @@ export type SchemaDetails = Omit<SchemaWithReferences, 'schema'>
 /** The operations that formats need from a registry. */
 export interface RegistrySession {
   /**
-   * `subject` tells the context that the id is from. `serialized` asks for the descriptor of a `.proto` file.
+   * Returns the schema with this id. `subject` determines the schema context in which the id is looked up.
+   * The format `serialized` requests the descriptor of a `.proto` file.
    */
   find(id: number, subject?: string, format?: 'serialized'): Steps<string>
   latest(subject: string): Steps<RegisteredSchema>
@@ -97,7 +98,8 @@ export class HttpSession implements RegistrySession {
   }
 
   /**
-   * Returns an Avro schema with the types that it refers to. Readers of other formats do not need references.
+   * Returns an Avro schema with its referenced types inlined. Schemas in other formats are returned
+   * unchanged, because their readers do not need the references.
    */
   *#whole(found: Answer, subject: string): Steps<string> {
     if ((found.schemaType ?? 'AVRO') !== 'AVRO') return found.schema

@@ -20,8 +20,8 @@ export interface SchemaRegistry {
   /** Returns the newest schema of a subject. Topics have the subjects `<topic>-key` and `<topic>-value`. */
   latest(subject: string): RegisteredSchema
   /**
-   * Returns the id of a schema of this subject, which is added if it is new. Without `more`, it is one of
-   * Avro.
+   * Returns the id of a schema under this subject, and registers the schema if it is new. Without `more`, the
+   * schema type is Avro.
    */
   register(subject: string, schema: string, more?: Omit<SchemaWithReferences, 'schema'>): number
 }
@@ -47,8 +47,8 @@ export function schemaRegistry(url: string, options: RegistryOptions = {}): Sche
 }
 
 /**
- * Returns the way to use a registry without blocking. One that does not come from `schemaRegistry` is called
- * as it is.
+ * Returns the non-blocking interface of a registry. A registry that was not created by `schemaRegistry` is
+ * wrapped in an adapter that calls its methods directly.
  */
 export function sessionOf(registry: SchemaRegistry): RegistrySession {
   if (!sessions.has(registry)) sessions.set(registry, adapted(registry))

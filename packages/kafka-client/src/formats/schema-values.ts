@@ -11,8 +11,9 @@ interface Primitives {
 }
 
 /**
- * The type of the values that an Avro schema describes, as far as the schema is written in place. Types that
- * it only names are unknown, and so is a schema whose type is as wide as avsc's `Schema`.
+ * The TypeScript type of the values that an Avro schema literal describes. Named types that the schema only
+ * references become `unknown`. The whole result is `unknown` if the schema is not a literal, but has a type
+ * as wide as avsc's `Schema`.
  */
 export type AvroValue<S, Namespace extends string = ''> = string extends S
   ? unknown

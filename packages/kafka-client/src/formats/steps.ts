@@ -1,5 +1,5 @@
-// Work with a registry is written once, as a generator of requests, and runs either blocking or
-// asynchronously.
+// Each schema registry operation is written once, as a generator that yields HTTP requests. The same
+// generator can then run either blocking or asynchronously.
 import { type FetchAnswer, type FetchRequest, fetchAnswer } from './fetch-answer.ts'
 import { fetchNow } from './fetch-now.ts'
 import { localRegistry } from './local-registries.ts'

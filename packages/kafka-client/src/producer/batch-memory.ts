@@ -6,8 +6,9 @@ const smallestBytes = 16 * 1024
 const maxKeptBytes = 16 * 1024 * 1024
 
 /**
- * Reuses the memory of written batches. New memory costs more than writing records to it: the system clears
- * it, and Node collects garbage as often as for objects.
+ * A pool that reuses the buffers of written batches. Allocating a buffer costs more than writing records to
+ * it: the operating system must zero the memory, and the allocations trigger garbage collections just as
+ * objects do.
  */
 export class BatchMemory {
   readonly #free = new Map<number, Buffer[]>()

@@ -25,8 +25,8 @@ const maxRecordBytes = 2 ** 30
 const lastTimestampMs = 8.64e15
 
 /**
- * Throws unless a record can be written. Types alone do not ensure that: `JSON.stringify(undefined)` is a
- * string for the type checker.
+ * Throws if a record is invalid. Static types do not rule that out: for example, the type checker treats
+ * `JSON.stringify(undefined)` as a string.
  */
 export function checkRecord(
   key: Content,
@@ -149,8 +149,8 @@ export class BatchWriter {
   }
 
   /**
-   * Returns the finished batch. Can be called again with another stamp. `compressed` are its records from a
-   * custom codec.
+   * Returns the finished batch. Can be called again with another producer stamp. `compressed` holds the
+   * batch's records if a custom codec has compressed them.
    */
   finish(stamp: ProducerStamp, compression: number, compressed: Buffer | null = null): Buffer {
     const batch =

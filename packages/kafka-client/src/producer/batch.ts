@@ -7,7 +7,8 @@ import { BatchWriter } from './batch-writer.ts'
 import type { Waiter } from './delivery.ts'
 
 /**
- * Records of a batch from one call: those up to the index `end`. `waiter` is null if no call waits for them.
+ * The records that one call has added to a batch. They end at the record index `end`. `waiter` is null if no
+ * caller waits for their acknowledgement.
  */
 interface Share {
   readonly waiter: Waiter | null
@@ -27,8 +28,8 @@ export class Batch {
   compressed: Buffer | null = null
   #isSealed = false
   /**
-   * Number of attempts to send it. After the first one it must not change, because brokers recognise a retry
-   * by its records.
+   * The number of attempts to send this batch. The batch must not change after the first attempt, because
+   * brokers could otherwise not recognise a retry as a duplicate.
    */
   attempts = 0
   /** Whether brokers may have written it although no response confirms it. */

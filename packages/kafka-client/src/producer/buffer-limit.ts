@@ -61,8 +61,8 @@ export class BufferLimit {
   }
 
   /**
-   * Resolves when there is room. The caller's next records are then admitted, even if another caller fills
-   * the buffer first.
+   * Resolves when the buffer has free space. The caller's next records are then accepted, even if another
+   * caller fills the buffer first.
    */
   async ready(): Promise<void> {
     if (this.#maxBytes === Number.POSITIVE_INFINITY) return

@@ -10,8 +10,8 @@ export interface RecordMetadata extends Omit<PartitionOffset, 'metadata'> {
 }
 
 /**
- * Where the records of one call were written in one partition. Each number is −1 if the broker has not
- * reported it.
+ * The position at which one call's records were written in one partition. Each number is −1 if the broker has
+ * not reported it.
  */
 export interface PartitionResult extends TopicPartition {
   /** Offset of the first record. */

@@ -5,8 +5,8 @@ import { check } from '../common/errors.ts'
 import type { TopicPartition } from '../common/records.ts'
 
 /**
- * A producer id and epoch. Brokers expect the records of each identity to be numbered from 0 in each
- * partition, which shows duplicates and gaps.
+ * A producer id and epoch. For each such pair, brokers expect sequence numbers that start at 0 in each
+ * partition, and use them to detect duplicates and gaps.
  */
 export interface Identity {
   readonly producerId: number
@@ -14,9 +14,9 @@ export interface Identity {
 }
 
 /**
- * Requests a producer id. For a transactional id, the brokers also abort an open transaction and refuse late
- * records of it. With `current`, they do that only if no other producer has taken the transactional id over
- * (KIP-360).
+ * Requests a producer id. For a transactional id, the brokers also abort any open transaction and reject its
+ * delayed records. If `current` is given, the request succeeds only if no other producer has taken over the
+ * transactional id (KIP-360).
  */
 export function requestIdentity(
   cluster: Cluster,

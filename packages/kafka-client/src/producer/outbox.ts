@@ -31,14 +31,15 @@ const forgotten: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Result of an answer: the batch is written, must be sent again, must be divided first, or is finally
- * refused.
+ * What to do with a batch after a Produce response: treat it as written, resend it, split it and resend the
+ * parts, or fail it permanently.
  */
 export type Verdict = 'written' | 'again' | 'split' | 'refused'
 
 /**
- * The batches of one partition, in the order in which they must be written. Only the first one is ever sent,
- * so its sequence number is always the next one, even if it is sent again. All methods are synchronous.
+ * The queued batches of one partition, in the order in which they must be written. Only the first batch is
+ * ever in flight, so that batch always carries the partition's next sequence number, even on a retry. All
+ * methods are synchronous.
  */
 export class Outbox {
   readonly topic: string
@@ -142,8 +143,9 @@ export class Outbox {
   }
 
   /**
-   * Removes the first batch. If brokers may have written it, its numbers may be in use, so the next batches
-   * get a new epoch. Brokers then also refuse the old batch if it arrives late.
+   * Gives up on the first batch and removes it. If a broker may have written the batch, its sequence numbers
+   * may be in use, so the following batches get a new producer epoch. The new epoch also makes brokers reject
+   * the old batch if it arrives late.
    */
   giveUp(): Batch {
     const batch = this.queue.shift()!
@@ -153,8 +155,8 @@ export class Outbox {
   }
 
   /**
-   * Changes the sequence numbers only of this partition: in others, brokers would treat a retried batch as a
-   * new one.
+   * Bumps the producer epoch and restarts the sequence numbers, for this partition only. If the other
+   * partitions were renumbered too, brokers would treat their retried batches as new batches.
    */
   #renumber(): void {
     const { producerId, producerEpoch } = this.identity!

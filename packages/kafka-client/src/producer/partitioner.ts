@@ -16,8 +16,8 @@ export function partitionOf(key: Uint8Array, partitionCount: number): number {
 }
 
 /**
- * Chooses the partition of a record that names none. Key and value are already serialized. Undefined leaves
- * it to the default.
+ * Chooses the partition for a record that does not specify one. The key and value are already serialized.
+ * Return undefined to use the default partitioner.
  */
 export type Partitioner = (record: OutgoingRecord, partitions: readonly PartitionInfo[]) => number | undefined
 

@@ -7,8 +7,8 @@ import { hashPartitioners, type Partitioner } from './partitioner.ts'
 export interface ProducerOptions {
   compression?: (typeof compressionTypes)[number]
   /**
-   * Replicas that must have a record before it is acknowledged: all in-sync ones, which other clients call
-   * −1, or only the leader. 0: send without acknowledgement.
+   * The replicas that must have a record before it is acknowledged. `'all'` or −1: all in-sync replicas. 1:
+   * only the leader. 0: records are sent without waiting for an acknowledgement.
    */
   acks?: 'all' | -1 | 1 | 0
   /**
@@ -18,18 +18,18 @@ export interface ProducerOptions {
   /** Time for which a record is retried before `send` and `flush` reject. Default: 2 minutes. */
   deliveryTimeoutMs?: number
   /**
-   * Time for which a batch that is not full waits for more records. Default: 0; records still gather during
-   * each request.
+   * How long a batch that is not full waits for more records. Default: 0. Even with 0, records are batched
+   * while a request is in flight.
    */
   lingerMs?: number
   /**
-   * While this many bytes are unacknowledged, `send` rejects with a BufferFullError, and `ready` waits.
-   * Default: no limit.
+   * The limit on unacknowledged bytes. While the limit is reached, `send` rejects with a BufferFullError, and
+   * `ready` waits. Default: no limit.
    */
   maxBufferedBytes?: number
   /**
-   * Most bytes in one request. A larger record is refused. Default: 100 MiB, like the brokers'
-   * `socket.request.max.bytes`.
+   * The maximum size of one request, in bytes. A record that does not fit is rejected. Default: 100 MiB, like
+   * the brokers' `socket.request.max.bytes`.
    */
   maxRequestBytes?: number
   /**

@@ -12,8 +12,9 @@ const usualBytes = 1024 * 1024
 const recheckMs = 60_000
 
 /**
- * The sizes of requests that brokers accept. A broker answers a larger one only by closing the connection, so
- * after a failed request, this reads that broker's setting.
+ * Tracks the maximum request size that each broker accepts. A broker that receives a larger request just
+ * closes the connection, without an error code. After a failed request, this class therefore reads the limit
+ * from that broker's configuration.
  */
 export class RequestLimits {
   readonly #cluster: Cluster

@@ -48,8 +48,8 @@ const fullRequestBytes = 16 * 1024 * 1024
 const recheckMs = 50
 
 /**
- * Holds the batches of all partitions, sends them to the leaders with one request in flight for each, and
- * retries them.
+ * Holds the batches of all partitions, sends them to the partition leaders, and retries them. Each leader has
+ * at most one request in flight.
  */
 export class Sender {
   /** The error after which a transaction cannot continue. */
@@ -443,8 +443,8 @@ export class Sender {
   }
 
   /**
-   * Handles a batch that does not fit into a request. Its halves would be written twice if a broker had the
-   * whole already.
+   * Handles a batch that does not fit into a request. The batch is split only if no broker can have written
+   * it already, because its records would otherwise be duplicated. If it cannot be split, it fails.
    */
   #tooLarge(outbox: Outbox, leader: number, bytes: number): void {
     const { writer, isUncertain, unansweredBy } = outbox.queue[0]!
@@ -463,8 +463,8 @@ export class Sender {
     if (verdict === 'written') {
       if (baseOffset >= 0) outbox.lastOffset = baseOffset + batch.writer.recordCount - 1
       this.#settle(outbox, outbox.complete(), null, response)
-      // The broker has read the whole batch, so its memory can be reused. After several attempts, an earlier
-      // one may still be in a connection's buffer.
+      // Reuse the batch's memory only if the first attempt was acknowledged, which proves that the broker has
+      // read the whole batch. After a retry, an earlier attempt may still be in a connection's write buffer.
       if (batch.attempts === 1 && this.#options.acks !== 0) batch.writer.release()
       return
     }

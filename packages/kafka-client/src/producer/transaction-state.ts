@@ -16,8 +16,9 @@ import type { Membership, TopicPartition } from '../common/records.ts'
 import { expiryAdvice, type Identity, requestIdentity, type Terms } from './identity.ts'
 
 /**
- * Versions of requests that add partitions and offsets to a transaction automatically. Each transaction then
- * has its own epoch, so that a late record cannot get into the next one (KIP-890, transaction.version 2).
+ * The request versions that add partitions and offsets to a transaction implicitly (KIP-890,
+ * transaction.version 2). Each transaction then has its own producer epoch, so that a delayed record cannot
+ * become part of the next transaction.
  */
 const joiningVersions: Readonly<Record<'produce' | 'offsets' | 'end', VersionRange>> = {
   produce: [12, 12],
@@ -91,8 +92,9 @@ export class TransactionState implements Terms {
   }
 
   /**
-   * Prepares the next transaction. It can use version 2 only with a new epoch. Otherwise its records could
-   * get into the last one, whose end may not be written to all partitions yet.
+   * Resets the state for the next transaction. The producer can switch to transaction version 2 only with a
+   * new epoch. Otherwise the new records could become part of the previous transaction, whose markers may not
+   * have been written to all partitions yet.
    */
   ended(hasNewEpoch = true): void {
     this.#partitions.clear()

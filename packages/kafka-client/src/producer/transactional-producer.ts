@@ -43,7 +43,8 @@ const optionNames: OptionNames<TransactionOptions> = {
   transactionTimeoutMs: true,
 }
 /**
- * Time that `close` allows for an abort. If it fails, the brokers abort the transaction after its timeout.
+ * The range of time that `close` allows for aborting an open transaction. If the abort fails, the brokers
+ * abort the transaction after the transaction timeout.
  */
 const abortLimits = { minMs: 2_000, maxMs: 10_000 }
 const scopes = new AsyncLocalStorage<Scope>()
@@ -229,8 +230,8 @@ export class TransactionalProducer extends Producer {
     if (scopeError !== null) return Promise.reject(scopeError)
     const before = this.accepted
     const sent = send()
-    // Without this, Node would end the program before it learns of the error from `commit`, or when it aborts
-    // by choice.
+    // Prevent an unhandled rejection. Node would otherwise terminate the application before it gets the same
+    // error from `commit`, or when it aborts the transaction deliberately.
     if (this.accepted > before) sent.catch(() => {})
     return sent
   }
@@ -343,8 +344,8 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Waits for running calls of `transaction` and `commit`, at most for `timeoutMs`. Then aborts what is still
-   * open, because it would hold up all readers of committed records.
+   * Waits at most `timeoutMs` for running calls of `transaction` and `commit`. Then aborts any transaction
+   * that is still open, because it would block all `read_committed` consumers.
    */
   override async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
@@ -442,8 +443,9 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Whether the brokers have aborted this producer's transaction, because it was open for too long. They then
-   * use the next epoch. Another producer would have a later one.
+   * Whether the brokers have aborted this producer's transaction because it timed out. After a timeout, the
+   * coordinator's epoch is exactly one higher than this producer's epoch. If another producer had taken over,
+   * the epoch would be higher still.
    */
   async #hasTimedOut({ producerId, producerEpoch }: Identity): Promise<boolean> {
     const { transactionalId } = this.#transaction

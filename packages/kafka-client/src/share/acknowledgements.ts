@@ -19,7 +19,8 @@ export interface Acknowledgement {
 }
 
 /**
- * Converts acknowledgements to the form of requests, in which neighbours with the same verdict are one batch.
+ * Converts acknowledgements to the wire format, in which consecutive offsets with the same acknowledgement
+ * type form one batch.
  */
 export function batchesOf(
   list: readonly Acknowledgement[],

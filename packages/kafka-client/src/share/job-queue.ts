@@ -16,16 +16,16 @@ export interface JobOptions {
   /** Most jobs to work on at the same time. Default: 10. */
   concurrency?: number
   /**
-   * The delay before a failed job is delivered again. Each further one is twice as long, up to a minute. A
-   * waiting job stalls its partition after 2,000 later ones. Default: 1 second, cut short before that
-   * happens.
+   * The delay before a failed job is redelivered. The delay doubles with each further failure, up to one
+   * minute. A job that is waiting for its retry stalls its partition once 2,000 later jobs have been
+   * delivered. Default: 1 second, which is shortened when such a stall is imminent.
    */
   retryBackoffMs?: number
   /** @deprecated Use `retryBackoffMs`. */
   retryPauseMs?: number
   /**
-   * A topic for jobs that are rejected or fail in their last attempt, with the reason in headers. The
-   * brokers' `group.share.delivery.count.limit` says how many attempts there are.
+   * The topic for jobs that are rejected, or that fail on their final attempt. Each dead letter has the
+   * reason in its headers. The brokers' `group.share.delivery.count.limit` sets the number of attempts.
    */
   deadLetters?: string
 }
@@ -214,8 +214,8 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#source?.stop()
     const ending = Promise.allSettled(this.#running)
     const closing = timeoutMs === Number.POSITIVE_INFINITY ? ending : this.#limit(ending, timeoutMs)
-    // The function may close the queue, too, but must not wait for its own end. The caller of `eachJob` gets
-    // its error.
+    // A handler may call `close` too, but must not wait here, because it would wait for itself. An error
+    // during closing then goes to the caller of `eachJob`.
     if (calling.getStore() !== this) await closing
   }
 

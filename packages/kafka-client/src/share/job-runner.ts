@@ -58,8 +58,8 @@ export class JobRunner {
   }
 
   /**
-   * Waits while the schema registry is down, because that says nothing about the job. Returns null if the job
-   * is given up meanwhile.
+   * Decodes a job. While the schema registry is down, waits instead of failing the job, because the outage is
+   * not the job's fault. Returns null if the job is given up in the meantime.
    */
   async decode(job: HeldJob): Promise<Job<unknown, unknown> | null> {
     if (this.#decoder === null) return job

@@ -26,9 +26,9 @@ export interface JobQueueOptions {
   /** Names of topics, or patterns for names. Includes topics that are created later. */
   topics: readonly (string | RegExp)[]
   /**
-   * Where a new queue begins: with the oldest records, or with those that come from then on. Sets the group's
-   * `share.auto.offset.reset`, which needs the ACL AlterConfigs on the group. Default: what that says, which
-   * is `latest` unless somebody has changed it.
+   * Where a new queue starts: at the oldest records, or at the records that are written from then on. This
+   * option sets the group's `share.auto.offset.reset`, which needs the ACL AlterConfigs on the group.
+   * Default: the group's current setting, which is `latest` unless it has been changed.
    */
   startAt?: 'earliest' | 'latest'
   /** This machine's rack. */
@@ -51,18 +51,19 @@ const retryBackoffMs = 200
 /** Interval at which leaders without jobs are asked while others have some. */
 const recheckMs = 100
 /**
- * Other members get the partitions and the waiting jobs of one whose workers have all been busy for this
- * time.
+ * If all of a member's workers have been busy for this long, its partitions and the jobs that it has not
+ * started go to other members.
  */
 const busyMs = 2_000
 /**
- * Longest time in which to tell the brokers of the last jobs. After that, the queue gives these out again.
+ * How long a closing member tries to send its final acknowledgements. Jobs that are still unacknowledged
+ * after this time are redelivered.
  */
 const leaveTimeoutMs = 10_000
 
 /**
- * A program's part of a queue: acquires jobs for its workers, keeps them locked, and tells the brokers what
- * became of them.
+ * The application's membership in a job queue. Acquires jobs for the workers, renews the locks on the jobs,
+ * and sends the acknowledgements to the brokers.
  */
 export class JobSource {
   readonly quarantine = new Quarantine()

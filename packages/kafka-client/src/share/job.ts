@@ -6,9 +6,9 @@ export interface Job<K = Buffer, V = Buffer> extends ReceivedRecord<K, V> {
   /** How often the queue has given out this job, including this time: 1 for a new one. */
   readonly deliveries: number
   /**
-   * Aborted when another program may get this job, because no broker has renewed its lock in time, or `close`
-   * has timed out. A handler that uses it may then return early: the job is not accepted unless it has called
-   * `accept`.
+   * Aborted when the job may be redelivered to another worker, because its lock could not be renewed in time,
+   * or because `close` has timed out. A handler that uses this signal may return early after the abort: the
+   * job is then not accepted unless the handler has called `accept`.
    */
   readonly signal: AbortSignal
   /** The work is done. A loop does this by itself for a job that was handled without an error. */
@@ -16,8 +16,8 @@ export interface Job<K = Buffer, V = Buffer> extends ReceivedRecord<K, V> {
   /** Another attempt may succeed: the job goes to the next free worker. A loop does this after an error. */
   readonly release: () => void
   /**
-   * No attempt can succeed: the job is not given out again. It becomes a dead letter, with the reason, if
-   * there is a topic for these.
+   * Rejects the job for good, so that it is not redelivered. Use it if no attempt can succeed. If a
+   * dead-letter topic is configured, the job is written there together with the reason.
    */
   readonly reject: (reason?: unknown) => void
 }

@@ -34,19 +34,17 @@ const answerMs = 10_000
 const noRenewal = /renew.*not enabled/i
 
 /**
- * A member's session with the leader of some partitions. Its requests are numbered, so there is one at a
- * time.
- *
- * If the connection breaks, the broker releases the member's jobs as soon as it notices. The next session
- * renews them, which shows those that are lost.
+ * A member's share session with one partition leader. Each request carries the next session epoch, so only
+ * one request can be in flight. If the connection breaks, the broker releases the member's jobs as soon as it
+ * notices. The next session tries to renew their locks, which reveals the jobs that were lost.
  */
 export class LeaderSession {
   readonly #cluster: Cluster
   readonly #brokerId: number
   readonly #member: { groupId: string; memberId: string }
   /**
-   * A separate connection, because the broker answers no other request of the same one while it waits for new
-   * records.
+   * The session uses a dedicated connection, because the broker answers no other request on a connection
+   * while a fetch is waiting there for records.
    */
   readonly #lane: Lane
   #epoch = opening
@@ -76,8 +74,8 @@ export class LeaderSession {
   }
 
   /**
-   * Acquires at most `count` jobs. The `report` may contain only partitions that the session has, and no
-   * renewals.
+   * Acquires at most `count` jobs. `report` holds the acknowledgements to send with the fetch. It may contain
+   * only partitions that are already in the session, and no lock renewals.
    */
   async fetch(
     partitions: ReadonlySet<SharedPartition>,
@@ -195,10 +193,12 @@ export class LeaderSession {
   }
 
   /**
-   * Handles the answer to a report about one partition. Returns an error if the report must be sent again.
+   * Handles the broker's response to the acknowledgements for one partition. Returns an error if the
+   * acknowledgements must be sent again.
    *
-   * A new leader knows no locks. Until somebody fetches, it does not know the partition either, and after
-   * that, it may call unknown offsets an invalid request.
+   * A new leader does not know the locks that the old leader granted. Until a member fetches from the
+   * partition, the new leader responds with UNKNOWN_TOPIC_OR_PARTITION. After that, it may respond to unknown
+   * offsets with INVALID_REQUEST.
    */
   #conclude(
     partition: SharedPartition,

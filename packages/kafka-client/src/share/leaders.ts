@@ -26,20 +26,21 @@ export interface Portion {
 /** Longest time for which a leader may wait for new jobs. */
 const longestWaitMs = 500
 /**
- * The same for a member without jobs whose partitions have one leader. It has nothing to tell and nobody else
- * to ask, and thousands of such members must cost next to nothing.
+ * The longest fetch wait time for a member that holds no jobs and whose partitions all have the same leader.
+ * Such a member has no acknowledgements to send and no other leader to poll. The long wait keeps thousands of
+ * idle members cheap for the brokers.
  */
 const longestIdleWaitMs = 5_000
 /** First waits are short, because a leader that waits does not learn which jobs are finished. */
 const firstWaitMs = 20
 
 /**
- * Divides the free capacity for jobs among leaders. Never asks for more in all, so that no job waits here
- * while other programs have free workers. Leaders that gave jobs last time get most; those that had none are
- * asked for one, and each has its turn.
+ * Divides the member's free job capacity among the partition leaders. The total never exceeds `free`, so that
+ * no job waits in this member while other members have free workers. Leaders whose last fetch returned jobs
+ * get most of the capacity. The other leaders take turns, and are asked for one job each.
  *
- * `idle` are the leaders that can take a request now, `all` includes the others. `hasJobs` tells whether the
- * member has jobs, or news about some.
+ * `idle` lists the leaders that can take a request now, and `all` also includes the busy leaders. `hasJobs`
+ * is true if the member holds jobs or has acknowledgements to send.
  */
 export function divide(
   free: number,

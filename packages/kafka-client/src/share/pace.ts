@@ -4,8 +4,9 @@ const windowMs = 100
 const maxAhead = 1_000
 
 /**
- * Counts how fast a program works, to decide how many jobs it needs in advance: as many as it finishes in a
- * tenth of a second. Slow workers get none, so that no job waits for them while others are free.
+ * Measures the application's throughput to decide how many jobs to prefetch: as many as the application
+ * finishes in 100 ms. Slow workers prefetch nothing, so that no job waits for them while other workers are
+ * free.
  */
 export class Pace {
   readonly #clock: Clock

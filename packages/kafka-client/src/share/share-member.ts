@@ -18,8 +18,8 @@ const joining = 0
 const leaving = -1
 
 /**
- * Interval of heartbeats until there is an assignment. A coordinator assigns new partitions only after it has
- * prepared them.
+ * The heartbeat interval until the member has an assignment. The coordinator assigns new partitions only
+ * after it has initialized their share state, so the first heartbeats may return no partitions.
  */
 const hopefulMs = 200
 /** Number of such heartbeats after each change of the topics. */
@@ -30,8 +30,8 @@ const missingTopicsMs = 500
 const leaveTimeoutMs = 5_000
 
 /**
- * A member of a share group (KIP-932). Several members can have the same partition, so that an assignment
- * needs no agreement with the others.
+ * A member of a share group (KIP-932). Several members can be assigned the same partition, so a member
+ * applies its assignment without waiting for other members to release partitions.
  */
 export class ShareMember {
   readonly id: string
@@ -82,8 +82,8 @@ export class ShareMember {
   }
 
   /**
-   * Lets other members have the partitions while this one has no room for more jobs. It keeps the jobs that
-   * it has.
+   * Tells the member whether it has capacity for more jobs. While it has none, it gives up its partitions to
+   * other members, but keeps the jobs that it has already acquired.
    */
   setHungry(isHungry: boolean): void {
     if (isHungry === this.#isHungry) return

@@ -14,18 +14,20 @@ export interface Acquired {
 /** Most verdicts to remember that no broker has accepted. */
 const maxRemembered = 10_000
 /**
- * Brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets after the first
- * unfinished one. A failed job that is this far behind accepted ones is about to stall its partition, and the
- * cause of its failure is evidently not a general one.
+ * Once later jobs have been accepted this many offsets past a failed job, the failed job's backoff is cut
+ * short. Brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets past the
+ * first unfinished job, so the partition would soon stall. The accepted jobs also show that the failure is
+ * not a general outage.
  */
 const hurryAfterOffsets = 1_000
 
 /**
- * The jobs that this member has of one partition, and the verdicts that the partition's leader does not know
- * yet.
+ * This member's jobs from one partition, and the acknowledgements (verdicts) that the partition leader has
+ * not confirmed yet.
  *
- * A lock can end although its job is finished: its leader was replaced, or the connection to it broke. The
- * queue then gives out the job again. If this member gets it, it repeats its verdict instead of the work.
+ * The lock on a finished job can be lost before the job is acknowledged, if the leader changes or the
+ * connection breaks. The brokers then redeliver the job. If this member receives the job again, it resends
+ * the acknowledgement instead of processing the job again.
  */
 export class SharedPartition implements TopicPartition {
   readonly topicId: string
@@ -38,8 +40,8 @@ export class SharedPartition implements TopicPartition {
   #news: Acknowledgement[] = []
   #sent: Acknowledgement[] = []
   /**
-   * Brokers refuse all acknowledgements of a partition if one is invalid. After that, fewer are sent at once
-   * to find it.
+   * The limit on acknowledgements per request. Brokers reject all acknowledgements for a partition if one of
+   * them is invalid. After a rejection, the limit is halved in order to find the invalid acknowledgement.
    */
   #maxPerReport = Number.POSITIVE_INFINITY
   readonly #remembered = new Map<number, Verdict>()
@@ -70,8 +72,8 @@ export class SharedPartition implements TopicPartition {
   }
 
   /**
-   * Releases failed jobs whose backoff is over, and gives up those whose lock has ended. Returns those to
-   * retry in this program.
+   * Releases failed jobs whose backoff is over, and gives up jobs whose lock has expired. Returns the jobs
+   * that this member should retry itself.
    */
   tick(nowMs: number, canRenew: boolean): HeldJob[] {
     const retries: HeldJob[] = []
@@ -136,8 +138,8 @@ export class SharedPartition implements TopicPartition {
   }
 
   /**
-   * Forgets the verdicts that no broker has accepted: an administrator may have reset the group, to repeat
-   * the work.
+   * Discards the remembered acknowledgements that no broker has accepted. An administrator may have reset the
+   * group's offsets so that these jobs are processed again.
    */
   forget(): void {
     this.#remembered.clear()
@@ -167,8 +169,9 @@ export class SharedPartition implements TopicPartition {
   }
 
   /**
-   * The leader has refused the last report, because a record in it is not locked for this member. Returns the
-   * offsets of lost jobs, which are none if more attempts must find the record.
+   * Handles the leader's rejection of the last acknowledgements, which means that at least one of the records
+   * is not locked by this member. Returns the offsets of the lost jobs. The result is empty if smaller
+   * requests must first find out which record caused the rejection.
    */
   refuse(): number[] {
     const refused = this.#sent

@@ -20,7 +20,8 @@ export class StartOffsets {
   readonly #cluster: Cluster
   readonly #group: { readonly type: 'group'; readonly name: string }
   /**
-   * New partitions for which the setting has been changed from `latest` to `earliest`; null while it has not.
+   * The new partitions for whose sake `share.auto.offset.reset` has been switched from `latest` to
+   * `earliest`; null while the setting is not switched.
    */
   #pending: TopicPartition[] | null = null
   #restoring: Promise<void> = Promise.resolve()

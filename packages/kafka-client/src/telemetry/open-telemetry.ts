@@ -60,8 +60,9 @@ const maxHeaderBytes = 8192
 
 /**
  * Traces all clients of this thread, following the semantic conventions for messaging. Each call of `send`
- * gets a span, whose context travels in the headers of its records. Each call of a handler runs in a span:
- * the child of its record's span, or linked to those of a batch. Dispose of the result to stop.
+ * gets a span, whose context travels in the headers of its records. Each handler call runs in its own span.
+ * For a single record, that span is a child of the record's span; for a batch, it is linked to the spans of
+ * the records. Dispose of the result to stop.
  *
  * @example instrumentWithOpenTelemetry(await import('@opentelemetry/api'))
  */

@@ -21,8 +21,8 @@ export interface Assignor {
 }
 
 /**
- * An assignor of the program's own, for eager rebalances. `consumerProtocol` encodes and decodes its
- * messages.
+ * An assignor that the application provides. It uses eager rebalancing. Use `consumerProtocol` to encode and
+ * decode its subscriptions and assignments.
  */
 export interface CustomAssignor {
   /** The name on which the members of a group agree. */
@@ -80,8 +80,8 @@ export const roundRobin: Assignor = {
 
 /**
  * Compatible with Apache's CooperativeStickyAssignor: members keep their partitions as long as the
- * distribution stays even. A partition that moves is first taken from its owner. Its new owner gets it in the
- * next rebalance, which the old one triggers.
+ * distribution stays even. A partition that must move is first revoked from its old owner. The old owner then
+ * triggers a second rebalance, in which the new owner gets the partition.
  */
 export const cooperativeSticky: Assignor = {
   name: 'cooperative-sticky',
@@ -137,8 +137,8 @@ function subscribersOf(members: ReadonlyMap<string, Candidate>): Map<string, str
 }
 
 /**
- * Returns the present owner of each partition. If two members claim it, the one with the later generation
- * owns it, or neither.
+ * Returns the current owner of each partition. If two members claim a partition, the member with the later
+ * generation owns it. If their generations are equal, the partition has no owner.
  */
 function ownersOf(
   members: ReadonlyMap<string, Candidate>,

@@ -14,8 +14,8 @@ import { ClassicMember } from './classic-member.ts'
 import type { Member, Rebalancer } from './rebalancer.ts'
 
 /**
- * Every member also offers these, so that it can join other clients, and a group can change its assignor
- * while it runs.
+ * The assignors that every member offers in addition to its configured assignor. They let the member join
+ * groups of other clients, and let a running group switch to another assignor.
  */
 const fallbacks = ['range', 'roundrobin', 'RoundRobinAssigner'] as const
 const javaAssignors: ReadonlySet<string> = new Set(['range', 'roundrobin', 'cooperative-sticky'])
@@ -103,8 +103,8 @@ export function joinClassicGroup(context: ConsumerContext, rebalancer: Rebalance
         if (!isCooperative) rebalancer.keepOnly(partitions)
         const leaving = missing(positions.owned, partitions)
         if (leaving.length > 0) await rebalancer.release(leaving)
-        // Offsets belong to the present topics, which may have been deleted and created again under the same
-        // names.
+        // Refresh the metadata, because a topic may have been deleted and recreated under the same name. The
+        // committed offsets then refer to the new topic.
         await cluster.refresh([...new Set(partitions.map(({ topic }) => topic))])
         await rebalancer.assign(partitions, javaAssignors.has(assignorName))
         return isCooperative && leaving.length > 0

@@ -18,8 +18,8 @@ export interface GroupMemberOptions {
   rebalanceTimeoutMs?: number
   heartbeatMs?: number
   /**
-   * A fixed name for this member. If it restarts within the session timeout, it keeps its assignment
-   * (KIP-345).
+   * A static member id (KIP-345). A member that restarts with the same id within the session timeout keeps
+   * its assignment.
    */
   groupInstanceId?: string | null
 }
@@ -45,8 +45,8 @@ export interface ClassicWork {
 const protocolType = 'consumer'
 const retryBackoffMs = 200
 /**
- * A rebalance may take minutes. A join is sent again after this time, in case the coordinator's machine has
- * vanished.
+ * How long to wait for a JoinGroup response before resending the request. A rebalance may take minutes, but
+ * the coordinator's machine may also have failed without closing the connection.
  */
 const maxJoinWaitMs = 60_000
 
@@ -58,8 +58,8 @@ export class ClassicMember {
   readonly #work: ClassicWork
   readonly #options: Required<GroupMemberOptions>
   /**
-   * A separate connection, because a join request waits for all members, and other users of this `Cluster`
-   * may need to commit.
+   * The member uses a dedicated connection. A JoinGroup request blocks its connection until all members have
+   * joined, and other users of this `Cluster` may need to commit in the meantime.
    */
   readonly #lane: Lane
   readonly #state: ClassicMembership
@@ -332,8 +332,8 @@ class Heartbeats {
         this.failure = error as Error
         return this.#end()
       }
-      // The coordinator does not answer. Only it can assign the partitions to others, so this member keeps
-      // them until it is told otherwise.
+      // The coordinator does not respond. Only the coordinator can reassign this member's partitions, so the
+      // member keeps them until the coordinator says otherwise.
       logOf(this.#cluster).retrying(error as Error)
     }
     this.#beatLater()

@@ -2,8 +2,9 @@ import { errorCode, errorName } from '@vivarium/kafka-protocol'
 import { ServerError } from '../../common/errors.ts'
 
 /**
- * The next thing to do for a member of a classic group: join, get its assignment, work until the next
- * rebalance, prepare for that one, or drop partitions that may already have other owners.
+ * The next step for a member of a classic group: join the group (`join`), get its assignment (`sync`),
+ * consume until the next rebalance (`work`), prepare for that rebalance (`rebalance`), or drop partitions
+ * that may already have other owners (`lose`).
  */
 export type ClassicStep = 'join' | 'sync' | 'work' | 'rebalance' | 'lose'
 

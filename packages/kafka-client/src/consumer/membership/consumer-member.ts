@@ -19,8 +19,8 @@ const firstIntervalMs = 1_000
 const retryBackoffMs = 200
 
 /**
- * A member of a group with the consumer protocol (KIP-848). The coordinator assigns the partitions, and moves
- * each one separately: another member gets it only after this one has given it up.
+ * A member of a group that uses the consumer protocol (KIP-848). The coordinator computes the assignment, and
+ * moves each partition separately: the new owner gets a partition only after the old owner has released it.
  */
 export class ConsumerMember implements Member {
   readonly #cluster: Cluster
@@ -37,8 +37,8 @@ export class ConsumerMember implements Member {
   #mustTell = { topics: true, owned: true }
   #isSuspended = false
   /**
-   * Ends when the program has finished its work before this member leaves; null while it does not intend to
-   * leave.
+   * Settles when the application has finished its records in progress, so that this member can leave the
+   * group. Null unless the member is about to leave.
    */
   #releasing: Promise<void> | null = null
   #isReleased = false
@@ -175,8 +175,8 @@ export class ConsumerMember implements Member {
   }
 
   /**
-   * Gives up and takes partitions until this member has the assigned ones. Heartbeats continue in the
-   * meantime.
+   * Revokes and adds partitions until this member owns exactly its target assignment. Heartbeats continue in
+   * the meantime.
    */
   async #reconcile(): Promise<void> {
     if (this.#isReconciling) return

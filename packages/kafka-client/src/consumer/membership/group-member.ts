@@ -38,7 +38,8 @@ export class GroupMember {
   readonly #member: ClassicMember
 
   /**
-   * With `memberId`, it first tries to join under that id, to take the place of a member that has crashed.
+   * If `memberId` is given, the member first tries to join with that id, in order to take the place of a
+   * member that has crashed.
    */
   constructor(cluster: Cluster, role: GroupRole, options: GroupMemberOptions & { memberId?: string }) {
     this.#member = new ClassicMember(

@@ -2,15 +2,16 @@ import type { Api, Encodable, Fields, Infer } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../cluster/cluster.ts'
 
 /**
- * Time for which a member that reaches no broker tries to commit and to leave. Containers get 30 seconds to
- * stop.
+ * How long a closing member keeps trying to commit and to leave its group while no broker is reachable. This
+ * is well within the 30 seconds that containers get to shut down.
  */
 const timeoutMs = 10_000
 const recheckMs = 100
 
 /**
- * Waits until a member has left its group, however long a rebalance takes. Stops waiting if no broker can be
- * reached, at once if the member has nothing to commit. The group then removes it after the session timeout.
+ * Waits until a member has left its group, however long a rebalance takes. If no broker is reachable, stops
+ * waiting after `timeoutMs`, or immediately if the member has nothing to commit. The coordinator then removes
+ * the member after the session timeout.
  */
 export async function untilLeft(
   cluster: Cluster,

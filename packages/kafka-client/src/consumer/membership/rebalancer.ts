@@ -36,8 +36,8 @@ export class Rebalancer {
   }
 
   /**
-   * Reads exactly these partitions from now on. `commitsAll`: the group's other members may be Java's, which
-   * commit every partition.
+   * Reads exactly these partitions from now on. `commitsAll` is true if the group's other members may be Java
+   * clients, which commit an offset for every partition.
    */
   async assign(partitions: readonly TopicPartition[], commitsAll = true): Promise<void> {
     const { cluster, options, positions, events, changes } = this.#context
@@ -57,8 +57,8 @@ export class Rebalancer {
       if (leaving.has(position)) this.#fetcher.updatePause(position)
       else this.#fetcher.readFrom(position, position.next)
     }
-    // Without this commit, a group that starts at the end and reads no record would skip those written while
-    // it is stopped.
+    // Commit the start offsets. Otherwise a group that starts at the log end and reads no record would skip
+    // the records that are written while the group is stopped.
     if (open.length > 0 && options.commits !== false) this.#commits.inBackground()
     events.rebalanced('assigned', partitions)
     let isOver = false
@@ -73,9 +73,9 @@ export class Rebalancer {
   }
 
   /**
-   * Waits until the program has finished its work on partitions, except records with which it hangs, and
-   * commits it. Without `partitions`, releases all. The group waits, but continues without this member if it
-   * takes too long.
+   * Waits until the application has finished its records from the given partitions, or from all partitions by
+   * default, and commits their offsets. Does not wait for handlers that hang. The group waits for this member
+   * in the meantime, but continues without it after the rebalance timeout.
    */
   async release(partitions?: readonly TopicPartition[]): Promise<void> {
     const { options, positions, events, changes } = this.#context

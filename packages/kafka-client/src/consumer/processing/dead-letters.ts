@@ -45,8 +45,8 @@ export class DeadLetters {
   }
 
   /**
-   * A record that is too large for the topic even when compressed is replaced by its headers, which say where
-   * it is.
+   * Writes a dead letter. If the record is too large for the dead-letter topic even when compressed, only the
+   * headers are written; they identify the original record.
    */
   async add(record: ReceivedRecord, error: Error, attempts: number): Promise<void> {
     const { topic, partition, offset } = record

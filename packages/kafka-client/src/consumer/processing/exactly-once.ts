@@ -107,8 +107,9 @@ export class ExactlyOnce {
   }
 
   /**
-   * Whether this error is the reason to abort the open transaction, and was caused by processing the records:
-   * it neither follows from another error, nor from a rebalance or a transaction that has ended.
+   * Whether a processing failure with this error is the reason for aborting the open transaction. False if
+   * the error is only a consequence of an earlier error, of a rebalance, or of a transaction that has already
+   * ended.
    */
   isCauseOfAbort(error: unknown): boolean {
     return this.#error === error && !isRecoverable(error)

@@ -15,8 +15,8 @@ interface RetryState {
 
 interface PartitionFailures {
   /**
-   * By offset. With transactions, a record can fail while the dead letter of an earlier one is not committed
-   * yet.
+   * The failure count and last error of each failed record, by offset. A partition can have several: with
+   * transactions, a record can fail before the dead letter of an earlier record is committed.
    */
   readonly records: Map<number, { failures: number; error: Error }>
   /** Records before this offset are processed one by one. */

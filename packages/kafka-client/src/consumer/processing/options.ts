@@ -7,26 +7,28 @@ import { TransactionalProducer } from '../../producer/transactional-producer.ts'
 
 export interface ProcessingOptions {
   /**
-   * Most partitions that are processed at the same time. Records of one partition are always processed in
-   * order. Default: 10.
+   * The maximum number of partitions that are processed concurrently. The records of one partition are always
+   * processed in order. Default: 10.
    */
   concurrency?: number
   /** Retries after the handler has failed. A NonRetriableError gets none. Default: 5. */
   retries?: number
   /**
-   * The delay before the first retry. Each further one is twice as long, up to a minute. Default: 1 second.
+   * The delay before the first retry. The delay doubles with each further retry, up to one minute. Default: 1
+   * second.
    */
   retryBackoffMs?: number
   /** @deprecated Use `retryBackoffMs`. */
   retryPauseMs?: number
   /**
-   * A topic for records that cannot be processed or decoded, with the reason in headers. Without it, the
-   * error ends the loop, and the group continues with that record later.
+   * The topic for records that cannot be processed or decoded. Each dead letter has the reason in its
+   * headers. If this option is not set, the error stops the consumer loop, and the group later resumes at the
+   * failed record.
    */
   deadLetters?: string
   /**
-   * Processes each record exactly once: the records that the program sends with this producer, and the
-   * offsets of the processed ones, are committed together or not at all.
+   * Processes each record exactly once. The records that the handler sends with this producer and the offsets
+   * of the consumed records are committed in one transaction.
    */
   exactlyOnce?: TransactionalProducer
 }
@@ -34,9 +36,10 @@ export interface ProcessingOptions {
 /** Additional facts about an attempt to process records. */
 export interface Attempt {
   /**
-   * Aborted when the partition may have another owner, or `close` has timed out. To give up, throw, as
-   * `signal.throwIfAborted()` does. A handler that returns then has succeeded only if the cause was its
-   * exceeding `maxPollIntervalMs`.
+   * Aborted when the partition may have another owner, or when `close` has timed out. To stop early, the
+   * handler should throw, for example with `signal.throwIfAborted()`. If the handler returns normally after
+   * the abort, its records count as processed only if the abort was caused by the handler exceeding
+   * `maxPollIntervalMs`.
    */
   readonly signal: AbortSignal
   /** Number of earlier failures with these records. */
@@ -58,13 +61,13 @@ export interface BatchAttempt extends Attempt {
    */
   readonly isInterrupted: boolean
   /**
-   * Marks only the records before `offset` as processed when the handler returns. The others are delivered
-   * again.
+   * Limits the records that count as processed when the handler returns to those before `offset`. The
+   * remaining records are delivered again.
    */
   stopAt(offset: number): void
   /**
-   * Restarts `maxPollIntervalMs`. Returns a promise to await if the event loop needs a turn, for example to
-   * send heartbeats.
+   * Restarts the `maxPollIntervalMs` timer. If the event loop needs to run, for example to send heartbeats,
+   * returns a promise that the handler should await.
    */
   keepAlive(): Promise<void> | null
 }

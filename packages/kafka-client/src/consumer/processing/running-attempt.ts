@@ -61,16 +61,17 @@ export class RunningAttempt implements BatchAttempt {
   }
 
   /**
-   * Whether the handler may have given up because of its signal. A `seek` skips the records anyway. The
-   * outcome of a handler that was too slow counts, or its record would be retried forever.
+   * Whether the handler may have stopped early because its signal was aborted. Two kinds of abort are
+   * excluded. After a `seek`, the records are skipped anyway. After the handler has exceeded
+   * `maxPollIntervalMs`, its outcome must count, or its record would be retried forever.
    */
   get isAborted(): boolean {
     return this.#signal?.aborted === true && this.#position.movedTo === null && !hangs(this.#work)
   }
 
   /**
-   * Runs work. If it is aborted, rejects with an error that ends the transaction without counting as a
-   * failure.
+   * Runs `work`. If the attempt is aborted, rejects with an error that aborts the transaction but does not
+   * count as a failure of the record.
    */
   async unlessAborted(work: () => unknown): Promise<void> {
     try {

@@ -1,6 +1,7 @@
 /**
- * With each offset, members commit the number of partitions that the topic had when the group began to read
- * it. This shows later members which partitions have been added since.
+ * The format of the metadata that members commit with each offset: the number of partitions that the topic
+ * had when the group began to read it. Later members use this number to tell which partitions have been added
+ * since.
  */
 const text = /^began with (\d{1,9}) partitions$/
 

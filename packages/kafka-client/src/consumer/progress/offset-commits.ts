@@ -11,8 +11,8 @@ import { CommitSchedule } from './commit-schedule.ts'
 import type { Position, Positions } from './positions.ts'
 
 /**
- * Old brokers delete the offset of a partition without new records after some days, even if its consumer is
- * connected.
+ * How often all offsets are committed again, even if they have not changed. Old brokers expire an offset some
+ * days after its last commit, even if the consumer is still connected.
  */
 const repeatAllMs = 3_600_000
 /** A rebalance or `close` waits no longer than this for the last commit. */
@@ -36,8 +36,8 @@ export class OffsetCommits {
   readonly #context: ConsumerContext
   readonly #schedule: CommitSchedule | null
   /**
-   * Settles when the last commit has ended. Commits run one after another, so that a slow one never
-   * overwrites a later one.
+   * Settles when the most recent commit has finished. Commits run one at a time, so that a slow commit never
+   * overwrites a later commit.
    */
   #last: Promise<unknown> = Promise.resolve()
   #repeatedAllAtMs: number
@@ -63,9 +63,9 @@ export class OffsetCommits {
   }
 
   /**
-   * Leaves the commits to transactions from now on, or no longer (null). Resolves when no other commit is
-   * under way: it could take effect after the offsets of a transaction, and the group would read records
-   * again.
+   * Delegates offset commits to transactions, or ends the delegation if `transact` is null. Resolves when no
+   * ordinary commit is in flight. Such a commit could take effect after a transaction's offsets, and the
+   * group would then read records again.
    */
   async leaveTo(transact: (() => Promise<void>) | null): Promise<void> {
     this.#transact = transact
@@ -89,8 +89,9 @@ export class OffsetCommits {
   }
 
   /**
-   * Commits these offsets, or those of all processed records. Waits for the end of a rebalance. Rejects if
-   * the partitions have other owners by then. Transactions commit the processed records by themselves.
+   * Commits the given offsets, or by default the offsets of all processed records. If the group is
+   * rebalancing, waits until the rebalance ends, and rejects if the partitions have other owners by then.
+   * With exactly-once processing, the transactions commit the offsets of processed records instead.
    */
   async now(offsets?: readonly PartitionOffset[]): Promise<void> {
     if (this.#transact !== null && offsets === undefined) return
@@ -147,7 +148,8 @@ export class OffsetCommits {
   }
 
   /**
-   * Commits before partitions are given up. If that fails, their next owner reads again from the last commit.
+   * Makes the final commit before partitions are revoked. If the commit fails, the next owner of the
+   * partitions resumes at the previously committed offsets.
    */
   async last(): Promise<void> {
     const commit = this.#cluster.retry(() => this.#once(), lastCommitMs)
@@ -170,8 +172,8 @@ export class OffsetCommits {
   }
 
   /**
-   * Progress to commit. Omits deleted topics, because their offsets would apply to new ones with the same
-   * names.
+   * Returns the offsets that need to be committed. Omits deleted topics, because their offsets would apply to
+   * a new topic with the same name.
    */
   uncommitted(all = false): PartitionOffset[] {
     return this.#positions.uncommitted(all).filter(({ topic }) => this.#cluster.known(topic) !== undefined)

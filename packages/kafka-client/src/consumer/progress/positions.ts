@@ -25,7 +25,8 @@ export interface Position extends TopicPartition {
   /** Metadata that is committed with each offset. */
   metadata: string
   /**
-   * `leaving`: the program finishes its work but gets no further records. `gone`: it may have another owner.
+   * `leaving`: the partition is being revoked; the application finishes its records in progress, but gets no
+   * further records. `gone`: the partition may already have another owner.
    */
   state: 'owned' | 'leaving' | 'gone'
   isPaused: boolean
@@ -36,8 +37,9 @@ export interface Position extends TopicPartition {
 }
 
 /**
- * Keeps a consumer's progress, also in partitions that it had before. If no other member has committed an
- * offset there since, the consumer continues at its own position, and repeats no record.
+ * Tracks a consumer's position in its current and former partitions. If a former partition is assigned again,
+ * and no other member has committed an offset for it in the meantime, the consumer resumes at its own
+ * position and reprocesses no record.
  */
 export class Positions {
   readonly #positions = new Map<string, Position>()
@@ -70,8 +72,9 @@ export class Positions {
   }
 
   /**
-   * Takes partitions that the group has assigned. `committed` has their committed offsets. Returns those that
-   * still need a start offset, because neither the group nor this consumer has one.
+   * Adds newly assigned partitions, whose committed offsets are in `committed`. Returns the partitions that
+   * still need a start offset, because the group has no committed offset and this consumer has no earlier
+   * position for them.
    */
   adopt(partitions: readonly TopicPartition[], committed: readonly EpochOffset[]): TopicPartition[] {
     const offsets = byPartition(committed)
@@ -134,8 +137,8 @@ export class Positions {
   }
 
   /**
-   * The program asks for more records, so it has processed all that it received. Returns whether that was
-   * anything.
+   * Marks all delivered records as processed, because the application has asked for more records. Returns
+   * whether any record was marked.
    */
   finishAll(): boolean {
     let hasProgressed = false
@@ -152,8 +155,9 @@ export class Positions {
   }
 
   /**
-   * Forgets the work that was begun in partitions that were given up. If they return, the program gets its
-   * records again, also while it still ends that work.
+   * Forgets which records are in progress in partitions that this consumer no longer owns. If such a
+   * partition is assigned again, those records are redelivered, even if the application is still processing
+   * them.
    */
   forgetWork(): void {
     for (const position of this.#positions.values())
@@ -162,8 +166,8 @@ export class Positions {
   }
 
   /**
-   * Positions that are not committed yet. With `all`, includes the others, because old brokers delete offsets
-   * after some days.
+   * Returns the positions that are not committed yet. With `all`, also returns the committed positions, so
+   * that they can be committed again before old brokers expire them.
    */
   uncommitted(all = false): EpochOffset[] {
     return this.held

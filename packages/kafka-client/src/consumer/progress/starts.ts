@@ -64,8 +64,9 @@ async function beginnings(
 function beginningOf(committed: readonly PartitionOffset[], commitsAll: boolean): number {
   const told = committed.map(({ metadata }) => decodeBeginning(metadata)).filter(count => count !== null)
   if (told.length > 0) return told.reduce((a, b) => Math.min(a, b))
-  // Java's client commits all partitions, so that one without an offset was added later. Others, such as
-  // kafkajs, leave out partitions without records, which causes gaps.
+  // Java's client commits an offset for every partition, so a partition without an offset must have been
+  // added later. Other clients, such as kafkajs, commit nothing for empty partitions, which leaves gaps in
+  // the partition numbers.
   const count = committed.length
   const hasGaps = committed.some(({ partition }) => partition >= count)
   return !commitsAll || count === 0 || hasGaps ? Number.POSITIVE_INFINITY : count
