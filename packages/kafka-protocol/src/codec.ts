@@ -17,10 +17,11 @@ interface ValueCodec {
 const cache = new WeakMap<Fields, Map<number, Codec>>()
 
 /**
- * Returns the codec for one version of a message, which is created on first use.
+ * Returns the codec for one version of a message. Codecs are created on first use.
  *
- * A value may be given for a field that the version lacks. A request would then lose its meaning, so writing
- * it throws. For responses, whose version the client has chosen, use `isLenient`: it drops the value.
+ * The caller may give a value for a field that this version lacks. By default, writing such a value throws,
+ * because dropping it would change the meaning of a request. Use `isLenient` for responses, whose version the
+ * client has chosen: the value is then dropped.
  */
 export function codecOf(fields: Fields, version: number, isFlexible: boolean, isLenient = false): Codec {
   const versions = cache.get(fields) ?? new Map<number, Codec>()

@@ -39,8 +39,8 @@ export const describeRemoteLogs = api(
 )
 
 /**
- * Asks the leader of an empty partition to fill it from remote storage. After REQUEST_TIMED_OUT, the same
- * request waits again.
+ * Asks the leader of an empty partition to restore the partition from remote storage. After
+ * REQUEST_TIMED_OUT, the caller can resend the same request to keep waiting.
  */
 export const restoreRemoteLog = api(
   { key: 20_001, name: 'RestoreRemoteLog', versions: [0, 0], flexibleFrom: 0 },

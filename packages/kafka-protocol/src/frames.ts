@@ -240,8 +240,8 @@ export function encodeTyped<F extends Fields>(
 }
 
 /**
- * Decodes a record that is one of `schemas`. Returns null if its type is none of theirs. Throws a
- * MalformedBytesError if its version is unknown.
+ * Decodes a record with the matching schema from `schemas`. Returns null if no schema has the record's type.
+ * Throws a MalformedBytesError if the record's version is unknown.
  */
 export function decodeTyped<const S extends readonly TypedRecord[]>(
   schemas: S,

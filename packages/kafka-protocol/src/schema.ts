@@ -18,7 +18,8 @@ export interface FieldOptions {
   tag?: number
   taggedSince?: number
   /**
-   * Versions that lack the field may drop its value. Otherwise writing a value other than the default throws.
+   * Whether the value may be dropped in versions that lack the field. If not, writing a non-default value in
+   * such a version throws.
    */
   ignorable?: boolean
   /** Keeps the old encoding in all versions. Only ClientId in the request header needs it. */

@@ -64,7 +64,7 @@ export type LeaderAndIsrRequest = Infer<typeof leaderAndIsr.request>
 export type LeaderAndIsrResponse = Infer<typeof leaderAndIsr.response>
 
 /**
- * A full request names all partitions of a broker, which then gives up all others. Apache's controllers send
- * none in ZooKeeper mode.
+ * The types of a LeaderAndIsr request. A full request lists all partitions of a broker, and the broker drops
+ * any partition that is not listed. Apache's controllers never send a full request in ZooKeeper mode.
  */
 export const leaderAndIsrType = { partial: 0, full: 2 } as const

@@ -8,7 +8,8 @@ export const batchHeaderBytes = 61
 export const batchOverheadBytes = 12
 
 /**
- * Checksum, format, attributes, and the lengths of key and value: the smallest message of formats 0 and 1.
+ * The size of the smallest message in formats 0 and 1, which has only a checksum, the format version, the
+ * attributes, and the lengths of the key and value.
  */
 const minMessageBytes = 14
 const legacyAt = { crc: 12, attributes: 17, timestamp: 18 } as const
@@ -28,9 +29,9 @@ export class CorruptBatchError extends Error {
  *
  * All properties read the current batch directly from the buffer.
  *
- * Logs from before Kafka 0.11 hold messages of formats 0 and 1 instead. Each counts as a batch without
- * producer or leader epoch. A compressed message stores the offset of its last record, and `baseOffset`
- * returns that one too.
+ * Logs from before Kafka 0.11 hold messages of formats 0 and 1 instead. Each message is treated as a batch
+ * without a producer id or leader epoch. A compressed message stores the offset of its last record, so for
+ * such a message, `baseOffset` is the last offset rather than the first.
  */
 export class BatchCursor {
   readonly buffer: Buffer
@@ -125,8 +126,9 @@ export class BatchCursor {
   }
 
   /**
-   * When compaction may remove the batch's tombstones (or, from a control batch, its marker); null if
-   * compaction has not seen them yet. The time is stored as base timestamp (KAFKA-8522).
+   * The time after which compaction may remove the batch's tombstones, or the marker of a control batch; null
+   * if the log cleaner has not processed the batch yet. The time is stored in the base timestamp field
+   * (KAFKA-8522).
    */
   get deleteHorizonMs(): number | null {
     return !this.isLegacy && (this.attributes & 64) !== 0 ? this.baseTimestampMs : null

@@ -19,7 +19,7 @@ export interface LegacyMessage {
 /**
  * Reads a message set of formats 0 and 1, used before Kafka 0.11. Messages may decompress to `maxBytes` in
  * total. Throws a CorruptBatchError if a checksum or size is wrong, and a MalformedBytesError if the contents
- * were invalid from the start.
+ * were already invalid when the checksum was computed.
  */
 export function readMessages(set: Buffer, maxBytes: number): LegacyMessage[] {
   const messages: LegacyMessage[] = []

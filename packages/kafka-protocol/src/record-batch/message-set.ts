@@ -8,7 +8,7 @@ const overheadBytes = 12
 
 /**
  * Converts a message set (formats 0 and 1, used before Kafka 0.11) into an uncompressed record batch with
- * base offset 0. Messages may decompress to `maxBytes` in total. Throws what `readMessages` does.
+ * base offset 0. Messages may decompress to `maxBytes` in total. Throws the same errors as `readMessages`.
  */
 export function batchFromMessageSet(bytes: Buffer, maxBytes: number): Buffer {
   const records = readMessages(bytes, maxBytes)

@@ -11,8 +11,8 @@ export interface RecordHeader {
 
 export interface RecordToWrite {
   /**
-   * Only for a batch with gaps between its offsets, as compaction leaves them. Otherwise offsets are
-   * consecutive.
+   * The record's offset. Needed only for a batch with gaps between its offsets, such as a compacted batch. By
+   * default, offsets are consecutive.
    */
   offset?: number
   key: Buffer | null

@@ -2,7 +2,7 @@ import { array, int8, int16, int32, int64, stored, string, uuid } from '../schem
 
 // The records in `__share_group_state`: a share group's start offset in a partition, and the records that
 // were acknowledged out of order (KIP-932). Their names and versions are those of Apache's JSON files. A
-// snapshot has the whole state, and the updates after it have changes.
+// snapshot record holds the whole state, and later update records hold only the changes.
 
 const ofPartition = { groupId: string(), topicId: uuid(), partition: int32() }
 const stateBatches = array({

@@ -33,8 +33,8 @@ export class SaslError extends Error {
 }
 
 /**
- * Kafka's brokers use 4096 to 16384. A rogue broker could ask for fewer, to crack the password with less
- * work, or for so many that the client hangs.
+ * The accepted range of SCRAM iteration counts. Kafka's brokers use 4096 to 16384. A rogue broker could ask
+ * for fewer iterations to make the password easier to crack, or for so many that the client hangs.
  */
 const iterationLimits = { min: 4096, max: 1_000_000 } as const
 

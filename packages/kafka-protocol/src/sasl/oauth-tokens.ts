@@ -61,9 +61,9 @@ export function isPrivateUrl(text: string): boolean {
 }
 
 /**
- * Returns a function that returns a valid token, for `sasl: { mechanism: 'OAUTHBEARER', token }`. It asks the
- * provider only when the last token is about to expire. If the provider does not respond then, the last one
- * is used as long as it is valid.
+ * Returns a function that returns a valid token, for `sasl: { mechanism: 'OAUTHBEARER', token }`. The
+ * function requests a new token only when the cached token is about to expire. If the provider does not
+ * respond, the cached token is used for as long as it is valid.
  */
 export function oauthTokens(
   account: OAuthAccount,

@@ -9,8 +9,9 @@ import {
 } from './scram.ts'
 
 /**
- * The server's next step in an authentication: its reply, and the user once authenticated; or the reason for
- * a failure. `lifetimeMs`: how long the authentication is valid, if the mechanism limits that.
+ * The result of one step of a SASL exchange on the server: either the reply to send, together with the user
+ * once the client is authenticated, or the reason for a failure. `lifetimeMs` is how long the authentication
+ * stays valid, if the mechanism limits that.
  */
 export type SaslStep =
   | {
@@ -55,8 +56,8 @@ export function plainServer(passwordOf: (user: string) => string | null): SaslSe
 }
 
 /**
- * Java's clients read properties files as Latin-1, so they send `schÃ¶n` for a `schön` that is stored in
- * UTF-8.
+ * Returns a text as Java's clients read it from a UTF-8 properties file. They decode the file as Latin-1, so
+ * they send `schÃ¶n` instead of `schön`.
  */
 function asJavaReads(text: string): string {
   return Buffer.from(text).toString('latin1')
@@ -78,8 +79,9 @@ export interface ScramServerOptions {
   /** Random text without commas. */
   readonly nonce: string
   /**
-   * Finds the credential of a user. For an unknown user, it must return null in `user` and a fake but stable
-   * credential, to prevent user enumeration. `isToken`: the client uses a delegation token.
+   * Looks up a user's credential. For an unknown user, the result must have `user: null` and a fake but
+   * stable credential, to prevent user enumeration. `isToken` is true if the client authenticates with a
+   * delegation token.
    */
   credentialOf(name: string, isToken: boolean): ScramIdentity
 }
@@ -142,8 +144,8 @@ export class ScramServer implements SaslServerExchange {
     const { storedKey, serverKey } = credential
     const [, withoutProof, binding, nonce, proof] =
       /^(c=([^,]+),r=([^,]+)(?:,[a-zA-Z]+=[^,]*)*),p=([^,]+)$/.exec(text) ?? []
-    // librdkafka before 2.6.1 repeats its own nonce before the combined one. Apache's brokers of 3.9 accept
-    // that, too.
+    // librdkafka before 2.6.1 sends its own nonce again in front of the combined nonce. Accept that, as
+    // Apache Kafka 3.9 does.
     const isOfThisExchange =
       binding === Buffer.from(first.header).toString('base64') &&
       nonce?.endsWith(first.nonce) === true &&
