@@ -17,8 +17,8 @@ import { translate } from './translate-errors.ts'
 
 const events = { Admin: adminEvents, Producer: producerEvents, Consumer: consumerEvents }
 /**
- * Elections and new topics take a moment, which the client waits for by retrying, even if the program wants
- * no retries.
+ * The minimum retry time, which applies even if the application has disabled retries. The client must still
+ * retry briefly to wait for leader elections and for new topics.
  */
 const minRetryForMs = 5_000
 
@@ -37,8 +37,8 @@ export class Connection {
   readonly emitter: Emitter
   readonly retry: RetryPolicy
   /**
-   * The time for retries; undefined if the program has not set `retry`, so that the client's longer defaults
-   * apply.
+   * How long the client retries a request; undefined if the application has not set `retry`, in which case
+   * the client's longer defaults apply.
    */
   readonly retryForMs: number | undefined
   /** Null until the connection is open. */

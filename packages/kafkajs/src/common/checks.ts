@@ -1,8 +1,8 @@
 import { KafkaJSNonRetriableError } from '../types/errors.ts'
 
 /**
- * Rejects a wrong argument. The messages are those of kafkajs, because programs and their tests compare with
- * them.
+ * Throws if an argument is invalid. The error messages are the same as in kafkajs, because applications and
+ * their tests match on them.
  */
 export function need(condition: unknown, message: string): asserts condition {
   if (!condition) throw new KafkaJSNonRetriableError(message)

@@ -20,7 +20,8 @@ export function partitionMetadataOf(topic: TopicInfo | undefined): PartitionMeta
 }
 
 /**
- * Offsets as kafkajs's consumer reports them: with the partition as a string, although it declares a number.
+ * Converts offsets to the form in which the kafkajs consumer reports them. The partition is a string,
+ * although the kafkajs types declare a number.
  */
 export function topicOffsetsOf(offsets: readonly PartitionOffset[]): TopicOffsets[] {
   return byTopic('topic', offsets, ({ partition, offset }) => ({

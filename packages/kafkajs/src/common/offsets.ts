@@ -2,7 +2,8 @@ import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '
 import { partitionKey } from '@vivarium/kafka-client/internal'
 
 /**
- * Looks up an offset in each partition, in their order. One without records since a timestamp gets its end.
+ * Looks up an offset in each partition, and returns the results in the order of `partitions`. If a partition
+ * has no record at or after the timestamp, its end offset is returned.
  */
 export async function offsetsAt(
   cluster: Cluster,

@@ -12,8 +12,8 @@ const types = new Map<number, string>([
 ])
 
 /**
- * Kafka's descriptions of common errors, in the wording that programs for kafkajs compare with. Others keep
- * the client's message.
+ * Kafka's descriptions of common errors, in the exact wording that kafkajs applications match on. All other
+ * errors keep the message of Vivarium's client.
  */
 const messages = new Map<number, string>([
   [codes.UNKNOWN_SERVER_ERROR, 'The server experienced an unexpected error when processing the request'],

@@ -33,8 +33,8 @@ export class RetryPolicy {
   }
 
   /**
-   * The average time that all retries wait together. The client limits its retries by time instead of
-   * counting them.
+   * The expected total backoff of all retries. Vivarium's client limits retries by time rather than by count,
+   * so the kafkajs retry options are converted to this duration.
    */
   get totalMs(): number {
     const growing = Math.min(this.retries, 64)

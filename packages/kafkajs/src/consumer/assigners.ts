@@ -56,8 +56,8 @@ export const AssignerProtocol: {
 }
 
 /**
- * Deals out the partitions in turn. Unlike kafkajs, it gives each member only topics to which that has
- * subscribed.
+ * Assigns partitions round-robin. Unlike the kafkajs assigner, it gives a member only partitions of topics to
+ * which that member has subscribed.
  */
 const roundRobin: PartitionAssigner = ({ cluster }) => ({
   name: 'RoundRobinAssigner',
@@ -93,8 +93,8 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
 export const PartitionAssigners: { roundRobin: PartitionAssigner } = { roundRobin }
 
 /**
- * A consumer that offers the default assigner also offers those of Java's client and librdkafka, to join
- * their groups.
+ * Returns the assignors that a consumer offers. A consumer that offers the default kafkajs assigner also
+ * offers the assignors of Java's client and librdkafka, so that it can join their groups.
  */
 export function assignorsOf(
   { groupId, partitionAssigners = [roundRobin] }: ConsumerConfig,

@@ -13,7 +13,8 @@ import type { ConsumerRunConfig } from '../types/consumer.ts'
 import { KafkaJSError, KafkaJSNumberOfRetriesExceeded } from '../types/errors.ts'
 
 /**
- * The progress in a partition during one generation of the group. Both offsets are those of the next record.
+ * The progress in a partition during one generation of the group. Both offsets point to the next record to
+ * read.
  */
 export interface Progress extends TopicPartition {
   resolved: number | null
@@ -154,8 +155,8 @@ export class Commits {
   }
 
   /**
-   * Commits the resolved offsets unless `autoCommit` is off. Rejects only if a later commit cannot succeed,
-   * either.
+   * Commits the resolved offsets, unless `autoCommit` is off. Rejects only on a permanent error; after a
+   * temporary error, a later commit can still succeed.
    */
   async autoCommit(): Promise<void> {
     if (this.#config.autoCommit === false) return

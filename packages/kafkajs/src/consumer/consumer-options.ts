@@ -42,8 +42,8 @@ export function groupOptionsOf(context: Context, config: ConsumerConfig) {
     Number(heartbeatInterval) < Number(sessionTimeout),
     `Consumer heartbeatInterval (${heartbeatInterval}) must be lower than sessionTimeout (${sessionTimeout}). It is recommended to set heartbeatInterval to approximately a third of the sessionTimeout.`,
   )
-  // A shorter wait than kafkajs's makes `seek` and `resume` take effect sooner. It only changes the batches
-  // if `minBytes` is set.
+  // Default to a shorter fetch wait time than kafkajs, so that `seek` and `resume` take effect sooner. The
+  // wait time affects batching only if `minBytes` is set, so the kafkajs default is kept in that case.
   const { maxWaitTimeInMs = minBytes > 1 ? 5_000 : 500 } = config
   return {
     groupId,

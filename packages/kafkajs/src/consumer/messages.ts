@@ -12,8 +12,8 @@ export interface Span extends TopicPartition {
 }
 
 /**
- * Neighbouring records mostly share their timestamp, and formatting so large a number costs more than the
- * rest of a message.
+ * Caches the most recently formatted timestamp. Consecutive records usually have the same timestamp, and
+ * formatting such a large number costs more than building the rest of a message.
  */
 const lastTimestamp = { ms: 0, text: '0' }
 

@@ -113,8 +113,8 @@ export class Runner {
   }
 
   /**
-   * Resolves when the member has left the group. Handlers and `restartOnFailure` may call it, too, so it does
-   * not wait for them.
+   * Stops the consumer, and resolves when it has left the group. Does not wait for running handlers or for
+   * `restartOnFailure`, because they may call this method themselves.
    */
   async stop(): Promise<void> {
     this.#stopping.abort()

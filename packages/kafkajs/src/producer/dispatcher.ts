@@ -48,8 +48,8 @@ export class Dispatcher {
   /** Null for the default, which the client has built in. */
   readonly #partitioner: ReturnType<ICustomPartitioner> | null
   /**
-   * For each topic, the last call that waits for metadata. It resolves when the call's records are passed on
-   * or refused.
+   * For each topic, a promise for the most recent `send` that is waiting for metadata. The promise resolves
+   * when that call's records have been passed to the producer, or rejected.
    */
   readonly #waiting = new Map<string, Promise<unknown>>()
 

@@ -20,8 +20,8 @@ type Received = {
 }
 
 /**
- * A consumed record. It always has headers; the other case is for programs that also handle kafkajs's oldest
- * format.
+ * A consumed record. The adapter's records always have headers. The variant without headers exists only so
+ * that code which also handles the oldest kafkajs message format still compiles.
  */
 export type KafkaMessage =
   | (Received & { headers: IHeaders; size?: never })
