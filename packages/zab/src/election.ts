@@ -28,8 +28,8 @@ export interface Electorate {
   /** A configuration that has been proposed and may have been committed. Its quorum must agree too. */
   next: QuorumRule | null
   /**
-   * Whether this server does not vote and only learns who the leader is. A voter with corrupt data does the
-   * same.
+   * Whether this server is an observer, which does not vote and only learns who the leader is. A voter with
+   * corrupt data acts as an observer too.
    */
   isObserver: boolean
 }
@@ -299,8 +299,8 @@ export class Election {
   #receivedCandidacy(n: Notification, nowMs: number): void {
     const { voters } = this.#rule
     if (n.round < this.#round) {
-      // Observers must not reply: their vote does not count, and two that reply to each other would never
-      // stop.
+      // Observers must not reply. Their votes do not count, and two observers that replied to each other
+      // would do so forever.
       if (this.#canVote) this.#answer(n.sender)
       else if (n.leader !== none) this.#askAgainSoon(nowMs)
       return
@@ -426,7 +426,8 @@ export class Election {
   }
 
   /**
-   * The vote to send. A server without a vote sends one that names nobody, so that others do not count it.
+   * The vote to send. A server that has no vote sends an empty vote, which names no leader and which the
+   * other servers do not count.
    */
   get #voteToSend(): Vote {
     return this.#canVote || this.#state !== peerState.LOOKING ? this.#vote : this.#ownCandidacy()
@@ -464,8 +465,8 @@ export class Election {
   }
 
   /**
-   * Asks the voters again soon, because an election is running and they do not report its result unless
-   * asked.
+   * Schedules an early resend of this server's notification. The voters are in an election, and report its
+   * result only to a server that asks them.
    */
   #askAgainSoon(nowMs: number): void {
     this.#notificationMs = this.#options.minNotificationMs

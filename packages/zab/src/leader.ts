@@ -75,7 +75,8 @@ interface Proposal {
 export class Leader {
   readonly #myId: Sid
   /**
-   * The rule for a quorum. During a reconfiguration it needs a quorum of the old and one of the new members.
+   * The quorum rule. During a reconfiguration, the rule requires a quorum of the old members and a quorum of
+   * the new members.
    */
   #rule: QuorumRule
   #next: Reconfiguration | null
@@ -163,8 +164,8 @@ export class Leader {
     this.#heard.set(sid, nowMs)
     this.#greeting.add(sid)
     const isVoter = this.#rule.voters.has(sid)
-    // This voter accepted the epoch of a leader that never got a quorum, so it cannot follow this one. Only a
-    // newer epoch can include it.
+    // This voter has accepted a higher epoch from a leader that never got a quorum, so it cannot follow the
+    // current epoch. Step down, so that the next leader chooses an epoch that the voter can join.
     if (this.#epoch !== null && isVoter && acceptedEpoch > this.#epoch) {
       return this.#giveUp(
         `server ${sid} has accepted epoch ${acceptedEpoch}, which is newer than this leader's epoch ${this.#epoch}`,
@@ -243,7 +244,7 @@ export class Leader {
     const learners = [...this.#awaitingSync]
     this.#awaitingSync.clear()
     for (const [sid, lastZxid] of learners) {
-      // The learner will truncate what is not committed yet, and get it again. So its earlier
+      // The learner will truncate its uncommitted proposals and receive them again, so its earlier
       // acknowledgements no longer count.
       this.#acked.delete(sid)
       this.#effects.synchronize(sid, lastZxid)
@@ -260,8 +261,8 @@ export class Leader {
     this.#phase = 'broadcast'
     this.#effects.startServing(this.#lastCommitted)
     for (const learner of this.#newLeaderAcks) if (learner !== this.#myId) this.#effects.sendUpToDate(learner)
-    // An earlier leader left a reconfiguration undecided. Now a quorum of its members has this history, so it
-    // takes effect.
+    // An earlier leader proposed a reconfiguration but did not commit it. A quorum of the new configuration
+    // now has this leader's history, so the reconfiguration takes effect.
     if (this.#next !== null && !this.#adopt(this.#next))
       this.#giveUp('this server cannot lead in the configuration that has taken effect')
   }
@@ -365,8 +366,8 @@ export class Leader {
     const holders: Sid[] = []
     for (const [sid, acked] of this.#acked) if (acked >= limit) holders.push(sid)
     if (this.#rule.isQuorum(holders)) return limit
-    // Only one server has acknowledged `limit`. The transactions that a quorum has end where another server's
-    // log ends.
+    // No quorum has acknowledged `limit`. The newest transaction that a quorum has must be some server's last
+    // acknowledged zxid, so try each of those zxids.
     let durable = -1n
     for (const candidate of this.#acked.values()) {
       if (candidate <= durable || candidate >= limit) continue
@@ -378,10 +379,10 @@ export class Leader {
   }
 
   /**
-   * Handles a client's sync. Calls `onSynced` when everything proposed so far is committed, and a quorum has
-   * confirmed after this call that it still follows. So a leader that was deposed without noticing never
-   * replies, unlike Apache's. Later proposals are committed after `onSynced`, so that a client gets its
-   * responses in order.
+   * Handles a client's sync. Calls `onSynced` once all current proposals are committed, and a quorum has
+   * confirmed after this call that it still follows this leader. A leader that was deposed without noticing
+   * therefore never replies, unlike Apache's leader. Later proposals are committed only after `onSynced`, so
+   * that the client gets its responses in order.
    */
   afterOutstanding(onSynced: () => void): void {
     if (this.#phase !== 'broadcast') return
@@ -408,8 +409,9 @@ export class Leader {
   }
 
   /**
-   * A quorum has the transaction `durable` on disk. That also proves that it followed when the transaction
-   * was proposed.
+   * Answers the pending syncs that are ready. `durable` is a transaction that a quorum has on disk. The
+   * acknowledgements of that transaction also prove that the quorum still followed this leader when the
+   * transaction was proposed, so earlier syncs need no separate confirmation.
    */
   #answerSyncs(durable = -1n): void {
     for (let oldest = this.#syncs.peek(); oldest !== undefined; oldest = this.#syncs.peek()) {
@@ -438,8 +440,8 @@ export class Leader {
     this.#heard.delete(sid)
     this.#confirmed.delete(sid)
     this.#newLeaderAcks.delete(sid)
-    // A lost learner must not help to choose the epoch. Once the epoch is chosen, its earlier reply stays
-    // valid.
+    // A disconnected learner must not count towards the quorum that chooses the epoch. Once the epoch is
+    // chosen, the learner's earlier reply stays valid.
     if (this.#epoch === null) this.#connected.delete(sid)
     if (this.#phase === 'handing over' && (sid === this.#successor || this.#newLeaderAcks.size <= 1))
       this.#giveUp(`server ${this.#successor} is the leader in the new configuration`)

@@ -85,10 +85,10 @@ export interface LearnerHistory {
   currentEpoch: bigint
   lastZxid: bigint
   /**
-   * The log is corrupt, or could not be truncated, so the learner needs a full snapshot. It claims to have no
-   * data, and any leader will send everything. Until then it keeps its files, because they may hold the only
-   * copy of a transaction. It also does not count towards any quorum, because it hides transactions that the
-   * leader may lack.
+   * Whether the learner needs a full snapshot, because its log is corrupt or could not be truncated. The
+   * learner then claims to have no data, which makes any leader send a snapshot. Until the snapshot arrives,
+   * the learner keeps its files, because they may hold the only copy of a transaction. It also does not count
+   * towards any quorum, because its claim hides transactions that the leader may lack.
    */
   needsDatabase?: boolean
 }

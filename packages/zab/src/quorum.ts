@@ -51,8 +51,8 @@ export function hierarchical(groups: Iterable<Iterable<Sid>>, weights: ReadonlyM
 }
 
 /**
- * The rule during a reconfiguration: a quorum of the old members and one of the new. So neither can decide
- * without the other.
+ * Returns the quorum rule for a reconfiguration, which requires both a quorum of the old members and a quorum
+ * of the new members. Neither set of members can then decide without the other.
  */
 export function joint(current: QuorumRule, next: QuorumRule): QuorumRule {
   return {

@@ -47,8 +47,9 @@ export function planSync(
 }
 
 /**
- * Continues a plan with transactions from the log. They must start at or before the learner's last one; null
- * if that is impossible.
+ * Completes a `read-log` plan with the transactions that were read from the log. `txns` must start at or
+ * before the learner's last zxid. Pass null if the log cannot provide such transactions; the plan is then to
+ * send a snapshot.
  */
 export function continuePlan(peerLastZxid: bigint, txns: readonly CommittedTxn[] | null): SyncPlan {
   if (txns === null || txns.length === 0) return { mode: 'snap' }
