@@ -55,9 +55,9 @@ export async function withDeadline<T>(
 const cleanUpMs = 1_000
 
 /**
- * Waits for work that stops by itself when `signal` aborts, but needs a server's reply to do so. Rejects with
- * the signal's reason if no server replies. The work then finishes in the background, and `discard` gets its
- * result.
+ * Waits for `work`, which stops by itself when `signal` aborts, but needs a server's reply in order to clean
+ * up. If no server replies in time after the abort, rejects with the signal's reason. `work` then finishes in
+ * the background, and its result is passed to `discard`.
  */
 export function abortable<T>(
   zk: ZooKeeper,

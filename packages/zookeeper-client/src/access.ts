@@ -45,8 +45,8 @@ export function isAccessFlag(key: string): boolean {
 
 /**
  * Reads credentials and TLS from the properties of Apache's clients, which come from JVM flags or from a
- * file. Kafka has other names for some, such as `zookeeper.ssl.client.enable`, and these take precedence.
- * Rejects with a ConfigError if a named file cannot be used.
+ * file. Kafka has its own names for some properties, such as `zookeeper.ssl.client.enable`, and Kafka's names
+ * take precedence. Rejects with a ConfigError if a named file cannot be used.
  */
 export async function readAccess(properties: Properties, readFile: ReadFile): Promise<ClientAccess> {
   const usesTls = properties.get(`${tlsPrefix}client.enable`) ?? properties.get(tlsKey)
@@ -70,8 +70,8 @@ async function readCredentials(
       sasl: null,
       kerberos: withServer(readKerberosOptions(kerberos, properties, { key }), properties),
     }
-  // Apache's clients otherwise authenticate with DIGEST-MD5, even if the user and password come from another
-  // module, such as Kafka's PlainLoginModule.
+  // Without Kerberos, Apache's clients authenticate with DIGEST-MD5. They do so even if the user and password
+  // belong to another login module, such as Kafka's PlainLoginModule.
   for (const { options } of entries) {
     const [username, password] = [options.get('username'), options.get('password')]
     if (username !== undefined && password !== undefined) return { sasl: { username, password } }
@@ -84,8 +84,8 @@ async function readCredentials(
 }
 
 /**
- * ZooKeeper's clients take the server's principal from flags, and ignore the option `serviceName` in the JAAS
- * file.
+ * Adds the server's principal to the Kerberos options. ZooKeeper's clients take that principal from JVM
+ * flags, and ignore the option `serviceName` in the JAAS file.
  */
 function withServer(options: KerberosOptions, properties: Properties): KerberosOptions {
   const textOf = (key: string) => properties.get(key)?.value.trim()

@@ -11,8 +11,8 @@ export interface ZooKeeperOptions {
   /** Servers and optional chroot, such as `h1:2181,h2:2181/app`. The servers are tried in random order. */
   connect: string
   /**
-   * After this time without contact, the session expires and its ephemeral znodes are deleted. Default: 10 s.
-   * The server may change it.
+   * The session timeout. After this time without contact, the session expires and its ephemeral znodes are
+   * deleted. The server may negotiate a different value. Default: 10 s.
    */
   sessionTimeoutMs?: number
   /** Tests can replace network, clock and random numbers. */
@@ -51,7 +51,8 @@ export interface ZooKeeperOptions {
   session?: SessionSecret
   /**
    * Whether to start a new session when the old one has expired. Watches are kept; ephemeral znodes are not.
-   * The states are then `expired`, and `connected` again. Default: false, but true for `ZooKeeper.connect`.
+   * The client's state changes to `expired`, and then to `connected` again. Default: false, but true for
+   * `ZooKeeper.connect`.
    */
   renewsSession?: boolean
   /**

@@ -13,8 +13,8 @@ import { bytesOf, checkAcl, checkChoice, checkPath, describe } from './arguments
 import type { OptionNames } from './option-names.ts'
 
 /**
- * `ephemeral` znodes are deleted when the session ends. `sequential` appends a number to the name. A
- * `container` is deleted after its last child.
+ * The create mode. An `ephemeral` znode is deleted when its session ends. A `sequential` mode appends a
+ * sequence number to the name. A `container` is deleted once its last child has been deleted.
  */
 type Mode = 'persistent' | 'ephemeral' | 'persistent-sequential' | 'ephemeral-sequential' | 'container'
 

@@ -42,8 +42,8 @@ export interface OperationResult {
 }
 
 /**
- * A multi failed, so none of its operations was applied. `errors` has a code for each; 0 for those before the
- * failed one.
+ * A multi failed, so none of its operations was applied. `errors` has an error code for each operation; the
+ * code is 0 for the operations before the failed operation.
  */
 export class MultiError extends ZooKeeperError {
   override name = 'MultiError'

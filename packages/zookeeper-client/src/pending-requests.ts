@@ -23,8 +23,8 @@ interface Request {
 export const noBody: ByteReader = new ByteReader(Buffer.alloc(0))
 
 /**
- * The requests of a session: first they wait for a connection, then for a reply. Replies come in the order of
- * the requests.
+ * The pending requests of a session. Each request first waits for a connection, and then for its reply.
+ * Replies arrive in request order.
  */
 export class PendingRequests {
   readonly #waiting = new Fifo<Request>()

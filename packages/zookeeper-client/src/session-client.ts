@@ -165,8 +165,8 @@ export abstract class SessionClient implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const settle = (state: State): boolean => {
         if (state === 'connecting' || (state === 'expired' && this.state === 'connecting')) return false
-        // A closing session refuses requests at once. A caller that retried them would never let the server's
-        // confirmation in.
+        // Do not report a closing session as connected. It rejects requests immediately, so a caller that
+        // retried them would spin, and keep the client from reading the server's reply to the close request.
         if (state === 'connected' && this.#isClosed) return false
         stop()
         timer?.cancel()

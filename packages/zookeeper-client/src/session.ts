@@ -45,8 +45,8 @@ export class Session {
   #hasAskedForTerms = false
   readonly #identities: Identity[] = []
   /**
-   * Identities that wait for a reply on this connection. Replies to them come in order, but may overtake
-   * other replies.
+   * The credentials from `addAuth` that are waiting for a reply on this connection. Their replies arrive in
+   * order, but may overtake the replies to other requests.
    */
   readonly #identitiesSent = new Fifo<Identity>()
   /** The authentication on this connection while it is in progress. */
@@ -69,7 +69,8 @@ export class Session {
   /** Whether other servers know the session. They do not if a read-only server created it. */
   #isSessionShared = false
   /**
-   * The newest transaction whose effects this client has seen. It never connects to a server that lacks it.
+   * The newest zxid that this client has seen. The client never connects to a server that is behind this
+   * zxid.
    */
   lastZxid = 0n
   /** Reason why the last server could not be used, for error messages. */
@@ -277,8 +278,8 @@ export class Session {
   // ---- time -----------------------------------------------------------------------------------------------
 
   /**
-   * Sets the timer for the next timeout. Timeouts usually move to a later time, and then the old timer may
-   * just fire early.
+   * Sets the timer for the next deadline. Deadlines usually move to a later time. In that case the existing
+   * timer is kept, because firing early is harmless.
    */
   #armTimer(): void {
     const dueMs = Math.min(this.#lifecycle.nextTickMs ?? Infinity, this.#requests.nextDeadlineMs)
@@ -386,8 +387,8 @@ export class Session {
       return this.#refused('the server requires authentication')
     switch (xid) {
       case specialXid.notification:
-        // Do not count this zxid as seen. More events of the transaction may follow, and would be missed if
-        // the connection broke.
+        // Do not record this zxid as seen. The transaction may trigger more watch events, and if the
+        // connection broke before they arrived, the next server would not resend them.
         this.#events.watch(watcherEvent.read(reader), zxid)
         break
       case specialXid.ping:
@@ -463,7 +464,8 @@ export class Session {
   }
 
   /**
-   * The server has rejected the client's credentials, or the client the server's. Retrying would not help.
+   * Handles a failed authentication: either the server has rejected the client's credentials, or the client
+   * has rejected the server's credentials. Retrying would not help.
    */
   #refused(reason: string): void {
     const { host, port } = this.#lifecycle.host

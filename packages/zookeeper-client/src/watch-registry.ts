@@ -19,8 +19,8 @@ export interface WatchEvent {
   type: NodeEvent | RemovedEvent
   path: string
   /**
-   * The transaction of the change; −1n if it happened while the client was disconnected, and for removed
-   * watches.
+   * The zxid of the transaction that caused the event. −1n if the change happened while the client was
+   * disconnected, or if the event reports a removed watch.
    */
   zxid: bigint
 }
@@ -117,8 +117,9 @@ export class WatchRegistry {
   }
 
   /**
-   * Returns the requests that register all watches with a new server. It reports the changes since
-   * `relativeZxid`. Uses setWatches2 only if necessary, because servers before 3.6 do not support it.
+   * Returns the requests that re-register all watches with a new server. The server then sends events for the
+   * changes since `relativeZxid`. Uses setWatches2 only if necessary, because servers before 3.6 do not
+   * support it.
    */
   registrations(relativeZxid: bigint, chroot: string): { op: number; body: Buffer }[] {
     const op =

@@ -73,8 +73,9 @@ type Data = Buffer | string | null
  * ZooKeeperError. CONNECTIONLOSS means that the connection broke before the response, so a write may or may
  * not have happened. The client reconnects by itself and keeps session and watches.
  *
- * When the state becomes `expired`, the session and its ephemeral znodes are gone. A client from `connect`
- * then starts a new session; any other cannot be used any more.
+ * When the state becomes `expired`, the session and its ephemeral znodes are gone. By default, a client from
+ * `ZooKeeper.connect` then starts a new session, whereas a client from the constructor cannot be used any
+ * more.
  *
  * A watch listener is called before any response that shows the change.
  */
@@ -136,8 +137,8 @@ export class ZooKeeper extends SessionClient {
     } catch (error) {
       if (!isCode(error, errorCode.UNIMPLEMENTED) || op !== opCode.create2) throw error
       this.#lacksCreate2 = true
-      // After this answer, the server closes the connection, and it is uncertain whether it still reads
-      // requests from it.
+      // Reconnect now. The server closes the connection after an UNIMPLEMENTED reply, and may or may not read
+      // further requests before it does.
       this.reconnect('ZooKeeper 3.4 does not support the request')
       return this.#createWithoutStat(path, body)
     }

@@ -87,8 +87,8 @@ export class Presence implements AsyncDisposable {
   }
 
   /**
-   * Whether a newer process has taken over the name. This process takes it back only when the newer process
-   * has gone.
+   * Whether a newer process has taken over the name. This process takes the name back only after the newer
+   * process's znode is gone.
    */
   get isReplaced(): boolean {
     return this.#isReplaced || (!this.#isClosed && this.#siblings.at(-1) !== this)
