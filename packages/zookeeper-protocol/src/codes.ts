@@ -41,8 +41,7 @@ export const opCode = {
  */
 export const extensionOpCode = {
   /**
-   * Contains another read request. Its result is at least as new as the moment at which this request was
-   * sent.
+   * Wraps a read request. The result reflects every write that was committed before this request was sent.
    */
   linearizableRead: 10_001,
   getChildrenPage: 10_002,

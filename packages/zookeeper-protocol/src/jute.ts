@@ -89,8 +89,8 @@ export const ustring: Type<string> = {
 }
 
 /**
- * Bytes with their length, or null, which differs from empty. They share memory with the bytes from which
- * they were read.
+ * A length-prefixed byte array, or null, which is distinct from an empty array. A decoded value shares memory
+ * with the input buffer.
  */
 export const buffer: Type<Buffer | null> = {
   shape: { kind: 'buffer' },
@@ -110,8 +110,8 @@ export const buffer: Type<Buffer | null> = {
 }
 
 /**
- * Elements with their count, or null. The count is checked against the remaining bytes before memory is
- * allocated.
+ * An array that is prefixed with its element count, or null. The count is checked against the remaining bytes
+ * before memory is allocated.
  */
 export function nullableVector<T>(element: Type<T>): Type<T[] | null> {
   return {
@@ -184,7 +184,8 @@ export function record<F extends Fields>(name: string, fields: F): JuteRecord<F>
 }
 
 /**
- * Returns the same record, but reads and writes it field by field. Tests compare the generated code with it.
+ * Returns an equivalent record type that reads and writes field by field, without generated code. Tests
+ * compare the generated code against this implementation.
  */
 export function interpreted<F extends Fields>({ name, fields, minBytes }: JuteRecord<F>): JuteRecord<F> {
   const entries = Object.entries(fields).map(([field, type]) => [field, plain(type)] as const)

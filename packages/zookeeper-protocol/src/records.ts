@@ -12,8 +12,8 @@ import {
   vector,
 } from './jute.ts'
 
-// All records of ZooKeeper 3.9, in the order of Apache's file zookeeper.jute. Comments mark those that are
-// missing there.
+// All records of ZooKeeper 3.9, in the order of Apache's file zookeeper.jute. Records that are not in that
+// file are marked with a comment.
 
 // ---- data -------------------------------------------------------------------------------------------------
 
@@ -221,9 +221,9 @@ export const deleteContainerRequest = record('DeleteContainerRequest', { path: u
 // ---- extensions -------------------------------------------------------------------------------------------
 
 /**
- * Asks for up to `limit` children in the order of their creation. `after` has the last children of the
- * previous page, the last one first. The page starts after the first of them that still exists, or at the
- * beginning.
+ * Requests up to `limit` children, in creation order. `after` lists the last children of the previous page in
+ * reverse order. The new page starts after the first child in `after` that still exists, or at the beginning
+ * if none of them exists.
  */
 export const getChildrenPageRequest = record('GetChildrenPageRequest', {
   path: ustring,
@@ -336,8 +336,8 @@ export const multiBodies = {
 } as const
 
 /**
- * Splits a multi or multiRead request into its operations. Throws a MalformedBytesError if one of them is not
- * allowed.
+ * Splits a multi or multiRead request into its operations. Throws a MalformedBytesError if an operation is
+ * not allowed in such a request.
  */
 export function readMultiRequest(reader: ByteReader): MultiOp[] {
   const ops: MultiOp[] = []
