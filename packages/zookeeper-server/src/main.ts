@@ -121,8 +121,8 @@ function auditLogOf({ values, file }: ServerSettings): Log {
 }
 
 /**
- * Starts the HTTP endpoints before the database is loaded, because loading may take a while. If that fails,
- * the server still starts, as Apache's does.
+ * Starts the HTTP endpoints before the database is loaded, because loading may take a while. If the endpoints
+ * cannot be started, the server still starts, as Apache's does.
  */
 async function servePages(server: ZooKeeperServer, settings: ServerSettings): Promise<void> {
   const { values } = settings

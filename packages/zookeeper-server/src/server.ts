@@ -111,8 +111,8 @@ export class ZooKeeperServer {
   }
 
   /**
-   * Returns whether the data on disk is valid. If not, rejects on a standalone server, which cannot get the
-   * data from others.
+   * Opens the database, and returns whether the data on disk is valid. On a standalone server, invalid data
+   * causes a rejection instead, because there are no peers to recover the data from.
    */
   async #openDatabase(isMember: boolean): Promise<boolean> {
     try {
@@ -131,8 +131,9 @@ export class ZooKeeperServer {
   }
 
   /**
-   * With `db.autocreate=false`, an empty member counts as one that has lost its data: its vote could elect a
-   * leader that lacks writes.
+   * Opens the database, or returns false if this server must first get the database from a leader. With
+   * `db.autocreate=false`, a member with an empty data directory is assumed to have lost its data, and must
+   * not vote: its vote could elect a leader that lacks committed writes.
    */
   async #openOrAwaitLeader(isMember: boolean): Promise<boolean> {
     const { disk, log } = this.#world

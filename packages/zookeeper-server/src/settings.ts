@@ -265,8 +265,8 @@ async function readQuorum(
 }
 
 /**
- * Rejects wildcard addresses if the configuration is exchanged between servers: each would take 0.0.0.0 for
- * itself, so none would find the leader.
+ * Rejects wildcard addresses in a configuration that servers exchange. Each server would interpret 0.0.0.0 as
+ * its own address, so no server would find the leader.
  */
 function refuseWildcards({ peers }: Configuration, file: string): void {
   const peer = peers.find(({ endpoints }) => endpoints.some(({ host }) => isWildcard(host)))
@@ -282,8 +282,8 @@ function refuseWildcards({ peers }: Configuration, file: string): void {
 }
 
 /**
- * Returns the server's own line. If it stopped while it was joining, that line is only in the last seen
- * configuration.
+ * Returns this server's own `server.N` entry. If the server stopped while it was joining the ensemble, the
+ * entry exists only in the last seen configuration.
  */
 export function ownPeer({ sid, members, lastSeen }: NonNullable<ServerSettings['quorum']>): Peer {
   const own = peerOf(members, sid) ?? peerOf(lastSeen, sid)

@@ -61,9 +61,9 @@ function parseRange(range: string): { network: string; bits: number; family: 4 |
 const authenticating = new Set(['digest', 'sasl', 'x509'])
 
 /**
- * Returns the ACL to store for the one that a client gave: without duplicates, and with the client's own
- * identities in place of `auth`. Returns null if it is not valid (INVALIDACL). `hasSasl`: clients can
- * authenticate with SASL.
+ * Converts the ACL that a client has sent to the ACL to store: removes duplicates, and replaces `auth`
+ * entries with the client's own identities. Returns null if the ACL is invalid (INVALIDACL). `hasSasl` is
+ * true if clients can authenticate with SASL.
  */
 export function storableAcl(
   given: readonly Acl[] | null,

@@ -10,8 +10,8 @@ export interface DigestSettings {
 }
 
 /**
- * Returns the identities that an auth packet authenticates; null if authentication fails. The client already
- * has its `ip` identity.
+ * Returns the identities that an auth packet proves, or null if authentication fails. The scheme `ip` adds no
+ * identity, because every client already has its `ip` identity.
  */
 export function identitiesIn(
   { scheme, auth }: { scheme: string | null; auth: Buffer | null },

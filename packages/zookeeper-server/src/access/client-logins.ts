@@ -10,7 +10,8 @@ export interface ClientLogins {
   /** The keytab that verifies the clients' tickets, with GSSAPI. */
   readonly kerberos?: KerberosOptions | undefined
   /**
-   * The names of this ensemble, if clients may use the scheme `ensemble`. Without names, they may send any.
+   * The names of this ensemble, for the authentication scheme `ensemble`; undefined if that scheme is
+   * disabled. If the set is empty, any name is accepted.
    */
   readonly ensembleNames?: ReadonlySet<string> | undefined
   /** Whether ACLs may name SASL users, who authenticate here or at another server. */
@@ -18,7 +19,8 @@ export interface ClientLogins {
   /** Users who bypass all ACLs. */
   readonly superUsers: ReadonlySet<string>
   /**
-   * Before its first request, a client must have an identity of one of these schemes; null: it needs none.
+   * The authentication schemes of which a client must use at least one before its first request; null if
+   * authentication is optional.
    */
   readonly requiredSchemes: ReadonlySet<string> | null
   /** Whether a client may continue unauthenticated after its authentication has failed. */

@@ -44,8 +44,8 @@ export class RestoreCommand {
     this.#isBusy = true
     try {
       const zxid = await this.#server.restore(snapshot)
-      // A rejected snapshot does not start the rate-limit interval, so that the right one can follow
-      // immediately.
+      // Start the rate-limit interval only after a successful restore, so that an operator whose snapshot was
+      // rejected can immediately send the correct snapshot.
       this.#guard.used()
       return this.#guard.done({ last_zxid: zxid })
     } catch (error) {

@@ -43,8 +43,8 @@ export class AuditLog {
 }
 
 /**
- * Clients choose their user names and paths. With a tab or a line break, they could forge fields or whole
- * events.
+ * Escapes a value for the audit log. Clients choose their own user names and paths, so an unescaped tab or
+ * line break would let them forge fields or whole events.
  */
 function escaped(value: string): string {
   const start = value.length > maxValueLength ? `${value.slice(0, maxValueLength)}…` : value

@@ -7,8 +7,9 @@ import type { AuditEvent, AuditLog } from './audit-log.ts'
 import { isAudited, performed, requested } from './operations.ts'
 
 /**
- * Records the writes of one server's clients while it has one role. Only the client's own server knows who
- * has sent a write, so it remembers that until the commit, even if the client disconnects.
+ * Writes the audit events for the writes of this server's clients. An instance lasts as long as the server's
+ * current role. Only the server to which a client is connected knows who sent a write, so this class
+ * remembers the sender until the write is committed, even if the client disconnects.
  */
 export class AuditedWrites {
   readonly #log: AuditLog

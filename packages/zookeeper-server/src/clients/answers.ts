@@ -36,8 +36,9 @@ export class Answers {
   }
 
   /**
-   * Call when all written replies are sent. `lastZxid` is the newest transaction in the tree. They share one
-   * timestamp, because reading the clock costs more than counting them.
+   * Records the latency of the buffered replies. Call it once they have all been sent. `lastZxid` is the
+   * newest transaction in the tree. All replies share one timestamp, because reading the clock for each reply
+   * would cost more than recording it.
    */
   leave(clock: Clock, lastZxid: bigint, stats: ServerStats): void {
     if (this.#reads.count === 0 && this.#updates.count === 0) return

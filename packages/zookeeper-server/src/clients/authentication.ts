@@ -82,7 +82,8 @@ export class Authentication {
   }
 
   /**
-   * A client that has reached the wrong ensemble loses only its connection, so that it tries its next server.
+   * Checks the ensemble name that a client has sent. If the client has reached the wrong ensemble, closes
+   * only the connection instead of failing the authentication, so that the client tries its next server.
    */
   #checkEnsemble(xid: number, name: string, names: ReadonlySet<string>): void {
     const outcome = name === '' || names.size === 0 ? 'skip' : names.has(name) ? 'success' : 'fail'

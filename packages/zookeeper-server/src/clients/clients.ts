@@ -211,8 +211,8 @@ export class Clients implements ConnectionHost {
       if (!isSamePort) await before?.close()
     } catch (error) {
       if (before === null) throw error
-      // The reconfiguration already took effect. If the server stopped now, its clients would not get their
-      // replies.
+      // Keep running on the old port instead of exiting. The reconfiguration has already taken effect, and if
+      // the server stopped now, its clients would not get their replies.
       this.log.error(`Clients still connect at ${formatAddress(before.address)}: ${(error as Error).message}`)
       if (isSamePort) await this.#listen({ ...before.address, key })
     }

@@ -7,9 +7,9 @@ export type Admission = 'global' | 'local' | 'renewed'
 const resolution = 1_000_000
 
 /**
- * Limits the rate of new sessions with a token bucket. Optionally also drops clients at random, with a
- * probability that rises while the bucket is empty (BLUE), to spread out a reconnect storm. Source: the
- * settings `connection_throttle_*`.
+ * Limits the rate of new sessions with a token bucket. To spread out a reconnect storm, it can also drop
+ * clients at random, with a probability that rises while the bucket is empty (the BLUE algorithm). Source:
+ * the settings `connection_throttle_*`.
  */
 export class ConnectionThrottle {
   readonly #values: ServerSettings['values']

@@ -73,8 +73,8 @@ export interface ConnectionHost extends RequestHost, AuthenticationHost {
 const maxUnsentBytes = 4 * 1024 * 1024
 const maxEarlyFrames = 10_000
 /**
- * Oversized requests get an error reply. A length above this cannot be a request at all, so the connection is
- * closed.
+ * The size up to which an oversized request gets an error reply. A frame that claims to be even larger cannot
+ * be a real request, so its connection is closed.
  */
 const maxRefusedBytes = 64 * 1024 * 1024
 const noPassword = Buffer.alloc(16)
@@ -191,8 +191,9 @@ export class ClientConnection implements Requester {
   }
 
   /**
-   * Apache closes the connection here. This server replies with CONNECTIONLOSS, the error that Apache's
-   * client would report, and serves the other requests.
+   * Rejects an oversized request. Apache ZooKeeper closes the connection in this case. This server instead
+   * replies with CONNECTIONLOSS, the error that Apache's client would report, and keeps serving the
+   * connection's other requests.
    */
   #refuseOversized(head: Buffer, length: number): void {
     if (this.#state === 'closed') return
@@ -333,8 +334,8 @@ export class ClientConnection implements Requester {
   }
 
   /**
-   * Whether the request is handled here: it authenticates the client, or is refused because the client must
-   * authenticate first.
+   * Handles a request that authenticates the client, or rejects any other request if the client must
+   * authenticate first. Returns whether the request was handled in one of these ways.
    */
   #authenticated(bytes: Buffer, start: number, end: number): boolean {
     const code = bytes.readInt32BE(start + 4)

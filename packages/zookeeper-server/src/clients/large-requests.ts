@@ -49,8 +49,8 @@ export class LargeFrame {
   }
 
   /**
-   * Call when the frame is complete. Returns the bytes that are reserved for its request, or 0 if it is not
-   * large; null if there is no memory for it.
+   * Call when a frame has arrived completely. Returns the number of bytes reserved for the request, or 0 if
+   * the request is not large. Returns null if the memory limit for large requests is exhausted.
    */
   arrived(length: number): number | null {
     if (!this.#all.isLarge(length)) return 0

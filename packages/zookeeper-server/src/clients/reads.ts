@@ -39,8 +39,8 @@ export interface ReadContext extends WatchContext {
 }
 
 /**
- * The error for a reply that exceeds the clients' size limit. They report the same one when such a reply
- * makes them close the connection.
+ * The error code for a reply that exceeds the clients' size limit. Clients report the same error when they
+ * receive an oversized reply and close the connection.
  */
 export const tooLong: number = errorCode.CONNECTIONLOSS
 
@@ -70,8 +70,9 @@ export const readOpCodes: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Answers a read: writes the body of the reply and returns 0, or returns an error code, and the written bytes
- * must be discarded. Throws a MalformedBytesError if the request cannot be read.
+ * Executes a read request. On success, writes the body of the reply and returns 0. On failure, returns an
+ * error code, and the caller must discard any bytes that were written. Throws a MalformedBytesError if the
+ * request cannot be decoded.
  */
 export function answerRead(code: number, reader: ByteReader, context: ReadContext, out: ByteWriter): number {
   switch (code) {

@@ -12,9 +12,9 @@ interface Waiting {
 }
 
 /**
- * Limits the number of requests in flight (`request_throttle_max_requests`). The others wait in order. A
- * request that has waited too long (`throttled_op_wait_time`) is rejected with THROTTLEDOP, and one whose
- * client has disconnected is dropped.
+ * Limits the number of requests in flight (`request_throttle_max_requests`). Further requests wait in arrival
+ * order. A request that has waited too long (`throttled_op_wait_time`) is rejected with THROTTLEDOP, and a
+ * request whose client has disconnected is dropped.
  */
 export class RequestThrottle {
   readonly #values: ServerSettings['values']

@@ -65,8 +65,8 @@ export interface RequestHost {
   /** Requests of all connections that wait for their transaction. */
   outstanding: number
   /**
-   * Passes a write or sync to the role, now or when the throttle admits it. Then `committed`, `settled` or
-   * `synced` is called.
+   * Passes a write or sync to the server's current role, immediately or once the throttle admits it. The
+   * outcome is reported by a later call of `committed`, `settled` or `synced`.
    */
   submit(client: Requester, operation: PendingOperation): void
   /** Call when a write or sync was answered, or its client has disconnected. */
@@ -105,8 +105,8 @@ export class Requests {
   }
 
   /**
-   * Handles the request in `bytes` from `start` to `end`. Returns whether it must wait; then it keeps its
-   * `largeBytes` reserved until it is answered.
+   * Handles the request in `bytes` from `start` to `end`. Returns true if the request must wait for its
+   * reply. Its memory reservation, `largeBytes`, is then held until the request is answered.
    */
   take(bytes: Buffer, start: number, end: number, receivedMs: number, largeBytes: number): boolean {
     const xid = bytes.readInt32BE(start)

@@ -2,9 +2,9 @@ import { type ByteWriter, MalformedBytesError, type Span } from '@vivarium/bytes
 import { errorCode, extensionOpCode, opCode, replyHeader, syncRequest } from '@vivarium/zookeeper-protocol'
 
 /**
- * Whether a request must wait until this server has everything that was committed when it arrived. That is
- * `sync`, or the linearizable read, which is a sync followed by a read. The method `sync` of each role in
- * `roles/` determines when to continue.
+ * Whether a request must wait until this server has applied everything that was committed when the request
+ * arrived. That applies to `sync`, and to the linearizable read, which is a sync followed by a read. The
+ * `sync` method of each role in `roles/` decides when the wait is over.
  */
 export function isSync(code: number): boolean {
   return code === opCode.sync || code === extensionOpCode.linearizableRead

@@ -30,8 +30,8 @@ export function electionAddresses({ endpoints }: Peer): Address[] {
 /** The members of an ensemble, and the rule for their quorums. */
 export interface Configuration {
   /**
-   * zxid of the transaction that created it; 0 for one from an operator's file that the ensemble has not
-   * committed yet.
+   * The zxid of the transaction that created this configuration; 0 if the configuration comes from an
+   * operator's file and the ensemble has not committed it yet.
    */
   version: bigint
   peers: readonly Peer[]
@@ -50,8 +50,8 @@ export function peerOf(configuration: Configuration, sid: Sid): Peer | null {
 }
 
 /**
- * Whether a leader must step down in another configuration, because it is not a voter there, or its learners
- * must connect to another address.
+ * Whether a leader must step down after a reconfiguration, because it is no longer a voter or its quorum
+ * address has changed.
  */
 export function isDisplaced(before: Peer | null, after: Peer | null): boolean {
   if (before === null || after === null || after.isObserver) return true
@@ -71,8 +71,8 @@ export function ruleOf(configuration: Configuration): QuorumRule {
 }
 
 /**
- * Whether a configuration is newer than the current one and has other members. One that only got its first
- * version has the same members.
+ * Whether `next` is newer than `current` and changes the members. False if `next` merely gives the same
+ * members their first version number.
  */
 export function isSuccessor(next: Configuration, current: Configuration): boolean {
   return next.version > current.version && memberLines(next).join() !== memberLines(current).join()

@@ -3,8 +3,9 @@ import { type Configuration, configurationText, isSuccessor, ruleOf } from './co
 import type { ConfigurationFiles } from './configuration-files.ts'
 
 /**
- * The committed configuration, and the newest one that this server knows. If they differ, the newer one may
- * have been committed without this server, so every decision also needs its quorum.
+ * Holds the committed configuration, and the newest configuration that this server has seen. If they differ,
+ * the newer configuration may have been committed without this server's knowledge, so every decision needs a
+ * quorum of both configurations.
  */
 export class Membership {
   #committed: Configuration
@@ -70,8 +71,8 @@ export class Membership {
   }
 
   /**
-   * Call when a configuration was committed. Returns false if this server already uses that one or a newer
-   * one.
+   * Call when a configuration was committed. Returns false if this server already uses that configuration or
+   * a newer version.
    */
   activate(configuration: Configuration): boolean {
     if (this.#files === null || configuration.version <= this.#committed.version) return false

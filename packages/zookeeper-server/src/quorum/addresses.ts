@@ -51,8 +51,8 @@ export function connectToAny<A extends Address>(
 }
 
 /**
- * Listens on all available addresses of a server, or on their ports of all interfaces. `key` is the setting
- * that names them. Rejects with CannotListen if none is available.
+ * Listens on each of a server's addresses that is available, or on the same ports on all interfaces. `key` is
+ * the setting that names the addresses. Rejects with CannotListen if no address is available.
  */
 export async function listenOnAny(
   network: Network,

@@ -37,9 +37,9 @@ export class EpochFiles {
     const fix =
       'restore both epoch files and the log from the same backup, or empty this data directory except for myid: the server then copies everything from the others'
     if (files.#current < epochOfData && files.#accepted >= epochOfData) {
-      // The server stopped after it had adopted a leader's history, but before it stored that leader's epoch.
-      // Its data is a prefix of that history, so it counts as a follower in the epoch of its last
-      // transaction.
+      // The server stopped after it had adopted a leader's history, but before it had stored that leader's
+      // epoch. Its data is a prefix of that history, so it is safe to set `currentEpoch` to the epoch of its
+      // last transaction.
       log.warn(
         `The file currentEpoch says ${files.#current}, but the last transaction is from epoch ${epochOfData}: correcting the file`,
       )
@@ -83,8 +83,9 @@ export class EpochFiles {
   }
 
   /**
-   * Writes one file at a time: on a slow disk, the epoch from an earlier role may still be being written when
-   * the next one is accepted. Only the caller of a failed write gets its error.
+   * Replaces an epoch file. Writes run one at a time, because on a slow disk, the write from an earlier role
+   * may still be in progress when the next epoch is accepted. A failed write rejects only its own promise,
+   * and does not block later writes.
    */
   #replace(name: string, epoch: bigint, done: () => void): Promise<void> {
     const before = this.#writing.catch(() => {})

@@ -136,8 +136,8 @@ export class Following implements Upstream, LogListener {
   }
 
   /**
-   * The server to which this one is connected: its leader or, for an observer, perhaps a follower; null if
-   * there is no connection.
+   * The server to which this learner is connected: the leader, or an observer master if this learner is an
+   * observer; null if there is no connection.
    */
   get master(): Sid | null {
     return this.#master
@@ -154,8 +154,8 @@ export class Following implements Upstream, LogListener {
   }
 
   /**
-   * Connects to the first of `masters` that accepts the connection, and follows it. Rejects with the reason
-   * when that ends.
+   * Connects to the first of `masters` that accepts the connection, and follows that server. Never resolves;
+   * when this server stops following, rejects with the reason.
    */
   async run(masters: readonly Master[]): Promise<never> {
     const { tickMs, initLimit, syncLimit, myId, membership } = this.#context
@@ -265,9 +265,9 @@ export class Following implements Upstream, LogListener {
   }
 
   /**
-   * Handles changes of the members. A proposed configuration is stored before it is acknowledged, and a
-   * committed one takes effect before its transaction is applied. Returns true if this server must then leave
-   * its leader or change its role.
+   * Handles reconfiguration packets. A proposed configuration is stored before it is acknowledged, and a
+   * committed configuration takes effect before its transaction is applied. Returns true if this server must
+   * then leave its leader or change its role.
    */
   async #followMembers({ type, zxid, data }: QuorumPacket): Promise<boolean> {
     const { membership } = this.#context

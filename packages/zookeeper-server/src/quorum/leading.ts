@@ -125,8 +125,8 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
   }
 
   /**
-   * Call when a better candidate has appeared. If no quorum follows this server yet, one will probably follow
-   * that candidate.
+   * Call when a better candidate has appeared. If this leader has no quorum yet, it steps down, because a
+   * quorum will probably follow that candidate.
    */
   betterCandidateAppeared(): void {
     if (this.#leader.phase === 'discovery') this.#end('another server has a newer history and should lead')

@@ -56,8 +56,8 @@ export class LearnerHandler {
   isObserver = false
   isUpToDate = false
   /**
-   * Proposals and commits that are queued until the learner is synchronised; null if nothing is forwarded to
-   * it yet.
+   * The proposals and commits that are queued until the learner is synchronised; null until the leader starts
+   * forwarding proposals to this learner.
    */
   #kept: Kept[] | null = null
   #keptBytes = 0
@@ -179,8 +179,9 @@ export class LearnerHandler {
   }
 
   /**
-   * Sends the transactions or the database that a learner lacks after `peerLastZxid`, NEWLEADER, the pending
-   * proposals, and everything that was proposed or committed in the meantime.
+   * Synchronises a learner whose last transaction is `peerLastZxid`. Sends, in this order: the missing
+   * transactions or a snapshot, NEWLEADER, the pending proposals, and everything that was proposed or
+   * committed during the synchronisation.
    */
   synchronize(peerLastZxid: bigint, epoch: bigint): void {
     this.#syncSinceMs = this.#context.clock.monotonicMs()
@@ -207,8 +208,8 @@ export class LearnerHandler {
     if (plan.mode === 'read-log') {
       const txns = await database.readLog(plan.fromZxid, logSyncBytes)
       plan = continuePlan(peerLastZxid, txns === null ? null : txns.filter(txn => txn.zxid <= processed))
-      // The snapshot is of the current database, so it already includes the commits kept while the log was
-      // read.
+      // Reset the queue. The snapshot is taken from the current database, so it already includes the commits
+      // that were queued while the log was being read.
       if (plan.mode === 'snap') {
         this.#kept = this.#underWay()
         this.#keptBytes = 0
@@ -265,9 +266,9 @@ export class LearnerHandler {
   }
 
   /**
-   * Returns uncommitted proposals for a voter. They are sent after NEWLEADER, because everything before it is
-   * history. If they were sent before it and committed after it, Apache's learners before 3.9.3 would fail
-   * (ZOOKEEPER-4394).
+   * Returns the uncommitted proposals to send to a voter. They are sent after NEWLEADER, because the learner
+   * treats everything before NEWLEADER as the leader's history. Apache's learners before 3.9.3 fail if a
+   * proposal is sent before NEWLEADER and committed after it (ZOOKEEPER-4394).
    */
   #underWay(): Kept[] {
     if (this.isObserver) return []
@@ -278,8 +279,8 @@ export class LearnerHandler {
 
   async #sendSnapshot(): Promise<void> {
     const { database } = this.#context
-    // The snapshot is only guaranteed to hold the transactions up to its first chunk. Later ones are sent
-    // after it, too.
+    // The snapshot is fuzzy: it is guaranteed to hold only the transactions that were applied before its
+    // first chunk. Later transactions are therefore also sent separately, after the snapshot.
     this.stream.send(packetType.SNAP, database.tree.lastProcessedZxid)
     for await (const chunk of database.serialize()) await this.stream.sendRaw(chunk)
     await this.stream.sendRaw(endOfSnapshot)

@@ -8,8 +8,9 @@ export interface Master extends Address {
 }
 
 /**
- * Returns the servers to which a follower or an observer may connect: the leader or, with
- * `observerMasterPort`, any other voter. Each `turn` starts with a different one.
+ * Returns the addresses to which a learner may connect: the leader's addresses, or those of the followers if
+ * `observerMasterPort` is set. `turn` rotates the list of followers, so that each attempt starts with a
+ * different follower.
  */
 export function mastersUnder(
   leader: Peer,

@@ -21,8 +21,8 @@ interface LoginMessage {
 /** Called in the same tick in which authentication ends, so that no byte after it is lost. */
 export interface LoginOutcome {
   /**
-   * `rest`: the bytes after the SASL exchange; null if the peer closed the connection without authenticating,
-   * which was allowed.
+   * Called when the exchange has succeeded. `rest` holds the bytes that arrived after the SASL exchange. It
+   * is null if the peer closed the connection without authenticating, and the settings allow that.
    */
   done(rest: Buffer | null): void
   /** The connection is already closed. */
@@ -124,8 +124,9 @@ export class MemberLogins {
   }
 
   /**
-   * `take` returns whether authentication is complete, and throws if it has failed. It gets null if the other
-   * side sends something else. `start` runs before the first message.
+   * Runs a SASL exchange. `start` is called before the first message arrives. `take` is called with each SASL
+   * message, or with null if the peer sends something other than a SASL message. It returns whether
+   * authentication is complete, and throws if authentication has failed.
    */
   #exchange(
     connection: Connection,

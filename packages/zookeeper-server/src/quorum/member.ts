@@ -52,8 +52,8 @@ interface MemberLimits {
   /** The limits of a reconfiguration. */
   readonly reconfigurable: { fewestVoters: number; mayHaveSeveralAddresses: boolean }
   /**
-   * How many bytes of the log may be read for a learner if the transactions in memory do not suffice; 0:
-   * none.
+   * How many bytes of the transaction log may be read to synchronise a learner if the in-memory transactions
+   * do not reach back far enough; 0 disables reading the log.
    */
   readonly logSyncBytes: number
 }

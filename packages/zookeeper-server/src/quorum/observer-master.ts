@@ -98,8 +98,8 @@ export class ObserverMaster implements LearnerMaster {
 
   epochAccepted(learner: LearnerHandler, _currentEpoch: bigint, lastZxid: bigint): void {
     const { lastProcessedZxid } = this.#context.database.tree
-    // The observer's transactions of this epoch were committed by the leader. It must not truncate them only
-    // because this server lags behind.
+    // The observer is ahead of this follower. The leader has committed the observer's transactions from this
+    // epoch, so refuse the observer instead of making it truncate them.
     if (lastZxid > lastProcessedZxid && lastZxid >> 32n === this.#epoch) {
       throw new Error(
         `observer ${learner.sid} is ahead of this server: its last zxid is 0x${formatZxid(lastZxid)}, the last committed here 0x${formatZxid(lastProcessedZxid)}`,

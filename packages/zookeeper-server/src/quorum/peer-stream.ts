@@ -82,8 +82,8 @@ export class PeerStream implements ByteSource {
   }
 
   #checkTime(): void {
-    // The read timeout runs only while this server is waiting for data. While it is busy with its disk, the
-    // peer may be waiting for it.
+    // The read timeout runs only while this server is waiting for data. While this server is busy with its
+    // disk, the peer may be silent because it is waiting for this server.
     if (this.#waiting === null) return
     if (this.#clock.monotonicMs() - this.#heardMs <= this.#limitMs) return
     this.close(new Error(`no packet from ${this.remoteText} for ${Math.round(this.#limitMs)} ms`))

@@ -79,8 +79,8 @@ export class QuorumPeer implements Voter {
   /** Whether this server needs a full snapshot from a leader. */
   #needsDatabase: boolean
   /**
-   * Whether data on disk is lost. A quorum may have relied on it, so this server does not vote before it has
-   * a leader's history.
+   * Whether this server has lost data on disk. A quorum may have relied on that data, so this server does not
+   * vote until it has synchronised with a leader.
    */
   #isDamaged: boolean
   /** Index of the observer master to try first. It differs between observers. */
@@ -201,8 +201,8 @@ export class QuorumPeer implements Voter {
   }
 
   /**
-   * Returns null if a server with corrupt data has waited long enough for a leader, and should ask the others
-   * for its lost records again.
+   * Runs an election, and returns this server's new state. Returns null if this server has corrupt data and
+   * has waited long enough for a leader; it should then ask the other servers for its lost records again.
    */
   async #elect(): Promise<PeerState | null> {
     const startedMs = this.#clock.monotonicMs()
@@ -320,8 +320,8 @@ export class QuorumPeer implements Voter {
   }
 
   /**
-   * Uses a committed configuration. If this server is not in it, it keeps its addresses and follows without a
-   * vote until it is stopped.
+   * Activates a committed configuration. If this server is not a member of the new configuration, it keeps
+   * its addresses, and follows the leader as a non-voter until it is stopped.
    */
   #activate(configuration: Configuration, nextLeader: Sid | null): boolean {
     const before = this.membership.committed

@@ -67,8 +67,8 @@ export class Forwarding extends Serving {
   /** Returns the connection that sent the request of a transaction, if it is still open. */
   #senderOf({ clientId, cxid }: TxnHeader): ClientConnection | undefined {
     const abandoned = this.#abandoned.size === 0 ? undefined : this.#abandoned.get(clientId)
-    // The leader orders a session's requests as they were forwarded, so those of the closed connection come
-    // first.
+    // The leader keeps a session's requests in the order in which they were forwarded, so the requests from a
+    // closed connection are committed before the requests from the session's new connection.
     if (abandoned === undefined || abandoned[0] !== cxid) return this.connections.get(clientId)
     abandoned.shift()
     if (abandoned.length === 0) this.#abandoned.delete(clientId)

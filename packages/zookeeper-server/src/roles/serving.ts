@@ -60,8 +60,8 @@ export abstract class Serving implements Role {
     this.context = context
     const { clock, database, settings } = context
     this.log = context.log.named('ZooKeeperServer')
-    // The new epoch has begun, even without a transaction. Clients of other members may already have seen its
-    // zxid.
+    // Advance to the first zxid of the new epoch, even though the epoch has no transaction yet. Clients of
+    // other members may already have seen that zxid.
     if (startZxid > database.tree.lastProcessedZxid) database.tree.lastProcessedZxid = startZxid
     this.#ids = new SessionIds(context.myId, BigInt(Math.floor(clock.wallMs())))
     this.#audited = context.audit && new AuditedWrites(context.audit)
@@ -164,8 +164,8 @@ export abstract class Serving implements Role {
   }
 
   /**
-   * Call when the end of a session is committed. Closes the connection of an expired session. If the client
-   * closed the session, it already has its answer.
+   * Call when a closeSession transaction is committed. Closes the connection of an expired session. If the
+   * client itself closed the session, it has already received its reply.
    */
   protected sessionClosed({ clientId }: TxnHeader): void {
     this.connections.get(clientId)?.close()

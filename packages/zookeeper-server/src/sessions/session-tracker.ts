@@ -8,8 +8,8 @@ export interface Session {
   /** End of the interval in which the session expires if its client stays silent. */
   expiresAtMs: number
   /**
-   * The connection of the client, or of the learner that has it. Requests from elsewhere are rejected,
-   * because the session has moved.
+   * The session's current connection: either the client's connection, or the learner through which the client
+   * is connected. Requests from any other source are rejected, because the session has moved.
    */
   owner: unknown
   isClosing: boolean

@@ -25,8 +25,8 @@ export async function requireDirectories(
 }
 
 /**
- * Returns the files with which an operator allows one start with an empty database, despite
- * `db.autocreate=false`.
+ * Returns the paths of any `initialize` files in the data directories. An operator creates such a file to
+ * allow one start with an empty database despite `db.autocreate=false`.
  */
 export async function initializeFiles(
   disk: Disk,

@@ -186,8 +186,8 @@ export class Database {
   }
 
   /**
-   * Returns the records after transaction `before` in the format of the log, for a server that has lost its
-   * own.
+   * Returns the records after transaction `before`, in the log file format, for a peer that is repairing its
+   * corrupt log.
    */
   async recordsAfter(before: bigint, maxBytes: number): Promise<Buffer> {
     await this.flush()
@@ -195,8 +195,8 @@ export class Database {
   }
 
   /**
-   * Stops using invalid data on disk until a leader's database replaces it. The files stay until then,
-   * because they may still be repaired.
+   * Stops using the invalid data on disk until the leader's snapshot replaces it. The files are kept until
+   * then, because they may still be repaired.
    */
   async abandon(): Promise<void> {
     this.#isAbandoned = true
@@ -247,8 +247,8 @@ export class Database {
   #compareDigest(zxid: bigint, digest: TreeDigest): void {
     if (digest.version !== digestVersion) return
     const isSame = this.tree.hasDigest(digest)
-    // A snapshot is fuzzy: the tree stays ahead until the transactions that were made during the snapshot are
-    // applied again.
+    // A snapshot is fuzzy, so the tree can be ahead of its zxid. Ignore mismatches until the transactions
+    // that were applied while the snapshot was written have been replayed.
     if (isSame || this.#fuzzyTxns > 0) {
       this.#fuzzyTxns = isSame ? 0 : this.#fuzzyTxns - 1
       return
@@ -376,8 +376,9 @@ export class Database {
     await this.snapshotsDone()
     const prepared = await prepareReplacement(disk, restoringFolder(snapshots), tree, this.lastLoggedZxid)
     try {
-      // A crash before this step keeps the old state. After it, a start uses the new one, because the log
-      // ends before the newest snapshot.
+      // This rename is the commit point. After a crash before it, the server restarts with the old state.
+      // After a crash following it, the server restarts with the new state, because the log ends before the
+      // newest snapshot.
       await disk.rename(prepared, join(snapshots, basename(prepared)))
       await disk.syncDirectory(snapshots)
       await disk.removeTree(restoringFolder(snapshots))
@@ -423,8 +424,8 @@ export class Database {
       return await readCommitted(this.#world.disk, this.#folders.logs, fromZxid, limits)
     } catch (error) {
       if (!(error instanceof DataError)) throw error
-      // The tree in memory is complete. At its next start, this server will find the corruption and repair
-      // it.
+      // Keep running, because the in-memory tree is complete. This server will detect and repair the corrupt
+      // log at its next start.
       this.#log.error(
         'Cannot read the log for followers that are catching up: sending them a full snapshot instead',
         error,
@@ -494,8 +495,8 @@ export class Database {
     for (const txn of recovered.committed) this.#committed.push(txn)
     this.#lastLoggedZxid = recovered.lastZxid
     this.#schedule.replayed(recovered.replayed)
-    // If this log stayed, new transactions would seem to follow it. A crash may have prevented its removal
-    // earlier.
+    // Remove a log that ends before the snapshot, or new transactions would appear to continue that log. Such
+    // a log is left behind if a crash interrupted its removal.
     if (recovered.isLogStale) await this.#removeLogs()
     return recovered
   }

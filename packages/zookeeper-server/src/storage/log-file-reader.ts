@@ -64,8 +64,8 @@ export async function* readLogFile(disk: Disk, path: string, isNewest: boolean):
     if (!(await reader.readHeader(isNewest))) return
     do {
       const { records, damage } = reader.takeWhole()
-      // Return these records before checking how the log ends. A caller that reads the log while it is being
-      // written stops at its own end.
+      // Yield these records before checking how the log ends. A caller that reads the log while it is being
+      // written stops at a known zxid, and so never checks the unfinished end.
       if (records.length > 0) yield records
       if (damage !== null) throw damage
     } while (await reader.readOn())
@@ -142,8 +142,8 @@ class RecordReader {
   }
 
   /**
-   * Reads until the buffer may have the next record. Returns false if there cannot be one; `checkEnd` then
-   * finds the reason.
+   * Reads more of the file, and returns whether the buffer now holds a complete record. If it does not,
+   * `checkEnd` determines whether the log has ended or is corrupt.
    */
   async readOn(): Promise<boolean> {
     if (this.#claimedLength() === null) await this.#read(recordHeadBytes)
@@ -177,8 +177,8 @@ class RecordReader {
     if (length < 0 || length > maxEntryBytes)
       throw this.#damaged(`a record with an impossible length of ${length} bytes`)
     const isBlank = length === 0
-    // Check this in older files, too. If the next file begins a new epoch, its zxids do not show that some
-    // are missing here.
+    // Search for valid records after this position in older log files too. If the next file begins a new
+    // epoch, the zxids would not reveal that transactions are missing from the end of this file.
     if ((await nextRecord(this.#file, this.#sizeBytes, this.#position, this.#lastZxid)) !== null)
       throw this.#damaged(
         isBlank ? 'an empty record before valid ones' : 'an incomplete record before valid ones',

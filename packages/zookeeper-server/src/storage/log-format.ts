@@ -8,9 +8,9 @@ export const logMagic = 0x5a4b4c47
 export const logVersion = 2
 export const logHeaderBytes = 16
 /**
- * Position, in the header, of the transaction before the first one in the file. The first transaction of an
- * epoch may follow any other, so without this field nobody would notice that the end of the previous file is
- * lost. Apache's servers write 0 there (dbid), and only print it.
+ * The position of the header field that holds the last zxid before this file. The first transaction of an
+ * epoch may follow any zxid, so without this field, the loss of the previous file's tail would go unnoticed.
+ * Apache's servers use the field as `dbid`: they write 0, and only ever print the value.
  */
 export const beforeAt = 8
 
@@ -35,7 +35,8 @@ export function writeRecord(out: ByteWriter, entry: Buffer): void {
 }
 
 /**
- * Whether no transaction is missing between two in a log: zxids are consecutive, and an epoch begins with 1.
+ * Whether `zxid` can directly follow `before` in a log, with no transaction missing. Within an epoch, zxids
+ * are consecutive, and each epoch starts with the counter 1.
  */
 export function follows(zxid: bigint, before: bigint): boolean {
   return zxid === before + 1n || (epochOf(zxid) > epochOf(before) && counterOf(zxid) === 1n)

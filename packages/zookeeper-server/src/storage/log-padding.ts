@@ -10,12 +10,13 @@ const maxBytesAhead = 1024 * 1024
 const minBytesLeft = 4096
 
 /**
- * Preallocates a log file ahead of its records. The file grows in large steps, as in Apache, so that a sync
- * need not store a new length. Zeros are written ahead of the records to allocate blocks: a sync that must
- * allocate them waits for the file system's journal, too (PostgreSQL has wal_init_zero for this).
+ * Preallocates a log file ahead of its records. As in Apache ZooKeeper, the file grows in large steps, so
+ * that an fsync need not store a new file length. In addition, zeros are written ahead of the records to
+ * allocate disk blocks, because an fsync that allocates blocks must also wait for the file system's journal.
+ * PostgreSQL's wal_init_zero has the same purpose.
  *
- * Zeros and records are never written to the same range at the same time. Each has its own file handle,
- * because the kernel reports a failed write once to every handle, so neither can miss an error.
+ * Zeros and records are never written to the same range at the same time. They are written through separate
+ * file handles. The kernel reports a failed write once to each handle, so neither writer can miss an error.
  */
 export class LogPadding {
   readonly #records: DiskFile
@@ -77,7 +78,7 @@ export class LogPadding {
       await zeros.writeDurably([this.#piece.subarray(0, to - from)], from)
       this.#filledTo = to
     } catch (error) {
-      // If the disk has no space for zeros, it may still have some for records, whose writes report their own
+      // Ignore a full disk here. There may still be space for records, and their writes report their own
       // errors.
       if (!isOutOfSpace(error)) this.#error = error as Error
     }

@@ -56,8 +56,9 @@ export async function damageOf(disk: Disk, met: DamagedLog): Promise<LogDamage> 
 }
 
 /**
- * Returns the last transaction of the corrupt part; null if unknown. Within an epoch, zxids are consecutive.
- * If a new epoch follows, the header of its file may name the transaction before it.
+ * Returns the zxid of the last transaction in the corrupt range, or null if it is unknown. Within an epoch,
+ * that zxid follows from `after`, because zxids are consecutive. If a new epoch follows the range, the header
+ * of the next log file may name the zxid (`named`).
  */
 function lastBetween(before: bigint, after: bigint | null, named: bigint): bigint | null {
   const last = named === 0n && after !== null ? after - 1n : named
@@ -65,8 +66,8 @@ function lastBetween(before: bigint, after: bigint | null, named: bigint): bigin
 }
 
 /**
- * Returns the first transaction of the next log file, and the one before it that its header names; null if
- * there is no such file.
+ * Returns the first zxid of the next log file (`after`), and the preceding zxid according to that file's
+ * header (`named`). `after` is null if there is no next file.
  */
 async function beginOfNextFile(disk: Disk, path: string): Promise<{ after: bigint | null; named: bigint }> {
   const files = await listFiles(disk, dirname(path), 'log')
@@ -88,8 +89,8 @@ async function endOfWritten(file: DiskFile, sizeBytes: number, start: number): P
 }
 
 /**
- * Returns the records after transaction `before` in the format of the log, at most `maxBytes`, for a server
- * that has lost its own.
+ * Returns at most `maxBytes` of the records after transaction `before`, in the log file format, for a peer
+ * that is repairing its corrupt log.
  */
 export async function recordsAfter(
   disk: Disk,
@@ -117,9 +118,11 @@ export async function recordsAfter(
 }
 
 /**
- * Replaces corrupt records with those of another server's log. Returns false and changes nothing unless these
- * are provably the lost ones: they must fill the gap exactly if something follows it, and either their zxids
- * are the only possible ones, or the remains of each corrupt record match.
+ * Replaces corrupt records with records from another server's log. Returns false and changes nothing unless
+ * the replacements are provably the lost records:
+ * - If valid records follow the corrupt range, the replacements must fill the gap exactly.
+ * - Either their zxids are the only possible zxids for the gap, or each replacement matches what is left of
+ *   its corrupt record.
  */
 export async function repairLog(disk: Disk, damage: LogDamage, records: Buffer): Promise<boolean> {
   const file = await disk.open(damage.path, 'read-write')
@@ -172,8 +175,8 @@ const zxidOf = [recordHeadBytes + zxidAt, recordHeadBytes + zxidAt + 8] as const
 const maxFlippedBytes = 8
 
 /**
- * Whether the remains of a corrupt record can only belong to this one. Records are often similar, so a small
- * difference proves nothing if it includes the zxid and the checksum.
+ * Whether `left`, the remains of a corrupt record, can only be a damaged copy of `record`. Different records
+ * are often similar, so a small difference is no proof if both the zxid and the checksum differ.
  */
 function resembles(record: Buffer, left: Buffer): boolean {
   const isSame = ([start, end]: readonly [number, number]) =>

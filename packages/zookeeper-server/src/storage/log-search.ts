@@ -47,9 +47,9 @@ function firstRecord(bytes: Buffer, after: bigint): { at: number; zxid: bigint }
 }
 
 /**
- * Whether the record at `position` is complete, even if its length is wrong. Then it was fully written and
- * may have been acknowledged. A torn write has no end mark, and lacks a part of the bytes that the checksum
- * covers.
+ * Whether the record at `position` is complete, even if its length field is wrong. A complete record was
+ * fully written, and may have been acknowledged. A torn write, in contrast, has no end mark, and lacks some
+ * of the bytes that the checksum covers.
  */
 export async function isWholeRecord(file: DiskFile, sizeBytes: number, position: number): Promise<boolean> {
   const space = Buffer.alloc(Math.min(searchedBytes, sizeBytes - position))

@@ -6,8 +6,9 @@ import { readLogFile } from './log-file-reader.ts'
 import { logHeaderBytes } from './log-format.ts'
 
 /**
- * Removes everything after `zxid` from the log files of `folder`. The log must be closed. Rejects and changes
- * nothing if the log lacks `zxid`, unless `mayLackIt`, because a snapshot ends exactly there.
+ * Removes all transactions after `zxid` from the log files in `folder`. The log must be closed. If the log
+ * does not contain `zxid`, rejects and changes nothing, unless `mayLackIt` is set. Set it if a snapshot ends
+ * exactly at `zxid`.
  */
 export async function truncateLog(
   disk: Disk,

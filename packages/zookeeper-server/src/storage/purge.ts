@@ -15,8 +15,8 @@ export async function purge(disk: Disk, folders: Folders, keep: number): Promise
 }
 
 /**
- * Finds files that the newest `keep` complete snapshots do not need: older snapshots, and logs that end
- * before the oldest kept one.
+ * Finds the files that are not needed to recover from the newest `keep` complete snapshots: older snapshots,
+ * and logs that end before the oldest kept snapshot.
  */
 export async function needlessFiles(disk: Disk, folders: Folders, keep: number): Promise<string[]> {
   const whole = []

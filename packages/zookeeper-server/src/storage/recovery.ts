@@ -183,8 +183,8 @@ function missing(
 }
 
 /**
- * The error for an unreadable snapshot without which the log has a gap. An epoch's first transaction may
- * follow any other, so the gap would not be noticed with an older snapshot.
+ * Returns the error for an unreadable snapshot whose last transaction is missing from the logs. Falling back
+ * to an older snapshot could hide the gap, because the first transaction of an epoch may follow any zxid.
  */
 function unconnected(path: string, zxid: bigint): DataError {
   const what = `this snapshot cannot be read, and the logs lack its last transaction, 0x${formatZxid(zxid)}`
@@ -192,8 +192,8 @@ function unconnected(path: string, zxid: bigint): DataError {
 }
 
 /**
- * Refuses to start from an older state than that of the newest snapshot, whose name tells its zxid even if it
- * cannot be read.
+ * Throws if the recovered state is older than the newest snapshot. The zxid of that snapshot is known from
+ * its file name, even if the file cannot be read.
  */
 async function expectNewestState(disk: Disk, folder: string, lastZxid: bigint): Promise<void> {
   const newest = (await listFiles(disk, folder, 'snapshot')).at(-1)
@@ -206,8 +206,8 @@ async function expectNewestState(disk: Disk, folder: string, lastZxid: bigint): 
 }
 
 /**
- * Loads the newest readable snapshot. Sessions are null if there is no snapshot. `unusable`: newer snapshots
- * that could not be read.
+ * Loads the newest readable snapshot. In the result, the sessions are null if there is no snapshot, and
+ * `unusable` lists the newer snapshots that could not be read.
  */
 async function loadSnapshot(
   disk: Disk,
@@ -249,9 +249,9 @@ async function loadSnapshot(
 }
 
 /**
- * Rewrites a log, up to the end of its last record. After an interrupted or failed write, records may be only
- * in the page cache, and this server is about to rely on them. A sync does not help: after a failed one, the
- * kernel marks those pages as clean.
+ * Rewrites a log file up to the end of its last record. After an interrupted or failed write, records may
+ * exist only in the page cache, and this server is about to rely on them. An fsync alone is not enough,
+ * because the kernel marks those pages as clean after a failed fsync.
  */
 export async function rewriteLog(
   disk: Disk,

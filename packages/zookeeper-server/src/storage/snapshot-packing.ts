@@ -3,8 +3,8 @@ import { type SnapshotPacking, snapshotPackings } from '../settings-keys.ts'
 import { DataError } from './data-error.ts'
 
 /**
- * Compresses and decompresses snapshots, which begin with `head`. Works outside the event loop, with code
- * that is loaded on first use.
+ * A codec that compresses and decompresses snapshots. `head` holds the magic bytes with which its output
+ * begins. The work runs outside the event loop, and the codec's code is loaded on first use.
  */
 export interface Packer {
   suffix: string

@@ -30,11 +30,12 @@ interface Logged {
 }
 
 /**
- * Decides when the log rolls, and when a snapshot is written. Partly random, so that the servers of an
- * ensemble do not all do it at once.
+ * Decides when the log rolls and when a snapshot is written. The thresholds are partly random, so that the
+ * servers of an ensemble do not all write snapshots at the same time.
  *
- * Apache's servers write a snapshot with each file. With a million znodes, they write all of them again after
- * a twentieth has changed. Here, a large database waits until the log has grown to a similar size.
+ * Apache's servers write a snapshot whenever the log rolls. With a million znodes, they rewrite the whole
+ * database after only a twentieth of it has changed. This server instead delays the snapshot of a large
+ * database until the log has grown to a similar size.
  */
 export class SnapshotSchedule {
   readonly #limits: SnapshotLimits

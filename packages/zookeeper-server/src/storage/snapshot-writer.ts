@@ -31,8 +31,8 @@ export function* serializeDatabase(tree: DataTree, sessions: ReadonlyMap<bigint,
     writeSessions(out, sessions)
     writeAcls(out, tree)
     for (const node of tree.nodes) {
-      // Skip znodes that were created after the start. The replay creates them, and the table of ACLs above
-      // may lack theirs.
+      // Skip znodes that were created after the snapshot began. The log replay creates them, and their ACLs
+      // may be missing from the ACL table that was written above.
       if (node.czxid > startZxid) continue
       const before = aclsBefore.size === 0 ? undefined : aclsBefore.get(node.path)
       node.writePersisted(out, before ?? node.aclKey)
@@ -95,8 +95,8 @@ export async function writeSnapshot(
       await sealed.write()
       await sealed.syncNowAndThen()
     }
-    // An empty tree has the digest 0. The tree may have changed during the snapshot, so a replay up to this
-    // zxid must lead to this digest.
+    // The tree may have changed while the snapshot was written, so store the current zxid with the current
+    // digest: replaying the log up to that zxid must produce that digest. An empty tree has the digest 0.
     const digest = { zxid: tree.lastProcessedZxid, value: zxid === 0n ? 0n : tree.digest }
     sealed.seal()
     const tail = new ByteWriter(20)
@@ -157,8 +157,8 @@ class SealedWriter {
   }
 
   /**
-   * Syncs at intervals. A single sync at the end would keep the disk busy for a long time, and the log would
-   * have to wait.
+   * Fsyncs the file at intervals. A single fsync at the end would keep the disk busy for a long time, and
+   * delay the writes to the transaction log.
    */
   async syncNowAndThen(): Promise<void> {
     if (this.#position - this.#syncedPosition < unsyncedBytes) return

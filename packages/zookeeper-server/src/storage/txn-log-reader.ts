@@ -15,10 +15,14 @@ export interface LogBatch {
 }
 
 /**
- * Returns all transactions from `fromZxid` on, over all files, in batches. Returns each only once, although
- * an Apache follower logs transactions again when it resyncs (ZOOKEEPER-4541); `repeated` counts these.
- * `newest` is the newest transaction read so far, which may be before `fromZxid`. `end` is the end of the
- * batch in its file. `isStart`: the log is not being written yet.
+ * Yields all transactions from `fromZxid` on, in batches, across all log files. Each transaction is yielded
+ * only once, although an Apache follower logs transactions again when it resyncs (ZOOKEEPER-4541). `isStart`
+ * is true at startup, when the log is not being written yet.
+ *
+ * Each batch also has these fields:
+ * - `repeated` counts the skipped duplicates.
+ * - `newest` is the newest zxid read so far, which may be lower than `fromZxid`.
+ * - `end` is the position in the file at which the batch ends.
  */
 export async function* readLog(
   disk: Disk,
@@ -55,8 +59,9 @@ export interface CommittedTxn {
 }
 
 /**
- * Returns committed transactions from `fromZxid` on, for a learner. Returns null if the log begins later, has
- * a gap, or has more than `maxBytes` of them. After transaction `end`, the log is still being written.
+ * Returns the committed transactions from `fromZxid` on, to synchronise a learner. Returns null if the log
+ * begins after `fromZxid` or has a gap, or if the transactions exceed `maxBytes`. Reads no further than the
+ * zxid `end`, because the rest of the log is still being written.
  */
 export async function readCommitted(
   disk: Disk,
@@ -109,9 +114,9 @@ export async function namedBefore(disk: Disk, { path, zxid }: NamedFile): Promis
 }
 
 /**
- * Returns files that may have `fromZxid` or later transactions. Leaves out an empty newest file. At startup,
- * such a file is left from a crash and is removed, because later it would look like an older file that lost
- * its header. Otherwise it is just being created.
+ * Returns the log files that may contain `fromZxid` or later transactions. Omits the newest file if it is
+ * empty. At startup, an empty file is left over from a crash, and is deleted, because it would later look
+ * like an older file that has lost its header. At any other time, the file is just being created.
  */
 async function filesFrom(
   disk: Disk,

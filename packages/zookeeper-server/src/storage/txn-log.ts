@@ -20,8 +20,9 @@ export interface TxnLogOptions {
 /** Gets notified when transactions are durable. */
 export interface LogListener {
   /**
-   * The transaction and all earlier ones survive a power loss. `isLast`: no further call follows at this
-   * moment, so that a listener that only needs the newest one can ignore the others.
+   * Called when the transaction and all earlier transactions are durable. `isLast` is false if the next
+   * transaction of the same group commit has the same listener, so that a listener that needs only the newest
+   * zxid can ignore this call.
    */
   durable(zxid: bigint, entry: Buffer, isLast: boolean): void
 }

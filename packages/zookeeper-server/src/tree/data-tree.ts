@@ -242,8 +242,8 @@ export class DataTree {
       if (node === undefined) this.#digestChanged(parent)
     }
     if (node === undefined || parent === undefined) return { ...nothing, err: noNode, path }
-    // Only during a replay over a fuzzy snapshot: these children were created later, and the replay will
-    // create them again.
+    // A deleted znode can have children only during a replay over a fuzzy snapshot. These children were
+    // created after the deletion, and the replay will create them again.
     for (const below of node.childCount === 0 ? [] : [...this.nodes.subtreeOf(node)].slice(1).reverse())
       this.#remove(below.path, below)
     // Notify watchers before the removal, because the check of their permissions needs the znode's ACL.

@@ -34,8 +34,8 @@ const scratch = Buffer.allocUnsafeSlow(joinedBytes + digestedStatBytes)
 const view = new DataView(scratch.buffer)
 const words = new Int32Array(scratch.buffer)
 /**
- * `pathCrc` of znodes that the digest leaves out. Those below /zookeeper differ between servers (usage of
- * quotas).
+ * The value of `pathCrc` for znodes that are excluded from the digest. The znodes below /zookeeper are
+ * excluded, because they hold quota usage, which differs between servers.
  */
 export const excludedFromDigest = -1
 const systemFolder = Buffer.from('/zookeeper/')

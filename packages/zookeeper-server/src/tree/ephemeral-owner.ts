@@ -27,8 +27,8 @@ export function extendedTypesOf(values: {
 }
 
 /**
- * Returns the kind of an owner. If extended types are disabled, everything but containers counts as a
- * session, as in Apache.
+ * Returns what an `ephemeralOwner` value stands for. As in Apache ZooKeeper, if extended types are disabled,
+ * every non-zero value except the container marker counts as a session id.
  */
 export function ownerKind(owner: bigint, extendedTypes: ExtendedTypes): OwnerKind {
   if (owner === 0n) return 'none'

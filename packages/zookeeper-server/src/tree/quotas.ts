@@ -52,8 +52,8 @@ export interface MeasuredQuota {
 }
 
 /**
- * Counts znodes and bytes below paths with limits. Each server counts for itself, in znodes that change
- * without transaction, version or watch.
+ * Counts the znodes and bytes below each path that has a quota. Each server keeps its own counts, and stores
+ * them in znodes whose updates create no transaction, change no version and trigger no watch.
  */
 export class Quotas {
   readonly #nodes: ZnodeStore

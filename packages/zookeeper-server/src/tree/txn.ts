@@ -68,8 +68,8 @@ export interface Entry {
 export const unknownCVersion = -1
 
 /**
- * Size of the memory chunks for entries, which are stored one after another, because they are created and
- * dropped in order.
+ * The size of the memory chunks that hold encoded transactions. Entries are packed one after another, which
+ * works well because they are created and released in order.
  */
 const pieceBytes = 64 * 1024
 let piece = new ByteWriter(pieceBytes)
@@ -181,9 +181,9 @@ function readBody(type: number, reader: ByteReader): Txn {
 }
 
 /**
- * Whether a closeSession transaction lacks the list of paths, as those of servers before 3.6 or with
- * `closeSessionTxn.enabled=false`. If there are twelve bytes that begin with 2, they are the digest, because
- * a list of two paths is longer.
+ * Whether a closeSession transaction lacks the list of ephemeral paths. Servers before 3.6 omit the list, as
+ * do servers with `closeSessionTxn.enabled=false`. Twelve remaining bytes that begin with the int 2 are a
+ * version 2 digest rather than a list, because a list of two paths would be longer.
  */
 function hasNoPaths(reader: ByteReader): boolean {
   const { remaining, position, buffer } = reader

@@ -5,9 +5,9 @@ import { Summary } from '../stats.ts'
 /** A client connection that gets watch events. Compared by identity. */
 export interface Watcher {
   /**
-   * `zxid`: the transaction that triggered the watch; −1 for events that a client missed while it was
-   * disconnected. `acl`: only clients that may read the znode get the event (ZOOKEEPER-4799); null: all
-   * watchers.
+   * Delivers a watch event. `zxid` is the transaction that triggered the watch, or −1 for an event that the
+   * client missed while it was disconnected. The client gets the event only if `acl` lets it read the znode
+   * (ZOOKEEPER-4799). If `acl` is null, that check is skipped.
    */
   notify(type: number, path: string, zxid: bigint, acl: readonly Acl[] | null): void
 }
@@ -162,8 +162,8 @@ export class Watches {
   }
 
   /**
-   * Adds a persistent watch to both tables. A recursive one needs only the data table, which also reports its
-   * children.
+   * Adds a persistent watch to both the data table and the child table. A recursive watch goes only into the
+   * data table, which also reports the events of descendants.
    */
   addPersistent(path: string, watcher: Watcher, isRecursive: boolean): void {
     if (isRecursive) return this.data.add(path, watcher, 'recursive')

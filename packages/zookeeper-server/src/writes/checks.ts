@@ -54,8 +54,8 @@ export class Checks {
   }
 
   /**
-   * Returns the znode at a path. Only checks the syntax of the path if there is no znode, because it was
-   * checked at the creation.
+   * Returns the znode at a path. Validates the path's syntax only if the znode does not exist, because the
+   * path of an existing znode was validated when the znode was created.
    */
   named(path: string): NodeView {
     const node = this.#pending.get(path)

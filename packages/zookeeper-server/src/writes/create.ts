@@ -71,8 +71,8 @@ function checkMode(code: number, flags: number, ttlMs: bigint, extendedTypes: Ex
 }
 
 /**
- * Returns the opcode with which an operation of a multi is executed. For creations, the mode decides, as in
- * Apache. A mode that does not match the operation makes the whole multi malformed.
+ * Returns the opcode with which an operation in a multi is executed. For a create, the create mode determines
+ * the opcode, as in Apache ZooKeeper. If the mode does not match the operation, the whole multi is malformed.
  */
 export function codeInMulti({ type, body }: MultiOp): number {
   switch (type) {

@@ -31,8 +31,8 @@ export function deleteOne(
 }
 
 /**
- * Deletes a znode and all its descendants, as a multi, which all servers can apply, including old ones and
- * Apache's.
+ * Deletes a znode and all its descendants. The deletion is expressed as a multi transaction, so that all
+ * servers can apply it, including Apache's servers and earlier releases.
  */
 export function deleteRecursively(
   { request, zxid }: OrderedWrite,

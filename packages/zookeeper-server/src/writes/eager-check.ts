@@ -18,9 +18,9 @@ const rules: ReadonlyMap<number, { needed: number; znodeOf(path: string): string
 ])
 
 /**
- * Whether the ACLs in this server's tree forbid a write (`enableEagerACLCheck`). It then needs no
- * transaction, so a client without permissions cannot keep the ensemble busy. The leader decides about
- * everything else.
+ * Whether the ACLs in this server's tree forbid a write (`enableEagerACLCheck`). Such a write is rejected
+ * without a transaction, so a client without permissions cannot keep the ensemble busy. All other checks are
+ * left to the leader.
  */
 export function isForbidden(tree: DataTree, request: WriteRequest, anySaslUser: string | null): boolean {
   const rule = rules.get(request.opCode)

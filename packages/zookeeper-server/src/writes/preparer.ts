@@ -38,8 +38,8 @@ export interface Prepared extends Entry {
 
 interface PrepareOptions extends WriteOptions {
   /**
-   * Returns the configuration that a client requests, as text. Throws a Refusal. null: the members cannot
-   * change (`reconfigEnabled`).
+   * Returns the text of the configuration that a reconfig request asks for, or throws a Refusal. The function
+   * is null if reconfiguration is disabled (`reconfigEnabled`).
    */
   reconfigure: ((request: ReconfigRequest, zxid: bigint) => string) | null
 }

@@ -11,8 +11,8 @@ export interface WriteRequest {
   readonly body: Span
   readonly identities: readonly Id[]
   /**
-   * The connection that sent the request, which must be the session's current one; null for requests of the
-   * server itself.
+   * The connection that sent the request. It must be the session's current connection. Null for requests that
+   * the server makes itself.
    */
   readonly owner: unknown
 }
@@ -38,7 +38,8 @@ export interface WriteOptions {
   /** Whether a session that is not tracked here may be a local one, of this server or another. */
   mayBeLocal: (sessionId: bigint) => boolean
   /**
-   * Called for every write that exceeds a quota, even if it is not rejected; null: quotas are not checked.
+   * Called for every write that exceeds a quota, even if the write is not rejected. If this is null, quotas
+   * are not checked.
    */
   onQuotaExceeded: ((message: string) => void) | null
   /** Size limit of a transaction that combines several operations of a client. */

@@ -37,7 +37,8 @@ const maxMessageBytes = 512 * 1024
  */
 const minReconnectIntervalMs = 1_000
 /**
- * A server with this many unread bytes gets no more messages. When it has read them, it gets the newest one.
+ * The limit on unsent bytes for a connection. Above this limit, no further messages are sent to the peer.
+ * Once the peer has read the backlog, it gets only the newest message.
  */
 const maxPendingBytes = 64 * 1024
 /** Maximum number of connections from servers outside the configuration. */
@@ -66,10 +67,9 @@ export interface Dialled {
 }
 
 /**
- * One connection between each pair of servers, on the election ports. The server with the larger id opens it;
- * the other connects only to ask for that. If several messages wait for a server, only the newest is sent.
- *
- * Source: QuorumCnxManager.
+ * Maintains one connection between each pair of servers, on the election ports. The server with the larger id
+ * opens the connection; the server with the smaller id connects only to ask it to do so. If several messages
+ * are waiting for a server, only the newest is sent. Source: QuorumCnxManager.
  */
 export class ElectionConnections {
   readonly #network: Network
@@ -80,7 +80,8 @@ export class ElectionConnections {
   #own: readonly Address[]
   #addresses: ReadonlyMap<Sid, readonly Address[]>
   /**
-   * Addresses that servers outside the configuration have sent; null: this server connects only to members.
+   * The addresses that non-member servers have announced, by server id; null if this server connects only to
+   * members.
    */
   readonly #joiners: Map<Sid, readonly Address[]> | null
   readonly #onAllInterfaces: boolean

@@ -23,8 +23,9 @@ export function initialMessage(sid: Sid, addresses: readonly Address[]): Buffer 
 }
 
 /**
- * Reads the initial message at the start of `bytes`: the sender's id, its addresses that others can reach,
- * and the end of the message. Returns null while it is incomplete.
+ * Parses the initial message at the start of `bytes`. Returns the sender's id, the sender's addresses at
+ * which other servers can reach it, and the position at which the message ends. Returns null if the message
+ * is incomplete.
  */
 export function readInitialMessage(bytes: Buffer): { sid: Sid; addresses: Address[]; end: number } | null {
   if (bytes.length < 8) return null

@@ -4,9 +4,9 @@ import type { Sid } from '@vivarium/zab'
 import { connectToAny } from '../addresses.ts'
 import type { MemberLogins } from '../member-logins.ts'
 
-// Lets a member with a corrupt log request the lost records from the others. They answer on their election
-// ports, even without a leader or with corruption elsewhere in their own logs. Apache's servers do not know
-// this request and close the connection.
+// Lets a member with a corrupt log request the lost records from the other members. They answer on their
+// election ports, even if they have no leader or their own logs are corrupt elsewhere. Apache's servers do
+// not know this request and close the connection.
 
 const logRequestProtocol = -66000n
 export const logRequestBytes = 28

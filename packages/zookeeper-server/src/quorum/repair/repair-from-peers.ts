@@ -19,9 +19,9 @@ export interface RepairContext {
 }
 
 /**
- * Repairs a corrupt transaction log with records from the other servers' logs. A zxid names one transaction
- * only, so every intact copy is correct, even from a server that is not up to date. Repairs one corrupt range
- * at a time. Resolves to true if the whole log can then be loaded.
+ * Repairs a corrupt transaction log with records from the other servers' logs. A zxid identifies exactly one
+ * transaction, so any intact copy of a record is correct, even from a server that is not up to date. Repairs
+ * one corrupt range at a time. Resolves to true if the whole log can then be loaded.
  */
 export async function repairFromPeers(
   database: Database,

@@ -69,8 +69,8 @@ export class Rows {
   }
 
   /**
-   * Returns the address for a row's content of this length: the current one if it fits, or else that of a new
-   * block.
+   * Returns the address at which to store a row's content of the given length: the current address if the
+   * content fits there, or else the address of a new block.
    */
   placeFor(row: number, contentBytes: number): number {
     const now = this.get(row, field.content)

@@ -103,8 +103,8 @@ export class Znode {
   }
 
   /**
-   * Copies data and stat from a snapshot. `from` begins with the data, whose length is already set, and has
-   * StatPersisted at `statAt`.
+   * Copies a znode's data and stat from a snapshot. `from` begins with the data, and has the StatPersisted
+   * record at `statAt`. The znode's data length must already be set.
    */
   fill(from: Buffer, statAt: number): void {
     const { arena } = this.#memory
