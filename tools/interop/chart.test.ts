@@ -61,7 +61,7 @@ describe('the Helm chart', { skip }, () => {
     }
   })
 
-  test('two releases in a namespace share no resource', async () => {
+  test('two Helm releases in one namespace share no resource', async () => {
     const [first, second] = await Promise.all([
       resourcesOf(everything, 'first'),
       resourcesOf(everything, 'second'),
@@ -120,13 +120,13 @@ describe('the Helm chart', { skip }, () => {
     }
   })
 
-  test('the grace period for restarts outlasts the DNS cache, also beside other settings of the monitor', async () => {
+  test('the monitor’s grace period for restarts is longer than the DNS cache time, even if other monitor settings are given', async () => {
     const resources = await resourcesOf({ monitor: { config: { canary: true } } })
     const { CONFIG_EXTRA } = variablesOf(resources.get('StatefulSet/kafka-monitor'))
     assert.deepEqual(JSON.parse(CONFIG_EXTRA!), { canary: true, restartSeconds: 120 })
   })
 
-  test('a rollback drains brokers even if upgrades do not', async () => {
+  test('a Helm rollback drains brokers even if draining is disabled for upgrades', async () => {
     const resources = await resourcesOf({ broker: { drainOnScaleDown: false, rebalanceOnScaleUp: false } })
     const jobs = [...resources.values()].filter(({ kind }) => kind === 'Job')
     const hooks = jobs.map(({ metadata }) => metadata.annotations['helm.sh/hook'])

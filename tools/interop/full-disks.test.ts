@@ -10,7 +10,7 @@ import { becomeOperator, Site } from './site/site.ts'
 const skip = becomeOperator()
 const indexes = [0, 1, 2]
 
-test('full disks refuse producers, serve consumers, and recover when the retention is lowered', {
+test('brokers with full disks reject writes, keep serving consumers, and recover when the retention is lowered', {
   skip,
 }, async t => {
   await using site = await Site.start({ diskBytes: 2 ** 28 })

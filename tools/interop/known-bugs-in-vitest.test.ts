@@ -25,7 +25,7 @@ const config = `export default {
   test: { globals: true, testTimeout: 0, execArgv: ['--conditions=source'], server: { deps: { external: [/packages/] } } },
 }`
 
-test('simulate finds the known bugs in Vitest', async t => {
+test('simulate finds the known bugs when it runs under Vitest', async t => {
   const project = mkdtempSync(join(tmpdir(), 'known-bugs-'))
   t.after(() => rmSync(project, { recursive: true, force: true }))
   writeFileSync(join(project, 'bugs.test.mjs'), suite)

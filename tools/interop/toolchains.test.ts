@@ -60,7 +60,7 @@ describe('the clients and the test kit', { skip: without('toolchains') }, () => 
       await run(node, [tool(`${jest}/bin/jest.js`), '--config', config, '--no-cache'])
     })
 
-  test('simulate programs in Vitest', async () => {
+  test('programs can be simulated under Vitest', async () => {
     const vitest = join(project, 'node_modules', 'vitest')
     symlinkSync(join(root, 'node_modules', 'vitest'), vitest)
     cpSync(join(project, 'simulation-with-vitest.mjs'), join(project, 'simulation.test.mjs'))
