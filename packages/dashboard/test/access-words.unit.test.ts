@@ -25,7 +25,7 @@ const view = (...acls: Acl[]): AccessView => ({
 const ask = (what: AccessView, operation: Acl['operation'], name = 'orders', principal = anna) =>
   mayDo(what, { principal, resourceType: 'TOPIC', operation, name })
 
-test('rights on one resource are one sentence', () => {
+test('the ACLs of one resource are described in a single sentence', () => {
   const said = sentencesOf([
     acl({}),
     acl({ operation: 'WRITE' }),
@@ -42,7 +42,7 @@ test('rights on one resource are one sentence', () => {
   )
 })
 
-test('the answer gives the reason, and follows the rules of the brokers', () => {
+test('an access check follows the brokers’ ACL rules, and gives the reason for its result', () => {
   assert.deepEqual(ask(view(acl({})), 'READ'), {
     isAllowed: true,
     because: 'User:anna may read topic orders',
@@ -57,7 +57,7 @@ test('the answer gives the reason, and follows the rules of the brokers', () => 
   assert.ok(ask({ ...view(), isEnforced: false }, 'READ').isAllowed)
 })
 
-test('a program gets what it needs', () => {
+test('the ACLs suggested for a stream application cover its input and internal topics, and no other topics', () => {
   const granted = view(...aclsFor('streams', { principal: anna, topic: 'shop-*', id: 'totals' }))
   for (const topic of ['shop-orders', 'totals-counts-changelog'])
     for (const operation of ['READ', 'WRITE'] as const) assert.ok(ask(granted, operation, topic).isAllowed)

@@ -10,7 +10,7 @@ import { longTimeouts } from '../../test-support/src/long-timeouts.ts'
 import { until } from '../../test-support/src/until.ts'
 import { Moves } from '../src/server/moves/moves.ts'
 
-test('a drain is shown with its progress, is not taken for under-replication, and ends when it is cancelled', async t => {
+test('a broker drain is shown with its progress, does not count as under-replication, and ends when it is cancelled', async t => {
   await using servers = await startCluster({ brokers: 2, brokerSettings: longTimeouts })
   const { bootstrapServers } = servers
   await using cluster = new Cluster({ bootstrapServers })

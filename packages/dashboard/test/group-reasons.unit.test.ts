@@ -33,7 +33,7 @@ function group(...partitions: [reader: string | null, lag: number][]): GroupDeta
   }
 }
 
-test('a group that has read everything needs no reason', () => {
+test('no explanation of lag is given for a group that has consumed all records', () => {
   assert.deepEqual(reasonsOf(group(['a', 0]), nowMs), ['The group has no lag.'])
 })
 
@@ -67,12 +67,12 @@ test('the slowest member and the fullest partition are named if they stand out',
   assert.equal(reasonsOf(group(['a', 10], ['b', 10]), nowMs).length, 1)
 })
 
-test('no member of a queue is the slowest, because its jobs wait for all of them', () => {
+test('a share group has no slowest member, because any member may receive its records', () => {
   const [only, ...more] = reasonsOf({ ...group(['a', 0], ['b', 90]), isQueue: true }, nowMs)
   assert.deepEqual([only?.slice(0, 22), more], ['The oldest unconsumed ', []])
 })
 
-test('a job that was given back waits for its next attempt, and one that nobody had yet for the first', () => {
+test('a released record waits for its next delivery attempt, and an undelivered record waits for its first', () => {
   const counted = [
     { attempt: 1, held: 3, released: 2 },
     { attempt: 4, held: 0, released: 1 },

@@ -88,7 +88,7 @@ function pageOf(
   return new Incidents(history as never, live as never).describe(id)
 }
 
-test('an unknown incident is not found', async t => {
+test('a request for an unknown incident id fails with "not found"', async t => {
   for (const id of ['nothing', `other-${ms(0)}`])
     await assert.rejects(pageOf(t, [], { id }), { status: 404, message: /There is no incident/ })
 })
@@ -362,7 +362,7 @@ test('a past outage is compared with the number of partitions that the cluster h
   assert.equal(await worstWith([today]), 'Reads and writes failed on 40 partitions')
 })
 
-test('an open incident has its headline and its alert even if the stored alerts cannot be read', async t => {
+test('the page of an open incident shows its headline and its alert even if the alert history cannot be read', async t => {
   const options = { isOpen: true, isKafkaDown: true, sample: { offline: { count: 40 } } }
   const { present, timeline } = await pageOf(t, brokerDown(null), options)
   assert.match(present!.text, /^Kafka is down/)

@@ -62,7 +62,7 @@ test('the rate of written records is zero, not negative, after a topic was delet
   ])
 })
 
-test('the state is no larger after a day than after an hour', () => {
+test('the live state’s snapshot is no larger after a day than after an hour', () => {
   const s = state()
   const size = () => JSON.stringify(s.snapshot(0)).length
   const run = (from: number, to: number) => {
@@ -130,7 +130,7 @@ test('the charts of the last minutes have a point every five seconds, and every 
   )
 })
 
-test('what brokers answer counts more than older records of the monitor', () => {
+test('the dashboard’s own broker pings take precedence over older samples from the monitor', () => {
   const s = state()
   const record = { ts: 1, written: 0, brokers: [0, 1, 2].map(id => ({ id, isUp: true })) }
   s.setBrokers(record as BrokersRecord)
@@ -175,7 +175,7 @@ test('the status of the monitor replaces stale topics, until they have caught up
   assert.deepEqual(shown(), ['leader', 0, 65_000])
 })
 
-test('records count after the clock of the monitor was set back', () => {
+test('new samples are still accepted after the monitor’s clock was set back', () => {
   const s = state()
   s.addMetrics(metrics(3_600_000, {}))
   s.addMetrics(metrics(1_000, {}, 'down'))

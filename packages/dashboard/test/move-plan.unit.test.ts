@@ -27,11 +27,11 @@ test('an empty new broker gets its share, with as few bytes copied as possible',
   assert.equal(plan.hasMore, false)
 })
 
-test('even brokers are left alone', () => {
+test('no reassignments are planned for brokers that are already balanced', () => {
   assert.deepEqual(planBalance(place([[0], 100], [[1], 103]), brokers(0, 1), 'size').moves, [])
 })
 
-test('a broker that leaves is emptied; its places in the order of leaders go to the others', () => {
+test('draining a broker moves all its replicas, and each new replica takes its position in the replica list', () => {
   const plan = planEmptying(place([[2, 0], 10], [[1, 2], 10], [[0, 1], 10]), brokers(0, 1, 2), 2)
   assert.deepEqual(
     plan.moves.map(({ from, to }) => [from, to]),
@@ -49,7 +49,7 @@ test('a broker that leaves is emptied; its places in the order of leaders go to 
   assert.deepEqual(plan.brokers[2]?.after, { replicas: 0, leads: 0, bytes: 0, bytesPerSecond: 0 })
 })
 
-test('a partition stays if no other broker may take it', () => {
+test('a replica is not moved if no other broker can take it', () => {
   assert.deepEqual(planEmptying(place([[0, 1], 10]), brokers(0, 1), 1).moves, [])
 })
 
@@ -74,7 +74,7 @@ test('traffic is evened out separately from size', () => {
   )
 })
 
-test('10,000 partitions are planned in a moment, in steps that one can read', () => {
+test('planning is fast for 10,000 partitions, and each plan is short enough to review', () => {
   const partitions = place(
     ...Array.from({ length: 10_000 }, (_, i): [number[], number] => [[i % 3, (i + 1) % 3], i % 7]),
   )

@@ -120,7 +120,7 @@ async function read(
 const values = (messages: readonly RecordView[]) =>
   messages.map(({ value }) => (value !== null && 'text' in value ? value.text : null))
 
-test('partitions move as planned, with a limit that ends with them', async () => {
+test('partitions are reassigned as planned, and the throttle is removed when the reassignments end', async () => {
   const topic = { name: 'moving', partitions: 2, replicas: 1 }
   await ask('POST', '/topics', topic, 201)
   const replicasOf = async () =>
@@ -148,7 +148,7 @@ test('partitions move as planned, with a limit that ends with them', async () =>
   await ask('DELETE', '/topics/moving')
 })
 
-test('a broker is described with its disks, partitions and settings; one that never was is not found', async () => {
+test('a broker is described with its disks, partitions and settings, and an unknown broker is not found', async () => {
   const [id] = [...cluster.brokers.keys()]
   const broker = await ask<BrokerDetails>('GET', `/brokers/${id}`)
   assert.equal(broker.isUp, true)
@@ -205,7 +205,7 @@ const byName = {
   count: 10,
 } as const
 
-test('the list is current, even if nobody has opened it for long', async () => {
+test('the topic list is up to date even if nobody has opened it for a long time', async () => {
   let nowMs = 0
   const topics = new Topics(cluster, { nowMs: () => nowMs })
   const records = async () =>
@@ -219,7 +219,7 @@ test('the list is current, even if nobody has opened it for long', async () => {
   assert.deepEqual(await records(), [['late', 1]])
 })
 
-test('among many topics, a plan by size and the page of a broker ask for no offsets, and a plan by traffic for few', async () => {
+test('with many topics, a plan by size and the broker page request no offsets, and a plan by traffic requests few', async () => {
   await new Admin(cluster).createTopics(
     Array.from({ length: 30 }, (_, index) => ({ name: `idle-${index}`, partitions: 1 })),
   )

@@ -5,7 +5,7 @@ import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import { Groups } from '../src/server/groups/groups.ts'
 
-test('the page shows the progress of a queue, and lets it begin again', async () => {
+test('the dashboard shows the progress of a share group, and can reset it', async () => {
   await using servers = await startCluster()
   await servers.createTopic('mails')
   await servers.createTopic('dlq.mails')

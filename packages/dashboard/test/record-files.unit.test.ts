@@ -43,7 +43,7 @@ test('a spreadsheet neither runs nor changes a cell', () => {
   assert.equal(csvCell('a "b",\nc'), '"a ""b"",\nc"')
 })
 
-test('any text survives the way through CSV', async () => {
+test('any text round-trips through CSV', async () => {
   const unit = fc.constantFrom(...'\'"=-,;\r\n\t 01aä€')
   await fc.assert(
     fc.asyncProperty(fc.string({ unit, maxLength: 6 }), async text => {
@@ -95,7 +95,7 @@ test('values may be plain JSON, and rows without a column value become JSON', as
   assert.deepEqual((await parse('sku,count\nx,2\n', 'csv'))[0]!.value, { text: '{"sku":"x","count":"2"}' })
 })
 
-test('a bad file is refused with its line', async () => {
+test('an invalid file is rejected with the number of the bad line', async () => {
   await assert.rejects(parse('{"value": 1}\n{"value"', 'jsonl'), /line 2: not valid JSON/)
   await assert.rejects(parse('{"id": 1}', 'jsonl'), /line 1: expected an object with "value"/)
   await assert.rejects(parse('{"value": "***", "isMasked": true}', 'jsonl'), /line 1: .*masked/)

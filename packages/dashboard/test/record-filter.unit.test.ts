@@ -97,7 +97,7 @@ test('an optional Avro field is compared like any other', () => {
     assert.ok(new Filter(search).matches(record), search)
 })
 
-test('a filter that cannot do what was meant says so', () => {
+test('a filter that probably does not do what the user intended produces a notice', () => {
   const noticeOf = (search: string) => {
     const filter = new Filter(search)
     assert.equal(filter.matches(recordOf(order)), false)
@@ -131,7 +131,7 @@ test('a column is a path into the value, the headers or the metadata', () => {
   assert.deepEqual(columnsAt('a.b,value.size')(withValue('{"a.b": 1, "size": "XL"}')), ['1', 'XL'])
 })
 
-test('the limit on the keys of a table holds for all its topics together', () => {
+test('the key limit of a latest-value search applies to all searched topics together', () => {
   const latest = new LatestOffsets(2)
   for (const topic of ['a', 'b', 'a']) latest.add(order.key, { ...metadata, topic })
   assert.throws(() => latest.add(order.key, { ...metadata, topic: 'c' }), /more than 2 keys/)

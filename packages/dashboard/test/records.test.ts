@@ -412,7 +412,7 @@ const referenceTo = (topic: string, offset: number) => ({
   ),
 })
 
-test('a dead letter that points to an aborted record does not make it real', async () => {
+test('replaying a dead letter that references an aborted record does not publish that record', async () => {
   await topicWith('refunds')
   await using own = await transactionalProducer('refunds')
   await own.send([{ topic: 'refunds', value: 'aborted' }])

@@ -133,7 +133,7 @@ test('the alerts of a past time are listed, without conditions that never became
   )
 })
 
-test('a group is shown with what was written for it, what it read, and its distance', async () => {
+test('a group’s history shows its write rate, its read rate and its lag', async () => {
   const { points } = await past.group('shop', { from: nightMs + 600_000, to: nightMs + hourMs })
   assert.deepEqual(new Set(points.map(({ writtenPerSecond }) => writtenPerSecond)), new Set([10]))
   assert.deepEqual(new Set(points.map(({ readPerSecond }) => readPerSecond)), new Set([6]))

@@ -141,7 +141,7 @@ test('a user who is limited to some topics and groups neither sees nor changes o
   await refusal(send('dora', 'POST', '/topics/dashboard-audit/messages', { value: '{}' }))
 })
 
-test('masked fields reach nobody without the right to see them, by no way', async () => {
+test('masked fields cannot be read in any way by a user who lacks the permission to see them', async () => {
   const value =
     '{"email": "a@b.example", "total": 12345678901234567890, "cards": [{"card": {"number": "4711"}}]}'
   // The current time may contain the digits of the card number.

@@ -59,7 +59,7 @@ test('the worst problem comes first, with names and numbers', () => {
   assert.equal(healthOf(live, 0)[3]!.detail, 'a-0, a-1, a-2 and 1 more')
 })
 
-test('a broker that takes long to answer is named, and groups that nobody reads for are not called well', () => {
+test('a slow broker is named, and groups without consumers are not reported as healthy', () => {
   const brokers = [
     { id: 0, isUp: true, isController: true },
     { id: 1, isUp: true, silentMs: 4_000 },

@@ -4,14 +4,19 @@ import { z } from 'zod'
 export type { Acl } from '@vivarium/kafka-client'
 
 export interface QuotaView {
-  /** Kinds and names of the clients, such as `user` and `anna`. null stands for all others of that kind. */
+  /**
+   * The quota's entity types and names, such as `user` and `anna`. A null name is the default for that type.
+   */
   owner: [type: string, name: string | null][]
   /** Limits under Kafka's names, such as `producer_byte_rate`. */
   limits: Record<string, number>
 }
 
 export interface AccessView {
-  /** Whether the brokers have an authorizer. Otherwise everybody may do everything, and there are no ACLs. */
+  /**
+   * Whether the brokers have an authorizer. Without an authorizer, everything is allowed and there are no
+   * ACLs.
+   */
   isEnforced: boolean
   /** Principals that may do everything; null if the brokers do not say. */
   superUsers: string[] | null
@@ -50,7 +55,10 @@ export const newPassword = z.strictObject({
 
 const limit = z.number().min(0).nullable().optional()
 export const quotaChange = z.strictObject({
-  /** The user or client id, or both. null stands for all that have no quota of their own. */
+  /**
+   * The user, the client id, or both. null selects the default quota for users or clients that have no quota
+   * of their own.
+   */
   entity: z
     .strictObject({ user: name.nullable().optional(), 'client-id': name.nullable().optional() })
     .refine(({ user, 'client-id': client }) => user !== undefined || client !== undefined, 'names nobody'),

@@ -25,7 +25,7 @@ export interface BrokerDetails {
   isUp: boolean
   rack: string | null
   directories: BrokerDirectory[]
-  /** Number of partitions with a replica here, and the largest 200 of them. */
+  /** The number of partitions with a replica on this broker. `partitions` lists the largest 200. */
   held: number
   partitions: HeldPartition[]
   settings: BrokerConfig[]
@@ -34,8 +34,8 @@ export interface BrokerDetails {
 /** `isOwn`: the value was set for this broker while it ran. */
 export interface BrokerConfig extends TopicSetting {
   /**
-   * Where the value comes from: set at run time for this broker or for all, from its file, or Kafka's
-   * default.
+   * The origin of the value: a dynamic configuration of this broker or of the whole cluster, the broker's
+   * configuration file, or Kafka's default.
    */
   source: 'broker' | 'cluster' | 'file' | 'default'
   /** Changing it needs a restart. */

@@ -1,6 +1,6 @@
 /**
- * The headers that a library adds to dead letters: their common prefix, and the prefix of those that name the
- * original record.
+ * The dead-letter header conventions of each library. All of a library's headers start with `prefix`. The
+ * headers that identify the original record start with `origin`.
  */
 const conventions = [
   // Share groups (KIP-1191) and Vivarium's consumers
@@ -20,7 +20,8 @@ export function isErrorHeader(name: string): boolean {
 const namesOf = (fact: string): ReadonlySet<string> => new Set(conventions.map(({ origin }) => origin + fact))
 
 /**
- * Names of the headers that say where a dead letter failed. A record that has failed twice has two of each.
+ * The names of the headers that give a dead letter's original topic, partition and offset. A record that has
+ * failed twice has each header twice.
  */
 export const originHeaders = {
   topic: namesOf('topic'),

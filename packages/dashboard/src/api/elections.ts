@@ -3,11 +3,14 @@ import { z } from 'zod'
 export const election = z
   .strictObject({
     /**
-     * `unclean` elects an out-of-sync replica for a partition without a leader, and loses the records that it
-     * lacks.
+     * An `unclean` election makes an out-of-sync replica the leader of an offline partition. Records that
+     * this replica lacks are lost.
      */
     type: z.enum(['preferred', 'unclean']),
-    /** Without a topic, all partitions of the cluster; without a partition, all of the topic. */
+    /**
+     * If `topic` is missing, the election covers the whole cluster. If only `partition` is missing, it covers
+     * the whole topic.
+     */
     topic: z.string().min(1).optional(),
     partition: z.number().int().min(0).optional(),
   })
@@ -22,7 +25,7 @@ export const election = z
 export type Election = z.output<typeof election>
 
 export interface ElectionResult {
-  /** Number of partitions with a new leader, and of those whose election has failed. */
+  /** The number of partitions that got a new leader. `failed` counts the partitions whose election failed. */
   elected: number
   failed: number
   /** The first 20 errors. */

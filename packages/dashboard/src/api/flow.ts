@@ -18,7 +18,7 @@ export interface ClientProducer {
   idleMs: number
 }
 
-/** An idempotent or transactional producer. That is all that Apache's brokers know. */
+/** An idempotent or transactional producer. Apache's brokers do not track other producers. */
 export interface IdempotentProducer {
   topic: string
   producerId: number
@@ -29,13 +29,14 @@ export interface IdempotentProducer {
 }
 
 export interface TopicProducers {
-  /** The 500 busiest, and the number of all. */
+  /** The 500 busiest clients. `clientCount` is the total number of clients. */
   clients: ClientProducer[]
   clientCount: number
   /** `clients` has every client that has written within this time; null if no broker counts clients. */
   completeForMs: number | null
   /**
-   * The 500 most recent producers of partitions whose leaders do not count clients; null if all leaders do.
+   * The 500 most recent idempotent producers. This is the fallback for partitions whose leader does not
+   * report traffic per client; null if every leader reports it.
    */
   idempotent: IdempotentProducer[] | null
   /** Reasons why producers may be missing. */
@@ -63,11 +64,11 @@ export interface FlowNode {
   hasTopology?: boolean | undefined
 }
 
-/** Writes lead to a topic, reads away from it. */
+/** An edge of the flow diagram. A write points to a topic, and a read points away from a topic. */
 export interface FlowEdge {
   from: string
   to: string
-  /** null if unknown. Reads need two requests, some seconds apart. */
+  /** null if unknown. A read rate is known only after two API requests, a few seconds apart. */
   recordsPerSecond: number | null
   /** Writes: time since the last one. */
   idleMs?: number | undefined
@@ -78,7 +79,7 @@ export interface FlowEdge {
 export interface FlowMap {
   nodes: FlowNode[]
   edges: FlowEdge[]
-  /** Number of topics that match. The nodes have the 20 busiest. */
+  /** The number of matching topics. Only the 20 busiest topics appear as nodes. */
   found: number
   /** False if some brokers know only idempotent producers. */
   knowsClients: boolean
@@ -89,7 +90,7 @@ export interface FlowMap {
 export const flowQuery = z.object({
   /** A part of the name of a topic, a client id or a group. */
   search: z.string().max(300).default(''),
-  /** Shows this topic, and those that applications connect with it. */
+  /** Shows this topic, and the topics that are connected to it through applications. */
   topic: z.string().max(249).default(''),
   /**
    * `true` includes the topics of Kafka, monitor and schema registry, and those inside stream applications.

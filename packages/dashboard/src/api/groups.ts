@@ -16,18 +16,21 @@ export interface GroupPartition {
   committed: number | null
   /** The log end offset; null while its leader does not answer. */
   end: number | null
-  /** Time of the oldest record that waits; null if none does, or if many partitions are further behind. */
+  /**
+   * The timestamp of the oldest unconsumed record; null if there is no lag, or if many other partitions have
+   * a higher lag.
+   */
   oldestMs: number | null
   /**
-   * Client id of the member that reads it, or the number of members if a queue has several; null if it has no
-   * reader.
+   * The client id of the member that consumes this partition, or the number of members if several members of
+   * a share group consume it; null if no member does.
    */
   reader: string | null
 }
 
-/** Limit on attempts, and topic for the jobs of a queue that reach it. */
+/** A share group's delivery attempt limit, and the dead letter topic for records that reach the limit. */
 export interface GivenUpJobs {
-  /** A job is given up after so many attempts; null if the brokers do not tell. */
+  /** The maximum number of delivery attempts per record; null if the brokers do not report it. */
   mostAttempts: number | null
   /** The dead-letter topic; null if the queue has none. */
   topic: string | null
@@ -38,7 +41,8 @@ export interface GivenUpJobs {
 /** The monitor's latest sample of a group. */
 export interface GroupLook extends Pick<GroupRecord, 'verdict' | 'lag' | 'members'> {
   /**
-   * Unfinished jobs of a queue that members have or had; null if they are not known, and for other groups.
+   * A share group's delivered but unacknowledged records, by delivery count; null if they are not known, or
+   * if this is not a share group.
    */
   attempts: NonNullable<GroupRecord['attempts']> | null
   /** Some of the committed offsets that do not advance, if the group is stuck. */
@@ -51,7 +55,7 @@ export interface GroupLook extends Pick<GroupRecord, 'verdict' | 'lag' | 'member
   /** The time lag: a lower bound on how long the oldest unconsumed record has waited. */
   oldestMs?: number | undefined
   trend?: GroupRecord['trend']
-  /** Topics with committed offsets to which no member subscribes. */
+  /** Topics in which the group has committed offsets, but to which no member subscribes. */
   unsubscribed?: string[] | undefined
 }
 
@@ -69,7 +73,7 @@ export interface GroupDetails {
 }
 
 export interface GroupPage {
-  /** Number of all groups, and of those that match the search. */
+  /** The total number of groups. `found` counts the groups that match the search. */
   total: number
   found: number
   /** `topics` has up to 20 of the topics that a group reads, the topic with the highest lag first. */
@@ -103,8 +107,8 @@ export const offsetReset = z
     topic: z.string(),
     partition: z.number().int().min(0).optional(),
     /**
-     * `offset` and `time` take the number in `at`; `shift` moves by that number. Offsets outside the log are
-     * replaced by its nearest end.
+     * The target of the reset. `offset` and `time` read the offset or timestamp from `at`; `shift` adds `at`
+     * to the committed offset. The result is clamped to the log's start and end offsets.
      */
     to: z.enum(['earliest', 'latest', 'offset', 'time', 'shift']),
     at: z.number().int().optional(),

@@ -14,9 +14,9 @@ export interface PastGroup {
   stepMs: number
   points: {
     ts: number
-    /** Records that it had not read yet. */
+    /** The number of records that the group had not consumed yet. */
     lag: number
-    /** Means since the point before; null if they are not known. */
+    /** Mean rates since the previous point; null if they are not known. */
     writtenPerSecond: number | null
     readPerSecond: number | null
   }[]
@@ -47,11 +47,11 @@ export function isRange({ from, to }: { from: number; to: number }): boolean {
 }
 export const badRange = { path: ['to'], error: 'must come after `from`, by 31 days at most' }
 
-/** A stretch of time in milliseconds since the Unix epoch. */
+/** A time range, in milliseconds since the Unix epoch. */
 export const timeRange = z.object({ from: time, to: time }).refine(isRange, badRange)
 export type TimeRange = z.output<typeof timeRange>
 
 /** A range that may be left out. */
 export const optionalRange = { from: time.default(0), to: time.default(0) }
-/** Without a range, the last minutes. */
+/** An optional time range, which defaults to the last few minutes. */
 export const recentOrRange = z.object(optionalRange).refine(isRange, badRange)

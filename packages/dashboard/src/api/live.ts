@@ -10,8 +10,8 @@ import type {
 import type { Part } from './parts.ts'
 import type { Me } from './users.ts'
 
-// GET /api/live sends a Snapshot as event `snapshot`, then Updates as event `update`, two a second at most.
-// With `brief=true`, their lists are short however large the cluster is: see Brief.
+// GET /api/live sends a Snapshot as event `snapshot`, then at most two Updates per second as event `update`.
+// With `brief=true`, the lists in these events stay short even in a large cluster; see Brief.
 
 export interface ServerView {
   name: string
@@ -88,12 +88,15 @@ export interface Snapshot extends Live {
   restartCommand?: string | undefined
   isReadOnly: boolean
   me: Me
-  /** The server's time, and when the last record of the monitor arrived; null if none has. */
+  /**
+   * The server's current time. `lastDataMs` is when the monitor's latest record arrived, or null if no record
+   * has arrived.
+   */
   nowMs: number
   lastDataMs: number | null
   /**
-   * Data that is older than this is stale. Missing: 20 seconds, because the monitor writes to its topics in
-   * batches.
+   * The age at which data counts as stale. Defaults to 20 seconds, because the monitor writes to its topics
+   * in batches.
    */
   maxAgeMs?: number
   /** Reason why the topics of the monitor cannot be read; null if they can. */
@@ -133,7 +136,7 @@ export interface Brief extends Omit<Live, 'groups'> {
    */
   consumers: Partial<Record<GroupVerdict | 'stalled', BrokersRecord['offline']>>
   /**
-   * Number of alerts that are left out, because there are many alike: by state and rule, such as
+   * The number of alerts omitted because there are many similar alerts, keyed by state and rule, such as
    * `firing GroupEmpty`.
    */
   unlisted: Record<string, number>

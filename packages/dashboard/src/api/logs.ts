@@ -16,8 +16,8 @@ export interface LogKind {
   firstMs: number
   lastMs: number
   /**
-   * Entries in each of the last 30 minutes, or in each thirtieth of the requested time. The oldest come
-   * first.
+   * The number of entries in each of the last 30 minutes, or in each thirtieth of the requested time range,
+   * oldest first.
    */
   perMinute: number[]
 }
@@ -46,7 +46,9 @@ const fields = {
    * 300 otherwise.
    */
   count: z.coerce.number<string>().int().min(1).max(500).optional(),
-  /** The time to look at, in milliseconds since the Unix epoch. Without it, the newest entries are meant. */
+  /**
+   * The time range, in milliseconds since the Unix epoch. If it is omitted, the newest entries are returned.
+   */
   ...optionalRange,
 }
 export const logQuery = z.object(fields).refine(isRange, badRange)

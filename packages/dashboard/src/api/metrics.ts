@@ -1,6 +1,6 @@
 /**
- * Values over time: each list has one for each of `times`. null is a gap. Rates are means since the time
- * before.
+ * Time series. Each list in `values` has one value per timestamp in `times`, and null marks a gap. A rate is
+ * the mean since the previous timestamp.
  */
 export interface Series<Name extends string> {
   /** Milliseconds since the Unix epoch. */

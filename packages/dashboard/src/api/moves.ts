@@ -1,31 +1,31 @@
 import { z } from 'zod'
 
-/** A partition that would get other replicas. */
+/** A planned reassignment of one partition. */
 export interface PlannedMove {
   topic: string
   partition: number
-  /** Brokers now and after the move; the first is the preferred leader. */
+  /** The replicas before and after the reassignment. The first replica is the preferred leader. */
   from: number[]
   to: number[]
   /** Bytes that have to be copied. */
   bytes: number
 }
 
-/** Work of a broker, before or after the moves. */
+/** A broker's load, before or after the reassignments. */
 export interface BrokerLoad {
   replicas: number
   leads: number
   bytes: number
   /**
-   * Bytes/s that are written to its replicas. With more than 1000 topics, they are only measured for the goal
-   * `traffic`, because that takes seconds; otherwise they are null.
+   * The bytes/s written to this broker's replicas. Measuring them takes seconds if there are more than 1000
+   * topics, so in that case the value is null unless the goal is `traffic`.
    */
   bytesPerSecond: number | null
 }
 
 export interface MovePlan {
   moves: PlannedMove[]
-  /** Whether more moves are worthwhile once these are done. */
+  /** Whether further reassignments would help once this plan has finished. */
   hasMore: boolean
   brokers: { id: number; before: BrokerLoad; after: BrokerLoad }[]
 }
@@ -36,7 +36,10 @@ export interface MoveProgress {
   partition: number
   adding: number[]
   removing: number[]
-  /** Bytes that the new replicas have, and those that they need; null while a broker does not answer. */
+  /**
+   * The bytes that the new replicas have copied so far, out of `totalBytes`; null while a broker does not
+   * respond.
+   */
   copiedBytes: number | null
   totalBytes: number | null
 }
@@ -62,8 +65,8 @@ export interface RunningMoves {
 export const planQuery = z
   .object({
     /**
-     * `size` and `traffic` balance the brokers; `empty` drains a `broker`; `replication` gives a `topic` this
-     * many `replicas`.
+     * `size` and `traffic` balance the brokers; `empty` drains `broker`; `replication` sets the replication
+     * factor of `topic` to `replicas`.
      */
     goal: z.enum(['size', 'traffic', 'empty', 'replication']),
     topic: z.string().min(1).optional(),

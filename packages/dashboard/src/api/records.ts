@@ -7,7 +7,7 @@ export type Content = ({ text: string } | { base64: string }) & {
   cut?: number | undefined
   /** Describes the schema of the registry with which the bytes were decoded to JSON. */
   schema?: string | undefined
-  /** The same for a format that needs no registry. */
+  /** Like `schema`, but describes a format that needs no registry. */
   format?: string | undefined
   /** Only in exports, beside `schema` or `format`: the stored bytes, as base64. */
   raw?: string | undefined
@@ -73,7 +73,7 @@ export type RecordEvent =
   | { ended: TransactionEnd }
   /** `end`: there are no more matches. `limit`: there may be more. */
   | { finished: 'end' | 'limit' }
-  /** Says that the request may not do what the user meant. */
+  /** A warning that the request may not do what the user intended. */
   | { notice: string }
   /** The reason why records may be missing. The readable ones are still sent. */
   | { error: string }
@@ -81,14 +81,14 @@ export type RecordEvent =
 const natural = z.coerce.number().int().min(0)
 const flag = z.enum(['true', 'false']).default('false')
 
-/** Most records that can be named one by one. */
+/** The maximum number of records that a request can select individually. */
 export const maxNamedRecords = 1000
 
 /** Chooses records of a topic, for browsing, export and replay alike. */
 export const recordSelection = z.object({
   /**
-   * `newest` goes back from the end; `oldest`, an `offset` or a `time` go forward; `live` waits for new
-   * records.
+   * Where to start reading. `newest` reads backwards from the end of the log; `oldest`, `offset` and `time`
+   * read forwards; `live` waits for new records.
    */
   from: z.enum(['newest', 'oldest', 'offset', 'time', 'live']).default('newest'),
   /** The offset, or milliseconds since the Unix epoch. */
@@ -191,7 +191,7 @@ export const recordCopies = z.strictObject({
 })
 export type RecordCopies = z.output<typeof recordCopies>
 
-/** The same for any number of records, in the background. */
+/** Copies any number of records to another topic, in the background. */
 export const replayRequest = z.strictObject({
   /** Default: the topic that the headers of each dead letter name. */
   to: z.string().min(1).optional(),

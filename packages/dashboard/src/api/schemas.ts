@@ -19,7 +19,7 @@ export interface SubjectDetails {
   versions: SchemaVersion[]
 }
 
-/** A version that a new schema does not go together with. */
+/** An existing version that is incompatible with a new schema. */
 export interface SchemaConflict {
   version: number
   /** Reasons why the new schema cannot read records of that version. */

@@ -1,6 +1,6 @@
 /**
- * Whether a group belongs to the schema registries, which choose their leader with it, instead of to a
- * program of the user.
+ * Whether this is the group that schema registries use for leader election, rather than an application's
+ * group.
  */
 export function isService(group: string): boolean {
   return group === 'schema-registry'

@@ -11,7 +11,7 @@ export interface StreamsTask {
   instance: string
   /** Records that wait in the task's input topics. */
   lag: number
-  /** Records still to be read before it can begin; null if no instance answers. */
+  /** The number of changelog records to restore before the task can start; null if no instance responds. */
   restoring: number | null
   /** Records that it has dropped, by reason: `late`, `future`, `no-key` and `no-value`. */
   dropped?: Record<string, number> | undefined

@@ -42,7 +42,7 @@ export interface DeletedTopics {
 }
 
 export interface TopicPage {
-  /** Number of all topics, and of those that match the search. */
+  /** The total number of topics. `found` counts the topics that match the search. */
   total: number
   found: number
   rows: TopicRow[]
@@ -54,13 +54,14 @@ export interface PartitionView {
   leader: number
   replicas: number[]
   isr: number[]
-  /** Offsets of the first record and after the last one; null while there is no leader. */
+  /** The log start offset and log end offset; null while the partition has no leader. */
   start: number | null
   end: number | null
   sizeBytes: number | null
   /**
-   * The first offset on the leader's disk, and the offset after the last record in remote storage (null: it
-   * has none). Null if the topic has no remote storage.
+   * `localStart` is the first offset on the leader's disk. `end` is the offset after the last record in
+   * remote storage, or null if remote storage is empty. The whole field is null if the topic does not use
+   * remote storage.
    */
   remote: { localStart: number; end: number | null } | null
 }
@@ -68,7 +69,7 @@ export interface PartitionView {
 export interface TopicSetting {
   name: string
   value: string | null
-  /** True if it is set for this topic; otherwise the value is the brokers'. */
+  /** True if the value is set on this topic, and false if it is the brokers' default. */
   isOwn: boolean
   about: string
 }
@@ -108,7 +109,7 @@ export const newTopic = z.strictObject({
 export type NewTopic = z.output<typeof newTopic>
 
 export const topicChange = z.strictObject({
-  /** Must be more than now: Kafka cannot remove partitions. */
+  /** Must exceed the current partition count, because Kafka cannot remove partitions. */
   partitions: z.number().int().min(1).max(10_000).optional(),
   /** null removes the topic's own value. */
   settings: settings.optional(),

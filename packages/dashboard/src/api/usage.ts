@@ -9,7 +9,10 @@ export type Remark = { topic: string } & (
       share: number
     }
   | {
-      /** No group has committed offsets in it, and it is empty or has no record of the last seven days. */
+      /**
+       * No group has committed offsets for the topic, and the topic is empty or has had no new record for
+       * seven days.
+       */
       kind: 'unused'
       records: number
     }
@@ -25,7 +28,7 @@ export interface HotKey {
   /** Shortened text, or hexadecimal bytes after `0x`. null for records without a key. */
   key: string | null
   records: number
-  /** The partition with most of them. */
+  /** The partition that has the most records with this key. */
   partition: number
 }
 

@@ -9,7 +9,10 @@ export interface Me {
   /** null: the dashboard has no logins, so everybody may do everything. */
   name: string | null
   role: Role
-  /** Whether the dashboard can end the session. A proxy's sessions end there. */
+  /**
+   * Whether the dashboard can end the session. If a proxy has logged the user in, only the proxy can log them
+   * out.
+   */
   canLogOut: boolean
   /** Patterns of the topics and groups to which the user is restricted; missing: all. */
   topics?: readonly string[] | undefined

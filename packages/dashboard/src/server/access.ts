@@ -11,7 +11,10 @@ export class Access {
   readonly #admin: Admin
   readonly #superUsers: readonly string[] | null
 
-  /** `superUsers`: those of the brokers. Apache's and ours keep them secret, as every setting of a plugin. */
+  /**
+   * `superUsers` is the brokers' `super.users`. It must be passed in, because neither Apache's brokers nor
+   * Vivarium's reveal the settings of plugins.
+   */
   constructor(cluster: Cluster, superUsers: readonly string[] | null = null) {
     this.#cluster = cluster
     this.#admin = new Admin(cluster)

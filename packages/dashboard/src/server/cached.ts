@@ -1,11 +1,12 @@
 /**
- * After a load, the next one waits ten times as long as this one took, so that open pages keep nobody busy.
+ * A value stays fresh for ten times as long as it took to load, so that polling pages add little load to the
+ * cluster.
  */
 const restPerLoad = 10
 const minFreshMs = 2_000
-/** Requests wait for a new value if loading it takes no longer than this. */
+/** If loading takes no longer than this, requests wait for the new value. */
 const quickMs = 200
-/** Otherwise they get the stale value for this long, while it is loaded again. */
+/** If loading is slow, requests get the stale value for up to this long while it is reloaded. */
 const staleForMs = 60_000
 
 /** A value that is costly to load in a large cluster, and that all requests share. */

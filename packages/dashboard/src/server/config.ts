@@ -28,7 +28,7 @@ const schema = z.strictObject({
     .string()
     .regex(/^[\x20-\x7e]+$/, 'must be printable ASCII')
     .optional(),
-  /** The `super.users` of the brokers, which do not tell them. For the Access page. */
+  /** The brokers' `super.users` setting, for the Access page. The brokers themselves do not reveal it. */
   superUsers: z.array(z.string().regex(/^[^:]+:./, 'is written like User:anna')).optional(),
   /** Marks every page, so that nobody mistakes the cluster for a test cluster. */
   production: z.boolean().optional(),
@@ -62,8 +62,8 @@ const schema = z.strictObject({
   /** File that holds the token. Created if missing. */
   tokenFile: z.string().optional(),
   /**
-   * File with the users who may use the dashboard, and what each may do. They log in with their names, and
-   * nobody needs the token.
+   * The file that lists the dashboard's users and their permissions. If it is set, users log in by name and
+   * do not need the token.
    */
   peopleFile: z.string().optional(),
   /** File for the audit log, which the topic `dashboard-audit` holds, too. Needs `peopleFile`. */

@@ -156,7 +156,7 @@ export class Dashboard {
     return bound
   }
 
-  /** Either users log in with their names, or a token opens the page, or nobody needs to log in. */
+  /** Sets up authentication: by user name, by token, or none. */
   async #logins(audit: Audit | null): Promise<{ logins: MiddlewareHandler[]; token: string | null }> {
     const { host, tls, publicUrl, peopleFile, asksForToken = !isLoopback(host) } = this.#config
     const isSecure = publicUrl === undefined ? tls !== undefined : publicUrl.startsWith('https:')

@@ -8,8 +8,8 @@ import { type GroupOffsets, offsetsOfGroups } from './groups/group-offsets.ts'
 const sharedMs = 10_000
 
 /**
- * With more committed offsets, a scrape would have megabytes. Groups then have only their sums by topic,
- * unless all is asked for.
+ * Above this many committed offsets, a scrape would be megabytes long. Groups are then exported only as
+ * per-topic totals, unless the request asks for all partitions.
  */
 const maxGroupPartitions = 10_000
 
@@ -46,7 +46,7 @@ const metrics: readonly Metric<Scrape>[] = [
   gauge('kafka_consumergroup_members', 'Members of a group.', ({ members }) => [...members].map(([consumergroup, count]): Sample => [{ consumergroup }, count])),
 ]
 
-/** Answers Prometheus with what single brokers do not know: how far each consumer group is behind. */
+/** Exports the metrics that no single broker knows to Prometheus: the lag of each consumer group. */
 export class Exporter {
   readonly #cluster: Cluster
   readonly #members: () => ReadonlyMap<string, number>

@@ -27,7 +27,8 @@ export function hasJsonBody(c: Context): boolean {
 /** Validates a JSON body. */
 export function body<T extends z.ZodType>(schema: T) {
   return validator('json', (value, c) => {
-    // The validator takes any other body for `{}`, which would drop the options of a request silently.
+    // Reject other content types. The validator would treat such a body as `{}`, and silently drop the
+    // request's options.
     if (!hasJsonBody(c))
       throw new RequestError(400, 'the body needs the header content-type: application/json')
     return parsed(schema, value)
@@ -94,6 +95,6 @@ export function disconnect(c: Context): void {
 
 /** The address from which a request came. */
 export function addressOf(c: Context): string {
-  // IPv4 addresses have this prefix on sockets that take both kinds.
+  // Strip the prefix that IPv4 addresses have on a dual-stack socket.
   return (getConnInfo(c).remote.address ?? 'somebody').replace(/^::ffff:(?=\d+\.)/, '')
 }

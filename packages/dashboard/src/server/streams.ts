@@ -3,7 +3,7 @@ import { type ApplicationInstance, describeApplication, inspectApplication } fro
 import type { StreamsDetails, StreamsRow } from '../api/streams.ts'
 import { RequestError } from './http.ts'
 
-/** Shows stream applications: their tasks, the progress of these, and the flow of data between steps. */
+/** Shows stream applications: their tasks, each task's progress, and the flow of data between steps. */
 export class Streams {
   readonly #cluster: Cluster
 

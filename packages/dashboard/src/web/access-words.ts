@@ -77,13 +77,13 @@ export interface Question {
   name: string
 }
 
-/** Having one of these permissions includes the one on the left. */
+/** For each operation, the other operations whose permission implies it. */
 const impliedBy: Partial<Record<Operation, readonly Operation[]>> = {
   DESCRIBE: ['READ', 'WRITE', 'DELETE', 'ALTER'],
   DESCRIBE_CONFIGS: ['ALTER_CONFIGS'],
 }
 
-/** Answers as the brokers do: Deny wins over Allow. `because` completes the answer. */
+/** Evaluates ACLs as the brokers do: Deny takes precedence over Allow. `because` explains the result. */
 export function mayDo(view: AccessView, question: Question): { isAllowed: boolean; because: string } {
   const { principal, resourceType, operation, name } = question
   if (!view.isEnforced) return { isAllowed: true, because: 'the brokers have no authorizer' }
@@ -105,7 +105,7 @@ export function mayDo(view: AccessView, question: Question): { isAllowed: boolea
       acl =>
         acl.permissionType === permission &&
         (acl.principal === principal || acl.principal === 'User:*') &&
-        // A ban for one address is no ban in general, and neither is a permission.
+        // Ignore ACLs for a specific host, because they neither allow nor deny an operation in general.
         acl.host === '*' &&
         (acl.operation === 'ALL' || operations.includes(acl.operation)),
     )
@@ -125,7 +125,7 @@ export const programs = {
 } as const
 export type Program = keyof typeof programs
 
-/** The ACLs that a client needs. A topic that ends with `*` stands for all that begin so. */
+/** Returns the ACLs that a client needs. A topic name that ends with `*` is a prefix. */
 export function aclsFor(
   program: Program,
   { principal, topic, id }: { principal: string; topic: string; id: string },
@@ -148,7 +148,7 @@ export function aclsFor(
     case 'streams':
       return [
         ...allow('TOPIC', topic, 'READ', 'WRITE'),
-        // It keeps its state in topics whose names begin with its id.
+        // A stream application keeps its state in topics whose names begin with its id.
         ...allow('TOPIC', `${id}*`, 'ALL'),
         ...allow('GROUP', `${id}*`, 'ALL'),
         ...allow('TRANSACTIONAL_ID', `${id}*`, 'ALL'),

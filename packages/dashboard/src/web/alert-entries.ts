@@ -7,12 +7,12 @@ type Alert = Brief['alerts'][number]
 export interface AlertEntry {
   alert: Alert
   follows: Alert[]
-  /** Others of the same rule, if there are many: thousands of groups may have the same problem. */
+  /** The other alerts of the same rule, if there are many. Thousands of groups may have the same problem. */
   alike: Alert[]
 }
 
 const rank = { critical: 0, warning: 1, info: 2 }
-/** More alerts of one rule form one entry. */
+/** If a rule has more alerts than this, they are combined into one entry. */
 const maxSingle = 5
 
 /** Puts the alerts that follow from the failure of a server or broker beneath it. The worst come first. */

@@ -103,8 +103,8 @@ export function useAnswer<T>(key: string, load: () => Promise<T>, everyMs = 0): 
 }
 
 /**
- * Like `useAnswer`, for a list that the user narrows down by typing. The results of the former `text` stay
- * until the new ones arrive; `isPending` is true meanwhile.
+ * Like `useAnswer`, for a list that the user filters by typing. The results for the previous `text` stay
+ * visible until the new results arrive; `isPending` is true meanwhile.
  */
 export function useSearch<T>(
   key: string,
@@ -137,9 +137,9 @@ export function useSearch<T>(
 }
 
 /**
- * Runs `step` now, and while the page is visible again `everyMs` after each end, so that the requests to a
- * slow server do not pile up. With 0 it runs once. The returned function stops it, and aborts the step's
- * signal.
+ * Runs `step` now, and again `everyMs` after each run has finished, so that requests to a slow server do not
+ * pile up. Repeats are skipped while the page is hidden. If `everyMs` is 0, `step` runs once. The returned
+ * function stops the loop and aborts the signal passed to `step`.
  */
 export function repeat(everyMs: number, step: (signal: AbortSignal) => Promise<void>): () => void {
   const stopping = new AbortController()

@@ -10,8 +10,8 @@ import { Graph, graphlib, layout } from '@dagrejs/dagre'
 
 export const nodeHeight = 52
 /**
- * Nodes grow with their names and then the gaps between columns grow, as far as the window and these limits
- * allow.
+ * Spare window width first widens the nodes to fit their names, and then the gaps between columns, up to
+ * these limits.
  */
 const nodeWidths = { min: 156, max: 400 }
 const gaps = { min: 36, max: 260 }

@@ -67,7 +67,8 @@ export function stalledPartitions(group: GroupDetails): GroupPartition[] {
 }
 
 /**
- * The member with the most waiting records; null if no member has any. In a queue, they wait for any member.
+ * Returns the member with the highest lag; null if no member has lag. Also null for a share group, whose
+ * records may go to any member.
  */
 export function slowestMember(group: GroupDetails): { id: string; clientId: string; lag: number } | null {
   if (group.isQueue) return null

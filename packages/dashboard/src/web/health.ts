@@ -25,7 +25,7 @@ const finding = (state: State, text: string, detail = ''): Finding => ({ state, 
 
 const ranks: Record<State, number> = { bad: 0, warn: 1, unknown: 2, good: 3 }
 
-/** Alerts that repeat the statement about a part of the cluster. */
+/** For each part of the cluster, the alerts that already say the same as that part's health statement. */
 const saidByAlerts = {
   ensemble: ['QuorumAtRisk', 'NoLeader'],
   quorum: ['ControllerQuorumLost', 'ControllerDown'],
@@ -34,7 +34,7 @@ const saidByAlerts = {
   consumers: ['ConsumerStuck', 'ConsumerFallingBehind'],
 }
 
-/** The cluster's health in words, worst first. Nothing is called good on the strength of stale data. */
+/** Describes the cluster's health, worst first. Stale data is never reported as healthy. */
 export function healthOf(live: Brief, nowMs: number, isStale = false, lacks?: Part): Statement[] {
   const firing = live.alerts.filter(({ state }) => state === 'firing').map(({ rule }) => rule)
   const isNew = (part: keyof typeof saidByAlerts, { state }: Statement) =>
@@ -198,7 +198,7 @@ function partitions({ brokers: record }: Brief): Finding {
       `${counted(underReplicated.count, 'partition')} under-replicated`,
       named(underReplicated),
     )
-  // The dashboard has noticed a failure that the record does not know yet.
+  // The dashboard's own pings have found a failed broker that the monitor's sample does not reflect yet.
   if (record.error !== undefined || record.brokers.some(({ isUp, holds }) => !isUp && holds > 0))
     return finding('unknown', 'The state of the partitions is not known', 'Brokers are down')
   const text = `All ${counted(record.partitions, 'partition')} are in sync`

@@ -21,8 +21,8 @@ const offered = () => Object.entries(pages).filter(([, { href }]) => whyHidden(h
 const togetherMs = 1_000
 
 /**
- * Ctrl-K finds anything by name, `g t` opens the topics, `/` moves to the search, `j` and `k` move through
- * rows, `?` lists the shortcuts.
+ * Installs the keyboard shortcuts: Ctrl-K finds anything by name, `g t` opens the Topics page, `/` focuses
+ * the search field, `j` and `k` move through rows, and `?` lists the shortcuts.
  */
 export function listenToKeys(): void {
   let leftPageMs = Number.NEGATIVE_INFINITY

@@ -28,7 +28,7 @@ export const restartCommand = computed(() => setup.value.restartCommand)
 export const me = computed((): Me => setup.value.me ?? { name: null, role: 'administer', canLogOut: false })
 /** null until the first message from the server. */
 export const live: Signal<Brief | null> = signal(null)
-/** Number of snapshots: after each, only what follows is known here. */
+/** The number of snapshots received. Each snapshot discards the samples that were collected before it. */
 export const snapshots: Signal<number> = signal(0)
 /** Measurements since the last snapshot. */
 export const samples: Signal<readonly Sample[]> = signal([])

@@ -51,8 +51,8 @@ export function go(href: string): void {
 }
 
 /**
- * Changes parameters of this page; an empty value removes one. Typed text adds no steps to the browser's
- * history.
+ * Updates the query parameters of the current URL; an empty value removes the parameter. Adds an entry to the
+ * browser history only if `isStep` is set, so that typing does not fill the history.
  */
 export function setParams(changes: Record<string, string>, { isStep = false } = {}): void {
   const next = new URL(url.value)

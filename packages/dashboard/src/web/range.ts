@@ -2,8 +2,8 @@ import { computed, type Signal, signal } from '@preact/signals'
 import { dateTime, time } from './format.ts'
 import { param, setParams } from './location.ts'
 
-// The time range that all pages show, from the address: `since=24h`, or
-// `since=2026-12-24T01:00:00.000Z&until=…`. Without it, the pages are live.
+// The time range that all pages show. It is read from the URL: `since=24h`, or
+// `since=2026-12-24T01:00:00.000Z&until=…`. If the URL has no range, the pages are live.
 
 const minuteMs = 60_000
 /** Ranges that end now, by their name in the address. */

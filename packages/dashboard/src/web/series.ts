@@ -4,7 +4,8 @@ import type { Sample } from '../api/live.ts'
 export type Series = [number[], ...(number | null)[][]]
 
 /**
- * Aligns the samples of several servers in steps of time; a step without a sample of a server leaves a gap.
+ * Aligns the samples of several servers to common time steps. If a server has no sample in a step, its series
+ * has a gap there.
  */
 export function seriesOf(
   samples: readonly Sample[],

@@ -48,8 +48,9 @@ export class Incidents {
     const missing = new RequestError(404, `There is no incident ${id}. Alerts are kept for 30 days`)
     if (Number.isNaN(startsAt)) throw missing
     const reading = this.#transitionsAround(id, startsAt, nowMs)
-    // After a restart of the dashboard, the earlier alerts may be in a cluster that is down. The present of
-    // an open incident does not depend on them, and a later request gets them from the cache of this read.
+    // After a dashboard restart, earlier alerts must be read from Kafka, which may be down. The current
+    // status of an open incident does not depend on earlier alerts, so wait only briefly. The read continues,
+    // and its result is cached for a later request.
     const isOpen = this.#live.snapshot(nowMs).alerts.some(alert => episodeOf(alert) === id)
     const stored = await (isOpen ? Promise.race([reading, delay(storedAlertsTimeoutMs, null)]) : reading)
     const transitions = stored ?? this.#history.recentTransitions

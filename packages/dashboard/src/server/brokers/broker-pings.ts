@@ -1,7 +1,10 @@
 import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
 import { apiVersions } from '@vivarium/kafka-protocol'
 
-/** Busy brokers may need seconds; the data of those that need longer is left out. */
+/**
+ * Busy brokers may need a few seconds to respond. A broker that takes longer than this is left out of the
+ * results.
+ */
 const timeoutMs = 5_000
 /** Name of this program in its requests. */
 export const software = { clientSoftwareName: 'vivarium-dashboard', clientSoftwareVersion: '0.2.0' }
@@ -25,8 +28,8 @@ export async function pingBrokers(
 }
 
 /**
- * The partitions whose leader answers. Metadata names a killed broker as leader until its ZooKeeper session
- * expires; until then, a request about all partitions would fail.
+ * Returns the partitions whose leader responds. Metadata lists a killed broker as leader until its ZooKeeper
+ * session expires, so a request for all partitions would fail during that time.
  */
 export async function readable<T extends TopicPartition>(
   cluster: Cluster,

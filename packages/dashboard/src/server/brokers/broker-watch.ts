@@ -21,8 +21,8 @@ interface Question {
 }
 
 /**
- * Watches which brokers answer. The monitor does that, too, but reports it through a topic, which is
- * unavailable for some seconds when its leader fails.
+ * Tracks which brokers respond. The monitor also tracks this, but reports it through a topic, and that topic
+ * is unavailable for several seconds when its leader fails.
  */
 export class BrokerWatch {
   readonly #cluster: Cluster

@@ -32,7 +32,8 @@ export class Brokers {
     if (!this.#cluster.brokers.has(id)) throw new RequestError(404, `there is no broker ${id}, or it is down`)
     const broker = { type: 'broker', name: String(id) } as const
     const [known] = await this.#admin.describeConfigs(broker, [name])
-    // Brokers store any name, because plug-ins have their own. A listener's may be new.
+    // Reject unknown names here, because brokers accept any name for the sake of plugins. Per-listener
+    // settings are exempt, because brokers may not list them before they are set.
     if (known === undefined && value !== null && !name.startsWith('listener.name.'))
       throw new RequestError(400, `broker ${id} has no configuration ${name}`)
     await this.#admin.alterConfigs(isClusterWide ? { ...broker, name: '' } : broker, { [name]: value })
@@ -90,7 +91,7 @@ export class Brokers {
     }
   }
 
-  /** The dashboard may lack the permission to see them. */
+  /** Reads a broker's log directories, which the dashboard may not be authorized to describe. */
   async #directories(id: number): Promise<LogDirectory[]> {
     try {
       return await this.#admin.describeLogDirs(id)

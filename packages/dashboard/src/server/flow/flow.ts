@@ -56,7 +56,8 @@ export class Flow {
         visible.topic(name) &&
         (query.internal === 'true' || name === query.topic || !(isInternal || isHidden(name))),
     )
-    // Brokers that count clients know the present rate. The monitor's is some seconds older.
+    // Use the monitor's rates only if some brokers do not report traffic per client. The brokers' own rates
+    // are a few seconds more recent.
     const measured = unable.size === 0 ? null : recentRates(this.#sources.live.recentBrokers)
     const rates = new Map(topics.map(({ name }) => [name, measured === null ? 0 : measured(name)]))
     const writes: Write[] = clients

@@ -3,7 +3,7 @@ import type { FlowEdge, FlowNode, FlowQuery } from '../../api/flow.ts'
 // Turns writes and reads into a graph that is small enough to be read. Pure.
 
 const maxTopics = 20
-/** Producers, and groups, of each topic. */
+/** The maximum number of producers, and of groups, that are drawn for each topic. */
 const maxNeighbours = 6
 
 /** A producer on one host that writes to a topic. */
@@ -42,8 +42,8 @@ export function isInsideApplication(topic: string, groups: ReadonlySet<string>):
 }
 
 /**
- * The topics to draw, the busiest first, and the number of all that match. Without a query, only topics that
- * somebody uses match.
+ * Returns the topics to draw, busiest first, and the total number of matching topics. Without a query, only
+ * topics that are in use match.
  */
 export function chooseTopics(
   rates: ReadonlyMap<string, number | null>,
@@ -70,7 +70,7 @@ export function chooseTopics(
   return { topics: sorted.slice(0, maxTopics), found: sorted.length }
 }
 
-/** A topic, those from which applications derive it, and those that they derive from it. */
+/** Returns a topic, together with all topics that are upstream or downstream of it through applications. */
 function connectedTo(topic: string, writes: readonly Write[], reads: readonly Read[]): Set<string> {
   type Link = Pick<Write, 'topic' | 'group'>
   const walk = (from: readonly Link[], to: readonly Link[]) => {

@@ -67,8 +67,8 @@ function sumOf(a: ClientProducer, b: ClientProducer): ClientProducer {
 }
 
 /**
- * The producers of those partitions that one of `leaders` leads; null if they lead none. Adds errors to
- * `problems`.
+ * Returns the idempotent producers of the partitions led by the brokers in `leaders`; null if these brokers
+ * lead none of the partitions. Appends errors to `problems`.
  */
 export async function readIdempotent(
   cluster: Cluster,

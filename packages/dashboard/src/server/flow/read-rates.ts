@@ -2,7 +2,7 @@ import type { PartitionOffset } from '@vivarium/kafka-client'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { AllOffsets } from '../groups/group-offsets.ts'
 
-/** Consumers commit every five seconds by default, so a shorter time says little. */
+/** Consumers commit every five seconds by default, so a rate over a shorter time would be unreliable. */
 const minSpanMs = 8_000
 /** Rates are means of one to two windows. */
 const windowMs = 20_000

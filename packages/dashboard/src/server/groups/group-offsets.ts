@@ -2,7 +2,7 @@ import { type Cluster, KafkaError, type PartitionOffset, ServerError } from '@vi
 import { groupProgress } from '@vivarium/kafka-client/internal'
 import { errorCode, listGroups, offsetFetch } from '@vivarium/kafka-protocol'
 
-/** Groups that are requested one by one at a time. */
+/** The number of concurrent requests when groups are fetched individually. */
 const concurrency = 16
 const groupsPerRequest = 500
 /** The versions of OffsetFetch that take several groups, and name topics. */
@@ -15,7 +15,7 @@ export interface GroupOffsets {
 
 export interface AllOffsets {
   groups: GroupOffsets[]
-  /** Errors of coordinators, some of whose groups are missing. */
+  /** The errors of coordinators whose groups are wholly or partly missing from the result. */
   problems: string[]
 }
 

@@ -31,9 +31,12 @@ import { readOffsetRanges } from '../records/read-offset-ranges.ts'
 import { type GroupOffsets, offsetsOfGroups } from './group-offsets.ts'
 import { sampledLag } from './sampled-lag.ts'
 
-/** Partitions of which the dashboard shows the time lag. */
+/** The maximum number of partitions for which the dashboard shows the time lag. */
 const maxDated = 20
-/** Asking every group takes time: the answer serves for ten times as long, and for two seconds at least. */
+/**
+ * Fetching the offsets of all groups is slow, so the result is cached for ten times as long as it took, and
+ * for at least two seconds.
+ */
 const restPerLook = 10
 const freshForMs = 2_000
 
@@ -77,7 +80,7 @@ export class Groups {
     const found = all.filter(id => id.toLowerCase().includes(wanted))
     const rows = found.map(id => ({ id, look: this.#lookAt(id) }))
     const rank = ({ look }: (typeof rows)[number]) => groupStatuses.indexOf(statusOf(look))
-    // The list is sorted by name, and stays so among equals.
+    // The list is already sorted by name, and the stable sort keeps that order among groups of equal rank.
     rows.sort((a, b) => rank(a) - rank(b))
     const page = rows.slice(from, from + count).map(row => {
       const topics = this.#recordOf(row.id)?.topicLags?.map(({ topic }) => topic)
@@ -227,8 +230,8 @@ export class Groups {
   }
 
   /**
-   * Resets the offsets of the group; with `isPreview` only returns the new ones. Kafka refuses while the
-   * group has members.
+   * Resets the group's offsets. With `isPreview`, only returns the new offsets. Kafka rejects a reset while
+   * the group has members.
    */
   async reset(id: string, reset: OffsetReset): Promise<OffsetMove[]> {
     const { topic, partition: only } = reset
@@ -294,8 +297,8 @@ export class Groups {
   }
 
   /**
-   * The offset of the first record from a position on, which may be a transaction marker or a gap; null if
-   * there is none.
+   * Returns the offset of the first record at or after `position`, or null if there is no such record.
+   * `position` itself may point to a transaction marker or to a gap in the log.
    */
   async #nextOffset(position: PartitionOffset): Promise<number | null> {
     const [{ offset: end }] = (await offsetsOf(this.#cluster, [position], 'latest')) as [PartitionOffset]

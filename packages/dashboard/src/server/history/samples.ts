@@ -33,8 +33,8 @@ export function throughputOf(record: BrokersRecord, before: BrokersRecord): Thro
 }
 
 /**
- * Replaces the samples of each step of time by their means. A change of the role begins a new sample, so that
- * none gets lost.
+ * Downsamples each server's samples to one mean per `stepMs`. A role change starts a new sample, so that
+ * every role change stays visible.
  */
 export function thinned(samples: readonly Sample[], stepMs: number): Sample[] {
   const runs: Sample[][] = []

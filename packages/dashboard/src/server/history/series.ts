@@ -48,7 +48,8 @@ function stepsOf(samples: readonly BrokersRecord[], stepMs: number): Step[] {
   let before: BrokersRecord | undefined
   for (const now of samples) {
     const spanMs = now.ts - (before?.ts ?? now.ts)
-    // The monitor also publishes at once when something changes, and its clock can be set back.
+    // Skip a sample that is less than a second after the previous sample. The monitor publishes an extra
+    // sample whenever something changes, and its clock can be set back.
     if (before !== undefined && spanMs < 1_000) continue
     if (spanMs > Math.max(minGapMs, 3 * stepMs)) steps.push({ ts: now.ts - 1, seconds: 0 })
     else if (before !== undefined) steps.push({ ts: now.ts, now, before, seconds: spanMs / 1000 })
@@ -117,7 +118,7 @@ export function topicSeries(samples: readonly BrokersRecord[], topic: string): T
   let hasTraffic = false
   for (const [before, now] of pairsOf(samples)) {
     const [earlier, counters] = [find(before), find(now)]
-    // A topic that a full sample lacks may have had traffic.
+    // If a sample has omitted topics because of its size limit, a missing topic may still have had traffic.
     const isKnown =
       isSameRun(before, now) &&
       (earlier !== undefined || before.traffic.omitted === 0) &&
@@ -172,7 +173,7 @@ function busiestIn(samples: readonly BrokersRecord[]): BusyTopic[] {
   })).sort((a, b) => b.recordsPerSecond - a.recordsPerSecond)
 }
 
-/** Each sample with traffic, beside the one before. */
+/** Pairs each sample that has per-topic traffic with the previous such sample. */
 function pairsOf(samples: readonly BrokersRecord[]): [Sampled, Sampled][] {
   const pairs: [Sampled, Sampled][] = []
   let before: Sampled | undefined
@@ -192,8 +193,8 @@ const idle = { records: 0, bytesIn: 0, bytesOut: 0, batches: 0, acknowledgeSecon
 const counterNames = Object.keys(idle) as (keyof typeof idle)[]
 
 /**
- * Counters start from zero when a topic enters the samples, which it can leave and enter again between two of
- * them.
+ * Returns the increase of a topic's counters. The counters restart from zero whenever the topic reappears in
+ * the samples, which can also happen unseen between two samples.
  */
 function riseOf(before: TopicCounters | undefined, now: TopicCounters | undefined): typeof idle {
   if (now === undefined) return idle

@@ -10,19 +10,21 @@ import { pointsOf, stepOf } from './chart-points.ts'
 import { LogKinds } from './log-kinds.ts'
 import { ReadCache } from './read-cache.ts'
 
-/** The monitor samples the traffic of topics at least this often, up to 60,000 partitions. */
+/** The monitor samples per-topic traffic at least this often in clusters of up to 60,000 partitions. */
 const maxTrafficIntervalMs = 210_000
 /** Samples that are read at a time. */
 const concurrency = 8
 /** Enough for a sample of each server. */
 const readBytes = 64 * 1024
-/** Reads until a sample of one group is found: enough for a thousand groups. */
+/**
+ * The maximum number of fetches in the search for one group's sample. This is enough for a thousand groups.
+ */
 const maxReads = 10
 /** Newest entries of each topic that are read for a range of time. */
 const maxEntries = 10_000
 const maxAlerts = 2_000
 const readTimeoutMs = 30_000
-/** The monitor publishes an entry this much later at most, unless it was down for longer. */
+/** The maximum delay with which the monitor publishes a log entry, unless the monitor was down for longer. */
 const publishedWithinMs = 10 * 60_000
 /** Ranges whose log entries stay in memory, so that a search in them is fast. */
 const rememberedRanges = 4
@@ -81,8 +83,8 @@ export class StoredHistory {
   }
 
   /**
-   * One sample of the brokers for each point of a chart, and one before the first. Prefers those with the
-   * traffic of topics.
+   * Returns one broker sample per chart point, plus an extra sample before the first point. Prefers samples
+   * that include per-topic traffic.
    */
   brokers(
     range: TimeRange,
@@ -194,13 +196,14 @@ export class StoredHistory {
     })
   }
 
-  /** The log entries of that time. If there are too many, the newest. */
+  /** Returns the log entries in a time range, or only the newest entries if there are too many. */
   logs({ from, to }: TimeRange): Promise<LogKinds> {
     return this.#logs.get(`${from} ${to}`, () => this.#readLogs({ from, to }))
   }
 
   async #readLogs({ from, to }: TimeRange): Promise<LogKinds> {
-    // Separate reads, so that many later entries do not displace those that are wanted.
+    // Read the range and the time after it separately, so that a flood of later entries does not displace the
+    // requested entries.
     const ranges = [
       { from, to },
       { from: to + 1, to: to + publishedWithinMs },
@@ -269,8 +272,8 @@ async function eachOf<T, R>(items: readonly T[], work: (item: T) => Promise<R>):
 }
 
 /**
- * The records written since `from` and before `to`, with that key if there is one. Leaves out tombstones and
- * records of other programs that are not JSON.
+ * Yields the JSON values of the records with timestamps in [`from`, `to`), filtered by `key` if it is given.
+ * Skips tombstones, and non-JSON records written by other programs.
  */
 function* valuesIn<T>(
   records: RecordCursor,

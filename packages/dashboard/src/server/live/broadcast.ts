@@ -6,9 +6,11 @@ import { mayUse } from '../users/user.ts'
 import { summarize } from './summarize.ts'
 import { withVisibleNames } from './visible-brokers.ts'
 
-/** Most pages that listen at a time; each holds a connection. */
+/** The maximum number of pages that listen at the same time. Each page holds a connection. */
 const maxListeners = 200
-/** Most updates that wait for a slow page. After that it gets a new snapshot instead. */
+/**
+ * The maximum number of updates queued for a slow page. Beyond that, the page gets a new snapshot instead.
+ */
 const maxWaiting = 20
 
 /** Sends updates to every page that listens. */
@@ -40,7 +42,7 @@ export class Broadcast {
       topics: user.topics,
       groups: user.groups,
     }
-    /** Leaves out the groups that are not open to the user. */
+    /** Leaves out the groups that the user may not see. */
     const open = (update: Update): Update =>
       update.groups === undefined || user.groups === undefined
         ? update

@@ -30,13 +30,13 @@ const maxRecent = 1_000
 /** Time between two points of the charts. */
 const chartStepMs = 5_000
 
-/** While the monitor answers directly, it does so every second. */
+/** The monitor's HTTP status is refreshed every second, so it counts as stale after this long. */
 const maxStatusAgeMs = 5_000
 
 /**
- * The live state of the pages: takes the monitor's records, and returns the whole state or the latest
- * changes. The monitor's own status takes precedence over its topics, which are stale whenever the brokers
- * are in trouble. Pure.
+ * Holds the live state that the pages show. Consumes the monitor's records, and returns a full snapshot or
+ * the latest changes. The monitor's HTTP status takes precedence over its topics, which are stale whenever
+ * the brokers are in trouble. Pure.
  */
 export class LiveState {
   /**
@@ -158,7 +158,7 @@ export class LiveState {
     if (this.#servers.size === 0) this.#noteSample(sampled.ts)
     const kept = this.#recentBrokers.filter(({ ts }) => ts < sampled.ts && sampled.ts - ts < recentMs)
     this.#recentBrokers = [...kept.slice(1 - maxRecent), sampled]
-    // The traffic of topics is large, and names topics that some users may not see.
+    // Drop the per-topic traffic, because it is large and names topics that some users may not see.
     const { traffic: _, ...record } = sampled
     const before = this.#brokers
     this.#brokers = record
@@ -184,7 +184,9 @@ export class LiveState {
     return (this.#status?.brokers ?? this.#brokers)?.brokers.map(({ id }) => id) ?? []
   }
 
-  /** Corrects which brokers are up: these answers are newer than the record of the monitor. */
+  /**
+   * Updates which brokers are up from the dashboard's own pings, which are newer than the monitor's sample.
+   */
   setAnswers(answers: ReadonlyMap<number, Answer>): void {
     const before = JSON.stringify(this.#brokersNow())
     this.#answers = answers
@@ -210,7 +212,10 @@ export class LiveState {
     return new Map([...this.#groups].map(([id, { members }]) => [id, members]))
   }
 
-  /** null: the group is gone. The same holds for the methods below. */
+  /**
+   * Sets a group's sample, or removes the group if `record` is null. The setters below treat null the same
+   * way.
+   */
   setGroup(id: string, record: GroupRecord | null): void {
     set(this.#groups, id, record)
     this.#changed.add('groups')

@@ -8,7 +8,7 @@ import type { LiveState } from './live-state.ts'
 import { sources } from './monitor-topics.ts'
 
 const retryMs = 1_000
-/** New records end the wait, so a long one only saves work. */
+/** A fetch returns as soon as records arrive, so a long wait adds no latency and saves requests. */
 const fetchMaxWaitMs = 5_000
 const statusMs = 1_000
 /** Without a record for this long, the topics count as stale. */

@@ -3,13 +3,13 @@ import { statusOf } from '../../api/group-status.ts'
 import type { Brief, BriefUpdate, Update } from '../../api/live.ts'
 import { isService } from '../../api/service-groups.ts'
 
-/** Alerts of one rule that are listed, changes of alerts, and names of groups. */
+/** The limit for each list in a brief update: alerts per rule, alert transitions, and group names. */
 const maxAlike = 20
 const maxChanges = 20
 const maxNames = 3
 
 /**
- * Shortens a message for pages that follow the live state: it stays small with thousands of groups and
+ * Shortens a live update for the pages, so that the message stays small even with thousands of groups and
  * alerts. Pure.
  */
 export function summarize(message: Update): BriefUpdate {

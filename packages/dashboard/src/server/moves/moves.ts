@@ -15,7 +15,7 @@ import { disksOf } from './disks.ts'
 import { type PartitionLoad, planBalance, planEmptying, planReplication, type Target } from './plan.ts'
 import { cancelRebalance, rebalanceStatus } from './rebalancer.ts'
 
-/** Traffic is the mean of this time. */
+/** Traffic is averaged over this period. */
 const trafficMs = 3_600_000
 const watchEveryMs = 2_000
 
@@ -137,7 +137,7 @@ export class Moves {
     this.#watch()
   }
 
-  /** The partitions stay where they were. */
+  /** Cancels the reassignments in progress, so that the partitions keep their original replicas. */
   async cancel(): Promise<void> {
     // The controller would start the reassignments of a running rebalance again, so the rebalance itself must
     // end.
@@ -172,7 +172,8 @@ export class Moves {
         this.#isWatching = false
       }
     }
-    // The dashboard shows a throttle that is left, with a button that removes it.
+    // Ignore errors here. If the throttle is left behind, the dashboard shows it with a button that removes
+    // it.
     background(watch(), () => {})
   }
 
@@ -202,7 +203,7 @@ export class Moves {
       Math.max(0, ...replicas.map(id => sizes.get(`${id} ${topic} ${partition}`) ?? 0))
     if (!hasTraffic)
       return all.map(partition => ({ ...partition, bytes: bytesOf(partition), bytesPerSecond: null }))
-    // Nothing has been written to an empty partition, so that its leader need not look.
+    // Skip empty partitions: they have no traffic, so their leaders need not look up offsets.
     const written = all.filter(partition => bytesOf(partition) > 0)
     const led = await readable(this.#cluster, written)
     const offsets = async (at: 'earliest' | 'latest' | number) => {

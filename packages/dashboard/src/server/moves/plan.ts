@@ -9,18 +9,18 @@ type Partitions = readonly PartitionLoad[]
 type Brokers = readonly Target[]
 
 /**
- * Most moves of one plan. A longer one could not be read, and its first part would be old before the last one
- * begins.
+ * The maximum number of reassignments in a plan. A longer plan would be too long to review, and would be out
+ * of date before its last reassignments start.
  */
 const maxMoves = 500
 
-/** Evens out the brokers by the size of their data, or by what is written to them. */
+/** Balances the brokers by data size or by write traffic. */
 export function planBalance(partitions: Partitions, brokers: Brokers, by: 'size' | 'traffic'): MovePlan {
   const planner = new Planner(partitions, brokers, by === 'size' ? 'bytes' : 'bytesPerSecond')
   return planOf(planner.balance(), partitions, brokers)
 }
 
-/** Moves everything away from a broker that is to leave. */
+/** Moves all replicas away from a broker that is to be removed. */
 export function planEmptying(partitions: Partitions, brokers: Brokers, broker: number): MovePlan {
   const others = brokers.filter(({ id }) => id !== broker)
   const planner = new Planner(partitions, others).drain([broker])

@@ -10,7 +10,10 @@ const defaultLimit = 100
 const listedBytes = 4096
 const listedFieldLength = 400
 const progressIntervalMs = 200
-/** A backward search reads this many records of each partition first, then four times as many. */
+/**
+ * A backward search first reads this many records of each partition, and four times as many in each further
+ * round.
+ */
 const firstStretch = 500
 const longestStretch = 200_000
 
@@ -61,15 +64,15 @@ export class Browse {
     }
   }
 
-  /** Reads one stretch after another, each further back and longer. */
+  /** Reads the log backwards in offset ranges of growing length. */
   async *#backwards(): AsyncGenerator<RecordEvent> {
     const { stretches } = this.#scan.ranges
     const { end, search } = this.#query
     const endOf = end === undefined ? null : await offsetsAt(this.#cluster, stretches, end)
     const middle = (range: OffsetRange) =>
       Math.max(range.offset, Math.min(range.end, endOf?.(range) ?? range.end))
-    // Records that arrived late lie behind the end of the time range. There are few, so that part is read
-    // last.
+    // Late records have timestamps in the time range, but lie after the offset at which the range ends. They
+    // are rare, so that part of the log is read last.
     const inTime = stretches.map(range => ({ ...range, end: middle(range) }))
     const late = stretches.map(range => ({ ...range, offset: middle(range) }))
     let length = search === '' ? this.#room : firstStretch
@@ -83,7 +86,9 @@ export class Browse {
       }
   }
 
-  /** Lists the matches that come first by a field, and keeps little more than these in memory. */
+  /**
+   * Lists the first matches in the sort order of a field. Memory use is little more than the listed records.
+   */
   async *#top(
     stretches: readonly OffsetRange[],
     path: string,
@@ -93,7 +98,7 @@ export class Browse {
     const sign = isDescending ? -1 : 1
     type Ranked = { key: SortKey; offset: number }
     const order = (a: Ranked, b: Ranked) => compare(a.key, b.key, sign) || sign * (a.offset - b.offset)
-    // A record is converted at the end of its chunk, if it is still among the first then.
+    // Convert a record for display only if it is still among the best matches at the end of its chunk.
     let best: (Ranked & { view: RecordView })[] = []
     for await (const chunk of this.#scan.read(this.#signal, stretches)) {
       const last = best[this.#room - 1]
@@ -125,7 +130,7 @@ export class Browse {
   *#eventsOf({ damage, ended = [] }: Chunk): Generator<RecordEvent> {
     if (damage !== undefined) yield { error: damage }
     for (const transactionEnd of ended) yield { ended: transactionEnd }
-    // A live tail may wait long for its next chunk, so its notice cannot wait for that.
+    // In a live tail, report a new notice immediately, because the next chunk may be a long time away.
     const isDue = this.#query.from === 'live' && this.#notice === null && this.#scan.filter.notice !== null
     if (isDue || performance.now() - this.#reportedMs > progressIntervalMs) yield* this.#report()
   }
@@ -144,7 +149,7 @@ function sortKeyOf(field: unknown): SortKey {
   if (typeof field === 'number' || typeof field === 'bigint') return field
   if (field instanceof Date) return field.getTime()
   const text = textOfField(field)!.slice(0, listedFieldLength)
-  // Headers hold numbers as text, and so does the JSON of Protocol Buffers for 64 bits.
+  // Parse numeric strings, because headers and the 64-bit integers in Protobuf's JSON hold numbers as text.
   return /^-?\d+$/.test(text) ? BigInt(text) : /^-?\d+\.\d+$/.test(text) ? Number(text) : text
 }
 

@@ -85,14 +85,17 @@ export class Copier {
         key,
         value,
         headers: withoutErrors ? headers.filter(([name]) => !isErrorHeader(name)) : headers,
-        // The original producer may have used another partitioner.
+        // Keep the original partition, because the original producer may have used a different partitioner.
         ...(topic === origin.topic && origin.partition! < partitions && { partition: origin.partition! }),
       })
     }
     return copies
   }
 
-  /** Only a plain copy to a chosen topic takes a dead letter as it is. */
+  /**
+   * Whether a dead letter that only references its record is replaced by that record. It is copied unchanged
+   * only if it goes to a chosen topic and keeps its error headers.
+   */
   get #followsReferences(): boolean {
     return this.#options.withoutErrors || this.#options.to === undefined
   }
@@ -111,7 +114,9 @@ export class Copier {
     return partitions.length
   }
 
-  /** Anybody who can produce a record can choose the topic in its headers. */
+  /**
+   * Checks that the user may access a topic named in a header, because any producer can put any topic there.
+   */
   #demandOpen(topic: string): void {
     if (!this.#options.isOpen(topic)) throw new RequestError(403, `The topic ${topic} is not open to you`)
   }
@@ -125,7 +130,7 @@ export class Copier {
       return isReference(stored, origin) ? origin : []
     })
     let totalBytes = 0
-    // A view would keep the whole fetch response in memory.
+    // Copy the bytes, because a buffer view would keep the whole fetch response in memory.
     const own = (bytes: Buffer | null) => {
       totalBytes += bytes?.length ?? 0
       return bytes && Buffer.from(bytes)
@@ -158,7 +163,10 @@ function originOf(headers: readonly Header[]): Origin {
   }
 }
 
-/** Spring writes these numbers in binary, all others as text. */
+/**
+ * Parses a partition or offset header. Spring writes these numbers in binary, and all other libraries as
+ * text.
+ */
 function numberIn(bytes: Buffer | undefined): number | undefined {
   if (bytes === undefined) return undefined
   if (/^\d{1,15}$/.test(bytes.toString())) return Number(bytes.toString())
@@ -171,8 +179,8 @@ function numberIn(bytes: Buffer | undefined): number | undefined {
 }
 
 /**
- * Whether a dead letter only points to its record. Those of share groups do by default, and so do those of
- * oversized records.
+ * Whether a dead letter is only a reference to the original record. Dead letters from share groups are
+ * references by default, and so are dead letters for oversized records.
  */
 function isReference({ key, value }: Payload, origin: Origin): origin is PartitionOffset {
   const { topic, partition, offset } = origin

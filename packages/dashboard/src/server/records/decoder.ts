@@ -37,8 +37,8 @@ export interface DecoderOptions {
 type Part = 'key' | 'value'
 
 /**
- * After this many ids that the registry does not know, the topic probably holds other data that begins with a
- * zero.
+ * After this many schema ids that the registry does not know, stop looking ids up: the topic probably holds
+ * other data that happens to begin with a zero byte.
  */
 const maxUnknownSchemas = 20
 const maxCachedMasks = 1_000
@@ -74,8 +74,8 @@ export class Decoder {
   }
 
   /**
-   * Whether a record whose key and value begin with these bytes may contain words that its stored bytes do
-   * not.
+   * Whether a record may be decoded into text that its stored bytes do not contain. The arguments are the
+   * first byte of the record's key and of its value.
    */
   mayTransform(firstOfKey: number | undefined, firstOfValue: number | undefined): boolean {
     if (this.#chosen.key !== null || this.#chosen.value !== null) return true
@@ -96,7 +96,8 @@ export class Decoder {
 
   decode(stored: Payload): Visible {
     const mask = this.#maskOf(stored)
-    // Another format could present a masked field under another name.
+    // Ignore the user's choice of formats for a masked record, because another format could expose a masked
+    // field under a different name.
     const formats = mask === null ? this.#chosen : this.#configured
     const key = this.#decodePart(stored.key, 'key', formats.key)
     const value = this.#decodePart(stored.value, 'value', formats.value)
@@ -119,7 +120,7 @@ export class Decoder {
     }
   }
 
-  /** A dead letter is masked like the topic that it came from, too. */
+  /** Returns a record's mask. A dead letter is also subject to the masks of its original topic. */
   #maskOf(record: Pick<Payload, 'headers'>): Mask | null {
     if (this.#rules.length === 0) return null
     const origins = originTopicsIn(record.headers)
@@ -149,7 +150,7 @@ export class Decoder {
   }
 }
 
-/** The errors of decoders quote the bytes that they could not read. */
+/** Removes the decoder's error message, which may quote the bytes that it could not decode. */
 function withoutReason({ schema, format, unionBranches }: Decoding): Decoding {
   const shortened = (text: string) => text.replace(/(, does not fit): .*/s, '$1')
   return schema === undefined ? { format: shortened(format!) } : { schema: shortened(schema), unionBranches }

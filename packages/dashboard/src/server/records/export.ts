@@ -4,7 +4,7 @@ import { columnsAt, namesIn, type ScannedRecord } from './record.ts'
 import type { Scan } from './scan.ts'
 import type { Transfer } from './transfer.ts'
 
-/** Without it, Excel does not read the file as UTF-8. */
+/** Without a byte order mark, Excel does not read the file as UTF-8. */
 const byteOrderMark = '\ufeff'
 const whole = Number.POSITIVE_INFINITY
 

@@ -6,7 +6,7 @@ import { lookUp, recordFields, type ScannedRecord } from './record.ts'
 /** An expression that cannot be compiled, or cannot be evaluated for one record. */
 export class ExpressionError extends Error {}
 
-/** Longest time for the loops of an expression on one record. The dashboard serves nobody else meanwhile. */
+/** The time limit for an expression's loops on one record. Evaluation blocks all other dashboard requests. */
 const timeoutMs = 1_000
 const maxPatterns = 100
 const loops = new Set(['all', 'exists', 'exists_one', 'filter'])

@@ -8,9 +8,9 @@ type Test = (record: ScannedRecord) => boolean
 const expressionSigns = /[<>]|[=!]=|&&|\|\||\w\(|^\s*!|\sin\s+(\[|headers\b|value\b)/
 
 /**
- * Decides which records match a search. It is an expression in CEL if it has an operator. Otherwise, it is a
- * list of words that all must occur in key, value or headers, in any letter case: `path.to.field=value` looks
- * into JSON, and quotes keep a phrase together.
+ * Decides which records match a search. A search that contains an operator is a CEL expression. Any other
+ * search is a list of words, which must all occur in the key, value or headers, ignoring case.
+ * `path.to.field=value` matches a JSON field, and quotes keep a phrase together.
  */
 export class Filter {
   /** Texts that the bytes of every match contain. */
@@ -38,8 +38,8 @@ export class Filter {
       ...idTests,
       ...words.map(({ text, path }) => (path === null ? containing(text) : havingField(path, text))),
     ]
-    // The stars of a mask are not in the stored bytes. Looking for them there would tell something about the
-    // hidden value.
+    // Do not search the stored bytes for text with asterisks. A mask's asterisks are not in the stored bytes,
+    // and searching there would leak information about the masked value.
     this.requiredTexts = [...this.requiredTexts, ...words.flatMap(textsOf)].filter(
       text => !text.includes('*'),
     )
@@ -80,8 +80,8 @@ function wordsIn(search: string): Word[] {
 }
 
 /**
- * Texts that a record must contain to match. Numbers can be written in several ways, and punctuation can be
- * escaped.
+ * Returns the strings that a record's bytes must contain to match this word. A field's value is omitted if it
+ * is a number, which has several spellings, or has punctuation, which may be escaped.
  */
 function textsOf({ text, path }: Word): string[] {
   if (path === null) return [text]

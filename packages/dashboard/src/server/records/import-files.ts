@@ -22,9 +22,11 @@ export interface FileRecord {
 }
 
 const maxLineLength = 32 * 1024 * 1024
-/** A table without a column `value` repeats every name in every record. */
+/**
+ * Column names are limited, because a CSV file without a `value` column repeats every name in every record.
+ */
 const maxColumnNameLength = 2_000
-/** Vivarium's clients do not read a record with more. */
+/** Vivarium's clients cannot read a record with more headers than this. */
 const maxHeaders = 10_000
 const contentKeys = new Set(['text', 'base64', 'cut', 'schema', 'format', 'raw'])
 /** The fields of an exported record. */
@@ -137,7 +139,10 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** Takes what an export writes, a string, or any other JSON as its text. */
+/**
+ * Converts an imported key or value. It may be in the export format, a string, or other JSON, which is stored
+ * as JSON text.
+ */
 function contentIn(part: unknown, isExport: boolean): Content | null {
   if (part === null) return null
   if (typeof part === 'string') return { text: part }
@@ -229,7 +234,10 @@ function firstRepeated(names: readonly string[]): string | undefined {
   return undefined
 }
 
-/** NaN for other forms, whose order of day and month or whose time zone would have to be guessed. */
+/**
+ * Parses epoch milliseconds or ISO 8601 with a zone. Returns NaN for other formats, whose day and month order
+ * or time zone would have to be guessed.
+ */
 function timestampIn(text: string): number {
   if (/^\d+$/.test(text)) return Number(text)
   return /^\d{4}-\d\d-\d\d[T ][\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN

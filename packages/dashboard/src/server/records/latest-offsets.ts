@@ -46,6 +46,6 @@ export class LatestOffsets {
 }
 
 function idOf(key: Buffer): string {
-  // A hash has 44 characters, so that no short key equals one.
+  // A base64 hash has 44 characters, more than `maxKeyBytes`, so it cannot collide with an unhashed key.
   return key.length > maxKeyBytes ? hash('sha256', key, 'base64') : key.toString('latin1')
 }

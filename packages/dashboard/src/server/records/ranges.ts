@@ -9,14 +9,14 @@ import type { OffsetRange } from './read-offset-ranges.ts'
 import { namesIn } from './record.ts'
 
 const maxTopics = 100
-/** Named records that are closer together than this are read in one go. */
+/** Individually selected records that are fewer than this many offsets apart are read as one range. */
 const maxGap = 10_000
 
 /** The offsets in which the records of a selection can be. */
 export interface Ranges {
   /** One for each partition that can be read. */
   stretches: OffsetRange[]
-  /** Names the partitions that cannot; null if there are none. */
+  /** A message that names the unreadable partitions; null if there are none. */
   problem: string | null
 }
 
@@ -100,8 +100,8 @@ export function positionsIn(only: string): Position[] {
 }
 
 /**
- * Narrows stretches to the surroundings of some records. Each list of the result has at most one stretch for
- * each partition.
+ * Narrows `stretches` to short offset ranges around `positions`. Returns the ranges in rounds, with at most
+ * one range per partition in each round.
  */
 export function roundsAround(
   stretches: readonly OffsetRange[],

@@ -3,7 +3,8 @@ import { RecordCursor } from '@vivarium/kafka-client/internal'
 import { errorCode, fetch } from '@vivarium/kafka-protocol'
 
 /**
- * Reads some records from an offset on: about `maxBytes`, but at least one batch. There are none at the end.
+ * Fetches about `maxBytes` of records, but at least one batch, starting at `offset`. Returns no records at
+ * the end of the log.
  */
 export function readAt(
   cluster: Cluster,

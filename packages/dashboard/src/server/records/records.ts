@@ -19,7 +19,7 @@ import { rangesOf } from './ranges.ts'
 import type { ScannedRecord } from './record.ts'
 import { Scan } from './scan.ts'
 
-/** Most bytes of a key or value that the dashboard shows. Exports have no such limit. */
+/** The maximum number of bytes of a key or value that the dashboard shows. Exports have no such limit. */
 const maxShownBytes = 2 * 1024 * 1024
 
 /** The permissions of the user for whom records are read. */
@@ -71,8 +71,8 @@ export class Records {
   }
 
   /**
-   * Reads the records at some positions, without those that do not exist. Throws if one may exist but cannot
-   * be read.
+   * Reads the records at `positions`, and skips records that do not exist. Throws if a record may exist but
+   * cannot be read.
    */
   async *readAt(
     topic: string,

@@ -30,14 +30,14 @@ import { WordFinder } from './word-finder.ts'
 /** A step of a scan. It may be empty, so that callers can report progress while nothing matches. */
 export interface Chunk {
   records: ScannedRecord[]
-  /** Says which records could not be read. Those after them can. */
+  /** Describes records that could not be read. The scan continues after them. */
   damage?: string
   /** Only in a live tail. */
   ended?: TransactionEnd[]
 }
 
 const maxChunkRecords = 2_000
-/** A scan lets other requests in after this time. */
+/** A scan yields to other requests after this time. */
 const sliceMs = 20
 
 /** Streams the records that match a selection, and tracks its progress. */
@@ -131,7 +131,7 @@ export class Scan {
     const stored = { key: cursor.key, value: cursor.value, headers: cursor.headers }
     const test = () => {
       const record = new ScannedRecord(metadata, decoder.decode(stored))
-      // The stored size would tell the length of a masked value.
+      // Count the visible size, because the stored size would reveal the length of a masked value.
       this.progress.bytes += (record.visible.stored ?? record.visible).value?.length ?? 0
       return this.filter.matches(record) ? record : null
     }
@@ -156,7 +156,8 @@ export class Scan {
     ) => ScannedRecord | null | Promise<ScannedRecord | null>,
   ): AsyncGenerator<Chunk> {
     const isLive = this.#selection.from === 'live'
-    // A live tail cannot look ahead for markers, so the brokers hold records back until these are written.
+    // A live tail cannot look ahead for transaction markers, so use read_committed, with which the brokers
+    // withhold records until their transaction has ended.
     const isReadCommitted = isLive && this.#selection.committed === 'true'
     const partitions = new Map(
       stretches.map(range => [

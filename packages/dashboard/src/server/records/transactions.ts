@@ -17,14 +17,16 @@ const lookAheadBytes = 1024 * 1024
 const outcomes: readonly Outcome[] = ['aborted', 'committed']
 
 /**
- * Finds out how the transactions in a partition ended, from their markers. The list of aborted transactions
- * in a fetch response would not do: it stops at the first open one, and that is when users look.
+ * Determines the outcome of a partition's transactions from their commit and abort markers. The list of
+ * aborted transactions in a fetch response is not enough: it stops at the first open transaction, and users
+ * often inspect a topic precisely because a transaction is open.
  */
 export class Transactions {
   readonly #cluster: Cluster
   readonly #partition: TopicPartition
   /**
-   * The markers of each producer, in order. Consecutive ones with the same outcome are merged into the last.
+   * The transaction markers of each producer, in offset order. Of consecutive markers with the same outcome,
+   * only the last is kept.
    */
   readonly #markers = new Map<number, Marker[]>()
   #readTo = 0

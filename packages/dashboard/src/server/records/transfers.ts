@@ -24,8 +24,8 @@ const deliveryTimeoutMs = 30_000
 export type Requester = Viewer & Owner
 
 /**
- * Exports, imports and replays records. Each streams in batches, and reads no faster than its destination
- * writes.
+ * Exports, imports and replays records. Each transfer streams in batches, and reads no faster than its
+ * destination writes.
  */
 export class Transfers {
   readonly list: TransferList = new TransferList()
@@ -42,8 +42,8 @@ export class Transfers {
   }
 
   /**
-   * The stream fails if the export does, and cancelling calls `disconnect`, so that a partial file is not
-   * taken for a complete one.
+   * Streams an export. If the export fails, the stream fails; if it is cancelled, `disconnect` is called.
+   * Either way, the client cannot mistake a partial file for a complete file.
    */
   async export(
     requester: Requester,
@@ -58,8 +58,8 @@ export class Transfers {
   }
 
   /**
-   * Resolves when the import has ended. The records before a bad line may have been produced; a preview finds
-   * it first.
+   * Resolves when the import has ended. If a line is invalid, the records before it may already have been
+   * produced. A preview finds invalid lines without producing anything.
    */
   async import(
     requester: Requester,

@@ -1,15 +1,15 @@
 import type { RecordCursor } from '@vivarium/kafka-client/internal'
 
 /**
- * Parts of a word whose bytes differ in upper and lower case by one bit at most: ASCII letters, digits and
- * signs.
+ * Matches runs of printable ASCII. These characters can be compared byte by byte, because their upper and
+ * lower case differ in at most one bit.
  */
 const plainParts = /[ -~]+/g
 
 /**
- * Finds the records that may contain all words, a hundred times as fast as a test of each record, because it
- * searches a whole buffer of records at once. The exact test handles letters beyond ASCII, and matches that
- * extend over two fields.
+ * A prefilter that finds the records that may contain all search words. It searches a whole buffer of records
+ * at once, which is a hundred times as fast as testing each record. Non-ASCII letters, and false matches that
+ * span two fields, are left to the exact filter.
  */
 export class WordFinder {
   readonly #words: readonly string[]

@@ -8,8 +8,8 @@ import { may, visitOf } from '../users/permissions.ts'
 
 export function silenceRoutes(silences: Silences, live: LiveState) {
   /**
-   * The name of a rule and a maintenance window cover the alerts of other users too, so restricted users need
-   * a fingerprint.
+   * Restricted users may silence alerts only by fingerprint. A silence for a whole rule or a maintenance
+   * window would also cover other users' alerts.
    */
   const checkScope = (c: Context, key: string) => {
     const { user } = visitOf(c)

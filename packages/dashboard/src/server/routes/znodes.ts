@@ -15,10 +15,10 @@ import type { ZnodeAudit } from '../znodes/znode-audit.ts'
 import type { Znodes } from '../znodes/znodes.ts'
 
 const done = { done: true } as const
-/** The page looks at many znodes while somebody walks through the tree. */
+/** Do not write these reads to the audit log, because browsing the tree reads many znodes. */
 const quietly = { isNoted: false }
 
-/** Znodes can hold anything, also the hashes of passwords, so that only administrators see them. */
+/** Only administrators may use these routes, because znodes can hold anything, including password hashes. */
 export function znodeRoutes(znodes: Znodes, audit: ZnodeAudit) {
   return new Hono()
     .get('/', may('administer', 'see znode {path}', quietly), query(znodePlace), async c =>

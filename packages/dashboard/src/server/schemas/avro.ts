@@ -19,8 +19,8 @@ const long = avsc.types.LongType.__with({
 })
 
 /**
- * Shows Avro in the JSON encoding of its specification, as other console tools do: a value of a union is
- * `{"string": "a"}`. `references` are the schemas that this one uses, each after those that it needs.
+ * Converts Avro to and from the JSON encoding of the Avro specification, as other console tools do: a union
+ * value looks like `{"string": "a"}`. `references` are the schemas that `schema` uses, in dependency order.
  */
 export function avroCodec(schema: string, references: readonly string[]): Codec {
   const registry: Record<string, avsc.Type> = {}

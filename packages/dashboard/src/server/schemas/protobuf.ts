@@ -52,7 +52,10 @@ export function protobufCodec(schema: string, references: ReadonlyMap<string, st
   }
 }
 
-/** Counts in the descriptor, where the entry types of maps take an index too. */
+/**
+ * Finds a message by its message indexes. It uses the raw descriptor, because the entry types of maps have
+ * indexes too.
+ */
 function messageAt({ proto }: DescFile, registry: Registry, indexes: readonly number[]): DescMessage {
   const names = proto.package === '' ? [] : [proto.package]
   let messages: readonly DescriptorProto[] = proto.messageType

@@ -3,8 +3,8 @@ import type { RegistryClient, StoredSchema } from '@vivarium/kafka-client/format
 const maxReferences = 100
 
 /**
- * Reads the texts of all schemas that this one uses, directly or not, by name. Each follows those that it
- * needs.
+ * Fetches the text of every schema that this schema references, directly or indirectly. The result is keyed
+ * by reference name, and lists each schema after its dependencies.
  */
 export async function referencesOf(
   registry: RegistryClient,

@@ -6,7 +6,7 @@ import { protobufCodec } from './protobuf.ts'
 import { referencesOf } from './references.ts'
 
 const headBytes = 5
-/** Most schemas that are kept in memory. */
+/** The maximum number of schemas that are kept in memory. */
 const maxKnown = 1_000
 /** Time after which a failed request for a schema is repeated. */
 const retryMs = 10_000
@@ -15,8 +15,8 @@ const retryMs = 10_000
 type Known = Codec | { readonly problem: string } | null
 
 /**
- * Reads and writes keys and values that begin with a zero and the id of a schema, as Confluent's serialisers
- * write them.
+ * Decodes and encodes keys and values in Confluent's wire format, which begins with a zero byte and a schema
+ * id.
  */
 export class Schemas {
   readonly #registry: RegistryClient
@@ -27,8 +27,8 @@ export class Schemas {
   }
 
   /**
-   * Whether `learn` has to be called before these bytes can be read. `subject` tells the context that their
-   * id is from.
+   * Whether `learn` must fetch a schema before these bytes can be decoded. `subject` determines the registry
+   * context in which the schema id is looked up.
    */
   isNew(bytes: Buffer | null, subject = ''): boolean {
     const id = idOf(bytes)
@@ -55,7 +55,7 @@ export class Schemas {
 
   /**
    * Converts the bytes to JSON and describes their schema. Bytes that cannot be decoded are returned as they
-   * are, with the reason. null: they have no schema.
+   * are, with the reason. Returns null if the bytes have no schema.
    */
   read(bytes: Buffer, subject = ''): { bytes: Buffer; schema: string } | null {
     const id = idOf(bytes)

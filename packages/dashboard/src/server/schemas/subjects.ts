@@ -6,12 +6,12 @@ import type { SchemaConflict, SchemaDraft, SchemaVerdict, SubjectDetails } from 
 import { RequestError } from '../http.ts'
 import { referencesOf } from './references.ts'
 
-/** Most versions of a subject that are shown and compared, the newest ones. */
+/** Only this many of a subject's newest versions are shown and compared. */
 const maxVersions = 50
-/** Most groups that are asked whether they read a topic. */
+/** The maximum number of groups that are checked for whether they read a topic. */
 const maxGroups = 200
 
-/** Shows the subjects of a schema registry, and says whom a new version would break. */
+/** Shows the subjects of a schema registry, and reports which consumers a new version would break. */
 export class Subjects {
   readonly #registry: RegistryClient | null
   readonly #admin: Admin
@@ -49,7 +49,7 @@ export class Subjects {
     return { subject, level, versions: shown }
   }
 
-  /** The newest versions, in falling order. */
+  /** Returns the newest versions, in descending order. */
   async #versions(subject: string): Promise<StoredSchema[]> {
     const numbers = await this.#client.versions(subject)
     if (numbers === null) throw new RequestError(404, `The schema registry has no subject ${subject}`)
@@ -59,8 +59,8 @@ export class Subjects {
   }
 
   /**
-   * Compares a schema with all versions, in both directions: the subject's level may allow what breaks
-   * somebody.
+   * Checks a schema for backward and forward compatibility with every version of the subject, because the
+   * subject's compatibility level may allow a change that breaks some clients.
    */
   async check(subject: string, draft: SchemaDraft): Promise<SchemaVerdict> {
     const given = asStored(draft)
@@ -100,7 +100,7 @@ export class Subjects {
   async #parse(schema: Pick<StoredSchema, 'schema' | 'schemaType' | 'references'>): Promise<ParsedSchema> {
     const references = await referencesOf(this.#client, schema)
     try {
-      // The registry judges the defects of a draft; stored versions may have some.
+      // Parse leniently: stored versions may have defects, and the registry itself validates a draft.
       return parseLeniently((schema.schemaType ?? 'AVRO') as SchemaType, schema.schema, references)
     } catch (error) {
       if (error instanceof InvalidSchemaError)

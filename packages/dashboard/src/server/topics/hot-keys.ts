@@ -18,8 +18,8 @@ const shownKeys = 10
 const shownBytes = 100
 
 /**
- * Counts the keys of a topic's newest records. Each partition has the same share in the sample as in the
- * topic.
+ * Counts the keys of a topic's newest records. Each partition is sampled in proportion to its number of
+ * records.
  */
 export async function findHotKeys(
   cluster: Cluster,

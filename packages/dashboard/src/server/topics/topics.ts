@@ -21,12 +21,15 @@ import { findHotKeys } from './hot-keys.ts'
 import { offsetsByKey } from './partition-offsets.ts'
 import { Retentions } from './retentions.ts'
 
-/** After a measurement, the next one waits ten times as long as this one took. */
+/** A measurement is reused for ten times as long as it took. */
 const restPerMeasurement = 10
 const freshForMs = 2_000
 /** With many topics, a request gets the last list for this long, while a new one is read. */
 const usableForMs = 30_000
-/** With more topics, measuring takes seconds. Until it is done, the topics are shown without numbers. */
+/**
+ * Above this many topics, measuring takes seconds, so topics are shown without statistics until it has
+ * finished.
+ */
 export const manyTopics = 1_000
 
 interface Measured {
@@ -60,7 +63,7 @@ export class Topics {
   #listStaleAtMs = 0
   #listUsedUntilMs = 0
   #numbersStaleAtMs = 0
-  /** Number of changes made here: a response to an earlier request may lack them. */
+  /** Counts the changes made through the dashboard, to detect metadata responses that predate a change. */
   #changes = 0
 
   constructor(cluster: Cluster, options: { manyTopics?: number; nowMs?: () => number } = {}) {
@@ -195,7 +198,8 @@ export class Topics {
   }
 
   /**
-   * Updates the list of topics. Only the numbers of very many topics may be those of the last measurement.
+   * Refreshes the topic list and the topics' statistics. With very many topics, the statistics are refreshed
+   * in the background, so callers may see the previous values.
    */
   async #refresh(): Promise<void> {
     await this.#refreshList()

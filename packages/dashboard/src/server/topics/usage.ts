@@ -9,9 +9,9 @@ import type { AllOffsets } from '../groups/group-offsets.ts'
 import { offsetsByKey } from './partition-offsets.ts'
 import type { Topics } from './topics.ts'
 
-/** As long as brokers keep the offsets of an empty group by default. */
+/** Matches the brokers' default retention for the offsets of an empty group. */
 const unusedAfterMs = 7 * 24 * 3_600_000
-/** Fewer records are uneven by chance. */
+/** With fewer records than this, partitions can be uneven by chance. */
 const minSkewedRecords = 200
 const skewFactor = 3
 const maxListed = 200
@@ -45,8 +45,8 @@ export class TopicUsage {
   }
 
   /**
-   * Says nothing about a topic of which a leader does not answer, and calls none unused while groups may be
-   * missing.
+   * Finds skewed and unused topics. Skips a topic if one of its leaders does not respond. Reports no topic as
+   * unused while the list of consumer groups may be incomplete.
    */
   async #examine(all: readonly TopicInfo[]): Promise<Remark[]> {
     const cluster = this.#cluster

@@ -9,9 +9,9 @@ export interface MaskRule {
   /** Patterns of the names of topics. */
   topics: readonly string[]
   /**
-   * Names of fields at any depth, or paths such as `card.number`, in any letter case. A path also matches
-   * with further steps in it, because Avro wraps an optional record in the name of its type. Headers of such
-   * a name are hidden, too.
+   * The fields to mask: names, which match at any depth, or paths such as `card.number`. Case is ignored. A
+   * path also matches if there are extra levels between its segments, because Avro wraps an optional record
+   * in its type name. Headers with a matching name are masked too.
    */
   fields: readonly string[]
   /** Whether whole keys are hidden. */
@@ -30,8 +30,8 @@ const hidden = Buffer.from(stars)
 /** A zero and the id of a schema. */
 const schemaHeaderBytes = 5
 /**
- * Binary keys and headers up to this size are taken for numbers. Longer ones may hold fields in an unknown
- * format.
+ * Binary keys and headers up to this size are assumed to be numbers. Longer binary data may contain fields in
+ * an unknown format.
  */
 const numberBytes = 8
 
@@ -48,11 +48,11 @@ export function maskFor(rules: readonly MaskRule[], ...names: readonly string[])
     return masked === text ? bytes : Buffer.from(masked)
   }
   return {
-    // A key that begins with a zero may be written with a schema that is not known here.
+    // Mask a key that begins with a zero byte, because it may use a schema that the dashboard does not know.
     key: bytes =>
       bytes &&
       (hidesKeys || (bytes[0] === 0 && bytes.length > schemaHeaderBytes) ? hidden : asText(bytes, [])),
-    // Fields cannot be found in anything but JSON, so all of it is hidden.
+    // Fields can be located only in JSON, so any other value is masked entirely.
     value: bytes => bytes && Buffer.from(maskedJson(bytes.toString(), [], paths) ?? stars),
     header: (name, bytes) =>
       bytes &&
@@ -72,7 +72,7 @@ function stepsOf(name: string): Path {
   return name.toLowerCase().split('.')
 }
 
-/** Whether the way to a field passes through all steps of one of the paths. */
+/** Whether a field's path, `way`, contains all segments of one of the masked `paths`, in order. */
 function isHidden(way: Path, paths: readonly Path[]): boolean {
   return paths.some(
     path => way.reduce((found, step) => (step === path[found] ? found + 1 : found), 0) === path.length,
@@ -80,16 +80,16 @@ function isHidden(way: Path, paths: readonly Path[]): boolean {
 }
 
 /**
- * The error of a dead letter often quotes the value that could not be processed. Where the record came from
- * is harmless.
+ * Whether a header may quote the record's content. A dead letter's error headers often quote the value that
+ * could not be processed; the headers that give the record's origin are harmless.
  */
 function mayQuoteRecord(name: string): boolean {
   return isErrorHeader(name) && !/(topic|partition|offset|group|count|attempts|tries)$/i.test(name)
 }
 
 /**
- * Masks the JSON in a text. Other text is hidden as a whole if it seems to assign a hidden field, as
- * `email=…` or cut-off JSON does.
+ * Masks the fields of JSON text. Any other text is masked entirely if it appears to contain a masked field,
+ * as in `email=…` or in truncated JSON.
  */
 function maskedText(text: string, way: Path, paths: readonly Path[]): string {
   const json = /^\s*["[{]/.test(text) ? maskedJson(text, way, paths, true) : null
@@ -104,8 +104,8 @@ function maskedText(text: string, way: Path, paths: readonly Path[]): string {
 }
 
 /**
- * The JSON with hidden fields; null if the text is not a JSON object or list, or is nested too deeply to be
- * searched.
+ * Returns the JSON with its fields masked; null if the text is not a JSON object or array, or is nested too
+ * deeply to be searched.
  */
 function maskedJson(text: string, way: Path, paths: readonly Path[], mayBeString = false): string | null {
   try {

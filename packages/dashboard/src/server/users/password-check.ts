@@ -6,12 +6,17 @@ import { type UsersSettings, userIn } from './users-file.ts'
 
 /** Most logins that wait. */
 const maxWaiting = 20
-/** Programs send their password with every request, so that many right ones are remembered. */
+/**
+ * The number of verified passwords that are cached, because programs send their password with every request.
+ */
 const maxRemembered = 100
-/** Takes as long to check as a real one, so that nobody finds out by the time who is in the file. */
+/**
+ * A dummy hash for unknown users. It takes as long to check as a real hash, so that response times do not
+ * reveal which users exist.
+ */
 const nobodysPassword = `$scrypt$ln=15,r=8,p=3$${'A'.repeat(22)}$${'A'.repeat(43)}`
 
-/** Checks passwords one after another, which takes time on purpose: nobody can try many. */
+/** Checks passwords one at a time. Each check is deliberately slow, which limits brute-force attempts. */
 export class PasswordCheck {
   readonly #remembered = new Set<string>()
   #waiting = 0

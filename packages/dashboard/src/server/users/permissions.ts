@@ -53,19 +53,20 @@ export function isOpenTo(c: Context, kind: Kind): (name: string) => boolean {
 export type Declaration = MiddlewareHandler & { readonly role: Role }
 
 /**
- * Declares who may use a route, and what it does. The action names values of the path, the body or the query:
+ * Declares the role that a route requires, and describes its action. `action` may contain placeholders for
+ * values from the path, the body or the query:
  *
  * - `{to}` is replaced by the value, `{to=}` by `to=` and the value; missing values are left out,
- * - `{topic:name}`, `{group:id}` and `{subject:subject}` also demand that the user may use what has this
- *   name,
- * - `{topics:also}` does so for a list of topics. It may have patterns, which the handler must match with
- *   open topics only.
+ * - `{topic:name}`, `{group:id}` and `{subject:subject}` also require that the user has access to the named
+ *   topic, group or subject,
+ * - `{topics:also}` requires the same for a list of topics. The list may contain patterns, which the handler
+ *   must match only against topics that the user may access.
  *
  * A change that names no topic, group or subject affects the whole cluster, so restricted users may not make
- * it, unless the handler `checksScope` itself.
+ * it, unless `checksScope` says that the handler checks the user's scope itself.
  *
- * The audit log has all actions that need more than the role `read`, and those with `isNoted`. It leaves out
- * a preview if the route `hasPreview`, and the text of an error if that `quotesRecords`.
+ * The audit log records every action that needs more than the role `read`, and every action with `isNoted`.
+ * With `hasPreview`, previews are not logged. With `quotesRecords`, error messages are not logged.
  */
 export function may(
   role: Role,
@@ -107,7 +108,10 @@ export function demandDeclarations(
 
 const placeholders = / ?\{(?:(topics?|group|subject):)?(\w+)(=?)\}/g
 
-/** The path decides before the body, and the body before the query, as in the handlers. */
+/**
+ * Collects a request's values. As in the handlers, the path takes precedence over the body, and the body over
+ * the query.
+ */
 async function valuesIn(c: Context): Promise<Record<string, unknown>> {
   // The check of the body reports bad JSON.
   const body: unknown = hasJsonBody(c) ? await c.req.json().catch(() => null) : null

@@ -6,8 +6,8 @@ import { type UsersSettings, userIn } from './users-file.ts'
 export const sessionMs: number = 12 * 3_600_000
 
 /**
- * Signs who has logged in, so that the server stores nothing. A session ends after some hours, with a new
- * password, and when the user is no longer in the file.
+ * Issues signed session tokens, so that the server stores no session state. A session ends after a few hours,
+ * when the user's password changes, or when the user is removed from the users file.
  */
 export class Sessions {
   readonly #secret: string
@@ -16,13 +16,13 @@ export class Sessions {
     this.#secret = secret
   }
 
-  /** The text that a browser keeps. */
+  /** Returns a new session token, which the browser keeps in a cookie. */
   begin({ name, password }: { name: string | null; password: string }, nowMs: number): string {
     const claim = `${Buffer.from(name ?? '').toString('base64url')}.${nowMs + sessionMs}`
     return `${claim}.${this.#sign(claim, password)}`
   }
 
-  /** The user to whom such a text was given; null if it is not valid. */
+  /** Returns the user to whom a session token was issued; null if the token is not valid. */
   userWith(session: string, settings: UsersSettings, nowMs: number): User | null {
     const [, claim, name, untilMs, signature] = /^(([\w-]*)\.(\d+))\.([\w-]+)$/.exec(session) ?? []
     if (claim === undefined || Number(untilMs) <= nowMs) return null

@@ -24,8 +24,8 @@ export const auditTopic = 'dashboard-audit'
 export const silencesTopic = 'alert-silences'
 
 /**
- * Whether a user may use the topic, group or schema with this name. Says nothing about the role that an
- * action needs.
+ * Whether a user has access to the topic, group or schema with this name. Does not check the role that an
+ * action requires.
  */
 export function mayUse(user: User, kind: Kind, name: string): boolean {
   if (kind === 'group') return matchesAny(user.groups, name)

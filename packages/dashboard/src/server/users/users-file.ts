@@ -40,7 +40,7 @@ const schema = z.strictObject({
        * addresses, because anyone else could forge it.
        */
       addresses: z.array(z.string().min(1)).min(1),
-      /** Role of users whom this file does not name. Without it, they may do nothing. */
+      /** The role of users who are not listed in this file. If it is not set, such users have no access. */
       others: z.enum(roles).optional(),
     })
     .optional(),
@@ -48,7 +48,7 @@ const schema = z.strictObject({
 
 export type UsersSettings = z.output<typeof schema>
 
-/** A changed file counts after this time at the latest. */
+/** A change to the file takes effect within this time. */
 const freshForMs = 1_000
 const page = 'docs/guides/dashboard-logins.md'
 
@@ -80,7 +80,10 @@ export class UsersFile {
     return new UsersFile(path, world, { settings, modifiedMs })
   }
 
-  /** While a changed file is invalid, the settings before it count, and the log says why. */
+  /**
+   * Returns the current settings. If the file has become invalid, logs the error and keeps the last valid
+   * settings.
+   */
   async current(): Promise<UsersSettings> {
     const nowMs = performance.now()
     if (nowMs - this.#checkedMs < freshForMs) return this.#settings

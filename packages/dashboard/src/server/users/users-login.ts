@@ -23,8 +23,8 @@ export interface UsersLoginOptions {
 }
 
 /**
- * Lets in the users of the settings file: with the header of a proxy, a session in a cookie, or name and
- * password in the header `Authorization`, which programs send. All others get a page that asks for both.
+ * Authenticates the users in the users file by a proxy's user header, by a session cookie, or by a name and
+ * password in the `Authorization` header, as programs send them. Unauthenticated visitors get the login page.
  */
 export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
   const { users, secret, isSecure, publicUrl, note, addressOf } = options
@@ -58,7 +58,7 @@ export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
     note({ ts: nowMs, person: user.name, address: addressOf(c), action: 'log in', result: 'done' })
     setCookie(c, cookie, sessions.begin(user, nowMs), { ...cookieOptions, maxAge: sessionMs / 1000 })
     const { pathname, search } = new URL(c.req.url)
-    // An address that begins with two slashes would lead to another machine.
+    // Collapse leading slashes, because a URL that begins with two slashes would redirect to another host.
     return c.redirect(basePath + pathname.replace(/^[/\\]+/, '/') + search, 303)
   }
 
@@ -96,7 +96,10 @@ export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
   }
 }
 
-/** Other machines could send the header, too: only the proxy's counts. */
+/**
+ * Returns the user name in the proxy's header. The header is trusted only from the proxy's address, because
+ * anyone could send it.
+ */
 function nameFromProxy(c: Context, { proxy }: UsersSettings, address: string): string | null {
   if (proxy === undefined || !isInNetworks(address, proxy.addresses)) return null
   return c.req.header(proxy.header) || null

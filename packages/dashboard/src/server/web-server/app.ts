@@ -22,7 +22,7 @@ function isImport(c: Context): boolean {
 /** The HTTP side: the built page, the stream of live state, and the API. */
 export function createApp(options: {
   guard: GuardOptions
-  /** Let in those who may use the page, and remember who they are. */
+  /** Middleware that authenticates requests and records their user. */
   logins: readonly MiddlewareHandler[]
   files: WebFiles
   broadcast: Broadcast
@@ -45,7 +45,8 @@ export function createApp(options: {
         formAction: ["'self'"],
       },
       strictTransportSecurity: false,
-      // With the default, browsers would hide from the login where its form comes from.
+      // With the default policy, browsers would not send the origin of the login form, which the login
+      // checks.
       referrerPolicy: 'same-origin',
     }),
     except(isImport, bodyLimit({ maxSize: maxBodyBytes })),
@@ -53,7 +54,7 @@ export function createApp(options: {
   app.use(noteChanges(onChange, senderOf))
   app.use(...logins)
   app.use(guard(options.guard))
-  // Not for streams, whose parts have to arrive at once.
+  // Streaming responses are not compressed, because each part must reach the browser immediately.
   app.use('/api/*', compress())
   // Disable nginx's response buffering, which would delay streamed responses.
   app.use('/api/*', (c, next) => {

@@ -2,8 +2,8 @@ import type { Context, MiddlewareHandler } from 'hono'
 import { safeMethods } from './guard.ts'
 
 /**
- * Notes every request that changes something, also a refused one: who sent it, what it asked for, and the
- * result. Bodies are left out, because they may contain passwords.
+ * Logs every request that changes something, even if it is refused: who sent it, what it asked for, and the
+ * result. Request bodies are omitted, because they may contain passwords.
  */
 export function noteChanges(
   note: (text: string) => void,

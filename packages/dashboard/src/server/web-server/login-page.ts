@@ -52,12 +52,12 @@ export function namePage(problem: string): string {
 </form>`)
 }
 
-/** The page for somebody who may not use the others. */
+/** The page shown to a visitor who is denied access. */
 export function refusedPage(reason: string): string {
   return page(`<p role="alert">${reason}</p>`)
 }
 
-/** These pages need no scripts or other files, because only those who have logged in get any. */
+/** Login pages are self-contained, because scripts and other files are served only after a login. */
 function page(content: string): string {
   return `<!doctype html>
 <html lang="en">

@@ -4,8 +4,8 @@ import { getCookie, setCookie } from 'hono/cookie'
 import { cookieOf, loginPage, withRetry } from './login-page.ts'
 
 /**
- * Accepts requests with the token: in the address, in the header `Authorization`, or typed into the login
- * page. Browsers keep it in a cookie.
+ * Authenticates requests by the dashboard's token, which may be in the URL, in the `Authorization` header, or
+ * typed into the login page. Browsers then keep the token in a cookie.
  */
 export function login(
   token: string,
@@ -14,7 +14,7 @@ export function login(
   const { cookie, cookieOptions } = cookieOf(token, isSecure, basePath)
   const remember = (c: Context) => {
     setCookie(c, cookie, token, cookieOptions)
-    // An address that begins with two slashes would lead to another machine.
+    // Collapse leading slashes, because a URL that begins with two slashes would redirect to another host.
     return c.redirect(basePath + new URL(c.req.url).pathname.replace(/^[/\\]+/, '/'), 303)
   }
   const isToken = (given: string | undefined) => given !== undefined && isSame(given, token)

@@ -6,8 +6,8 @@ import { brotliCompress, constants } from 'node:zlib'
 import type { Context } from 'hono'
 import { publicUrlHint } from './public-url.ts'
 
-// The Node of the single executable has both functions. An import would end older ones, which do not need
-// them.
+// Only the single executable needs these two functions, and its Node.js version has both. A static import
+// would crash on older versions that lack them.
 const { getAssetKeys, getRawAsset } = process.getBuiltinModule('node:sea')
 const compress = promisify(brotliCompress)
 

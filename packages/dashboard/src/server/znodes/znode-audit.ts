@@ -5,10 +5,16 @@ import { tryParseJson } from '@vivarium/platform/internal/base'
 import type { ZnodeChange, ZnodeChanges } from '../../api/znodes.ts'
 
 const topic = 'zookeeper-audit'
-/** Events that are searched at the end of the topic, and again from a znode's mtime on. */
+/**
+ * The number of audit events that are searched at the end of the topic, and again starting at a znode's
+ * mtime.
+ */
 const maxSearched = 10_000
 const maxChanges = 20
-/** The mtime is from the leader's clock, and the event from that of the client's server. */
+/**
+ * Allows for clock skew: the mtime comes from the leader's clock, and the event's timestamp from the server
+ * to which the client is connected.
+ */
 const clockSkewMs = 2_000
 
 /** Finds out who has changed a znode, in the audit log that the monitor publishes. */

@@ -5,10 +5,10 @@ import { contentOf } from '../records/content.ts'
 import { copyOf, nullOn, writeCopies } from './znode-copies.ts'
 
 const shownChildren = 1_000
-/** Most children whose own children are counted, which takes one request each. */
+/** Grandchildren are counted for at most this many children, because each count takes a request. */
 const countedChildren = 200
 const shownBytes = 1024 * 1024
-/** Most znodes that one search reads, and most matches that it returns. */
+/** The maximum number of znodes that one search reads, and of matches that it returns. */
 const searchedAtMost = 20_000
 const foundAtMost = 200
 const deletedTogether = 200

@@ -49,7 +49,7 @@ export function AlertHistory() {
   const ended = new Map(
     changes.filter(({ state }) => state === 'resolved').map(alert => [episodeOf(alert), alert]),
   )
-  /** Nothing that has ended by now is missing. */
+  /** If the range extends to now, the history includes the end of every alert that has ended. */
   const reachesNow = chosen === null || chosen.everyMs > 0
   const fired = changes.filter(({ state }) => state === 'firing')
   const days = Map.groupBy(fired, ({ ts }) => date(ts, nowMs.value))

@@ -40,7 +40,10 @@ interface ChartOptions {
   concerns?: Concern | undefined
 }
 
-/** A grid of charts. After an error, it keeps those that it has, and does not pretend to load. */
+/**
+ * A grid of charts. After an error, it keeps showing the charts that have loaded, and shows no loading
+ * indicator.
+ */
 export function Charts({ value, error, children }: Asked<unknown> & { children: ComponentChildren }) {
   return (
     <>
@@ -50,7 +53,7 @@ export function Charts({ value, error, children }: Asked<unknown> & { children: 
   )
 }
 
-/** Returns a function that draws charts over the same `times`, with a line for each name. */
+/** Returns a function that draws a chart over `times`, with one line per entry of its `lines` argument. */
 export function chartsOver(times: readonly number[] | undefined) {
   type Values = Record<string, readonly (number | null)[] | undefined>
   return (title: string, format: (value: number) => string, lines: Values, options: ChartOptions = {}) => (

@@ -127,7 +127,7 @@ export function Dialog(props: {
 /** Keeps the keyboard within the dialog until it is closed. */
 export function Frame({ title, children }: { title: string; children: ComponentChildren }) {
   const dialog = useRef<HTMLDialogElement>(null)
-  // Before the next key arrives: it may belong to the first field already.
+  // Open the dialog synchronously, because the next keystroke may already be meant for its first field.
   useLayoutEffect(() => dialog.current?.showModal(), [])
   return (
     <dialog ref={dialog} onClose={closeDialog} aria-labelledby="dialog-title">

@@ -55,8 +55,8 @@ export function Palette({ pages }: { pages: readonly { name: string; href: strin
     closeDialog()
     go(destination.href)
   }
-  // A quick typist presses Enter before the server has answered. The first destination that is found then
-  // opens.
+  // If the user presses Enter before the server has responded, open the first search result as soon as it
+  // arrives.
   useEffect(() => {
     if (!hasEntered) return
     open(found[at])

@@ -23,10 +23,11 @@ interface Loaded<T> {
 }
 
 /**
- * The body of a table of any length: only rows near the window are drawn, and the rows are loaded page by
- * page. `question` identifies the list that `load` reads; `load` gets the number of the first row. The rows
- * of the former list stay until the new ones arrive, so that the table does not flicker while the user types,
- * and a row that is in both lists keeps the focus.
+ * A virtualised table body: only the rows near the viewport are rendered, and rows are loaded page by page.
+ * `question` identifies the list that `load` reads; `load` is passed the index of the first row to load.
+ *
+ * The rows of the previous list stay until the new rows arrive, so that the table does not flicker while the
+ * user types, and a row that is in both lists keeps the focus.
  */
 export function VirtualRows<T>(props: {
   question: string

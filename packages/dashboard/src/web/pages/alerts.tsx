@@ -191,7 +191,7 @@ function Pending({ rule, alerts }: { rule: string; alerts: readonly Alert[] }) {
   )
 }
 
-/** Alerts beneath another: they end by themselves with their cause, or are like it. */
+/** The alerts listed beneath a main alert: its consequences, which resolve with it, or similar alerts. */
 function Others({ title, alerts }: { title: string; alerts: readonly Alert[] }) {
   return (
     <>

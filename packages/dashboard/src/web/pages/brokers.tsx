@@ -50,7 +50,8 @@ function NotPreferred({ partitions }: { partitions: number }) {
 }
 
 function BrokerTable() {
-  // The table must work without a controller, so only the other tab reports an error of this request.
+  // Ignore errors of this request, because the broker table must work without a controller. The tab that
+  // shows reassignments reports them.
   const rebalance = useRebalance().value
   const record = live.value?.brokers
   if (record == null) return <Empty text="The monitor has not sampled the brokers yet." />

@@ -5,10 +5,12 @@ import { Dialog } from '../components/dialog.tsx'
 import { CodeField } from '../components/inputs.tsx'
 import { Marked } from '../components/mark.tsx'
 
-/** Time after the last key before a schema is checked. */
+/** The delay between the last keystroke and the check of a schema. */
 const restMs = 400
 
-/** Registers a new version. While the user types, tells whom it would break. */
+/**
+ * A dialog that registers a new version. As the user types, it shows which consumers the version would break.
+ */
 export function ChangeSchema({ subject, newest }: { subject: string; newest: SchemaVersion }) {
   const [text, setText] = useState(newest.text)
   const [verdict, setVerdict] = useState<SchemaVerdict | string | null>(null)

@@ -4,7 +4,9 @@ import { count, counted } from '../format.ts'
 import { type Attempt, attemptsOf } from '../job-attempts.ts'
 import { href } from '../location.ts'
 
-/** The jobs of a queue: which attempt they are in, and where those go that always fail. */
+/**
+ * Shows a share group's records by delivery attempt, and the dead letter topic for records that keep failing.
+ */
 export function Jobs({ group: { look, givenUp } }: { group: GroupDetails }) {
   const rows = look?.attempts ? attemptsOf(look.attempts, look.lag) : null
   const deliveryOf = ({ attempt }: Attempt) => (

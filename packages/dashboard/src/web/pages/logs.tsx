@@ -27,8 +27,8 @@ const orders = Object.entries({ '': 'Grouped by kind', time: 'Newest first' })
 const states: Record<string, State> = { ERROR: 'bad', FATAL: 'bad', WARN: 'warn' }
 
 /**
- * Log entries grouped by kind: those that differ only in numbers and names form one row, so that a rare kind
- * stays visible among thousands of entries.
+ * The Logs page. Entries that differ only in numbers and names are grouped into one row, so that a rare
+ * message stays visible among thousands of entries.
  */
 export function Logs() {
   const level = param('level', 'INFO') as Level

@@ -47,7 +47,7 @@ export function Moves() {
   const { value: rebalance, error: rebalanceError } = useRebalance()
   const isRebalancing = rebalance?.isRunning === true
   const isMoving = isRebalancing || (running?.moves.length ?? 0) > 0
-  // Requested before it is known to be needed, because planning takes long in a large cluster.
+  // Request the plan before it is known to be needed, because planning is slow in a large cluster.
   const plan = usePlan(isMoving)
   return (
     <>
@@ -115,7 +115,10 @@ function progressOf({ topic, partition, copiedBytes, totalBytes }: MoveProgress)
   )
 }
 
-/** A throttle would also slow down replicas that catch up after a restart. */
+/**
+ * Shows a throttle that remains after the reassignments have ended, because it also slows down replicas that
+ * catch up after a restart.
+ */
 function LeftLimit({ limit }: { limit: number }) {
   return (
     <p>

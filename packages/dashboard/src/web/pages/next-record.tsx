@@ -19,8 +19,8 @@ export function recordHref({ topic, partition }: Position, offset: number): stri
 }
 
 /**
- * The committed offset may be that of a transaction marker or of a compacted record, so this reads on from
- * there.
+ * Fetches the first record at or after the committed offset, which may itself point to a transaction marker
+ * or to a record removed by compaction.
  */
 export async function nextRecordIn({
   topic,
@@ -75,8 +75,8 @@ function Excerpt({ record: { key, value } }: { record: RecordView }) {
 }
 
 /**
- * Waits until the members have been stopped, because Kafka accepts offsets from outside only for an empty
- * group.
+ * A dialog that skips a group's next record. It is enabled only once the group's members have stopped,
+ * because Kafka accepts an offset commit from a non-member only while the group is empty.
  */
 export function SkipRecord({ group, position }: { group: GroupDetails; position: GroupPartition }) {
   const { id } = group

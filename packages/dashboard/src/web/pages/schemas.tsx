@@ -5,7 +5,7 @@ import { RowLink, Table } from '../components/table.tsx'
 import { counted } from '../format.ts'
 import { href, param } from '../location.ts'
 
-/** Most subjects that the page shows. The search finds the others. */
+/** The maximum number of subjects that the page lists. Further subjects can be found by searching. */
 const maxShown = 500
 
 /** All subjects of the schema registry. */

@@ -90,7 +90,7 @@ function recordsIn({ start, end }: PartitionView): number {
   return (end ?? 0) - (start ?? 0)
 }
 
-/** Reading a sample costs something, so it waits until the user asks. */
+/** Shows a topic's most frequent keys. Sampling the records is costly, so it starts only on request. */
 function HotKeys({ topic }: { topic: string }) {
   return (
     <section>

@@ -24,7 +24,8 @@ function useRemarks() {
 }
 
 /**
- * One line that leads to the skewed and unused topics, if there are any. The page behind it reports errors.
+ * A link that shows the number of skewed and unused topics, if there are any. Request errors are ignored
+ * here; the linked page reports them.
  */
 export function RemarkCounts() {
   const { skewed = 0, unused = 0 } = useRemarks().value?.counts ?? {}
@@ -72,7 +73,10 @@ export function AllRemarks() {
   )
 }
 
-/** The remarks on one topic. Its page reports if the brokers do not answer. */
+/**
+ * Shows whether a topic is skewed or unused. Request errors are ignored, because the topic page already
+ * reports them.
+ */
 export function TopicUsage({ topic }: { topic: string }) {
   const { value } = useAnswer(
     `remarks ${topic}`,

@@ -113,7 +113,7 @@ function TopicList() {
 
 function Heading({ sort, text, isNumber, isSorted }: (typeof columns)[number] & { isSorted: boolean }) {
   const isDown = isSorted && param('descending') === 'true'
-  // A new column starts with its interesting end: names from A, numbers from the largest.
+  // A newly selected column starts in its most useful order: names ascending, numbers descending.
   const next = isSorted ? !isDown : sort !== 'name'
   return (
     <th

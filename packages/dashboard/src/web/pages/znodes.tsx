@@ -14,7 +14,7 @@ const to = (path: string) => href(['zookeeper', 'tree'], path === '/' ? {} : { p
 const below = (path: string, name: string) => (path === '/' ? `/${name}` : `${path}/${name}`)
 
 /**
- * The tree of znodes: the children of the open one on the left, its data on the right. Changes appear
+ * The znode browser: the selected znode's children on the left, and its data on the right. Changes appear
  * immediately.
  */
 export function Znodes() {

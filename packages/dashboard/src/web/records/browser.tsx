@@ -46,7 +46,8 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
   useEffect(() => () => stream.stop(), [])
   useEffect(() => setSelected(new Set()), [JSON.stringify(where)])
   const isHolding = param('open') !== '' || selected.size > 0
-  // An ordinary effect runs a frame later, and a record that arrives meanwhile would move the opened one.
+  // Use a layout effect. An ordinary effect runs a frame later, and a record that arrives in between would
+  // shift the opened record.
   useLayoutEffect(() => stream.hold(isHolding), [isHolding])
   const reading = stream.reading.value
   const { records, state, notice, errors } = reading

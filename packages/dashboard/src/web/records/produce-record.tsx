@@ -13,8 +13,8 @@ type Header = readonly [name: string, text: string | null]
 const parts = ['key', 'value'] as const
 
 /**
- * Produces a copy of a listed record, which the user may edit. The list has only the beginning of long
- * records.
+ * Produces a copy of a listed record, which the user may edit first. The record is fetched again, because the
+ * list truncates long records.
  */
 export function ProduceAgain({ topic, record }: { topic: string; record: RecordView }) {
   // Only the schemas of a registry can encode JSON, so anything else is edited as it is stored.

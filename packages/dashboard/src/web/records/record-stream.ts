@@ -2,7 +2,7 @@ import { type Signal, signal } from '@preact/signals'
 import type { RecordEvent, RecordView, TransactionEnd } from '../../api/records.ts'
 import { askForLogin, refusalOf } from '../client.ts'
 
-/** Most records kept in a live tail, and most that are held back. */
+/** The maximum number of records that a live tail shows, and that it holds back. */
 const maxFollowed = 500
 const maxErrors = 3
 
@@ -14,8 +14,8 @@ export interface Reading {
   total: number | null
   bytes: number
   /**
-   * `starting` until the server has found the first record; `end` and `limit` as the server reports;
-   * `stopped` by the user.
+   * `starting` until the server has found the first record. The server reports `end` and `limit`; `stopped`
+   * means that the user has stopped the stream.
    */
   state: 'starting' | 'reading' | 'end' | 'limit' | 'stopped'
   notice: string | null
@@ -54,7 +54,7 @@ export class RecordStream {
     void this.#read(url, isLive, this.#stopping.signal)
   }
 
-  /** Holds new records back while the user reads one, which would otherwise move. */
+  /** Holds new records back while the user has a record open, so that the open record does not move. */
   hold(isHolding: boolean): void {
     this.#isHolding = isHolding
     const { records, held } = this.reading.value

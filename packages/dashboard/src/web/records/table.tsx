@@ -33,7 +33,7 @@ export function RecordTable(props: {
   const hasTopics = param('also') !== ''
   const own = records.filter(record => record.topic === undefined).map(positionOf)
   const toggle = (position: string) => onSelect(selected.symmetricDifference(new Set([position])))
-  // Phones leave out the keys of the default columns.
+  // On phones, the key column is hidden if the default columns are shown.
   const isDefault = names.join() === defaultColumns && param('latest') !== 'true'
   const kinds = [isDefault ? 'default' : 'custom', isToday ? 'today' : 'dated']
   return (

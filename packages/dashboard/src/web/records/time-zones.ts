@@ -12,7 +12,7 @@ export function isZone(name: string): boolean {
 }
 
 function formatFor(timeZone: string): Intl.DateTimeFormat {
-  // Swedish dates are those of ISO 8601.
+  // The Swedish locale formats dates as ISO 8601.
   if (!formats.has(timeZone))
     formats.set(
       timeZone,
@@ -22,16 +22,16 @@ function formatFor(timeZone: string): Intl.DateTimeFormat {
 }
 
 /**
- * Formats a time as `2026-03-29 14:05:09`. Producers can set timestamps that are not dates; those stay
- * numbers.
+ * Formats a timestamp as `2026-03-29 14:05:09`. Producers can set any timestamp, so a value that is not a
+ * valid date is shown as a number.
  */
 export function wallTime(ts: number, zone: string): string {
   return ts < 0 || Number.isNaN(new Date(ts).getTime()) ? String(ts) : formatFor(zone).format(ts)
 }
 
 /**
- * Converts the value of a `datetime-local` input; null if it is incomplete. A time that occurs twice when the
- * clocks go back means the first, and one that they skip is moved forward.
+ * Converts the value of a `datetime-local` input to a timestamp; null if the value is incomplete. At a
+ * daylight saving change, an ambiguous time means its first occurrence, and a skipped time is moved forward.
  */
 export function instantOf(typed: string, zone: string): number | null {
   const asUtc = Date.parse(`${typed}Z`)

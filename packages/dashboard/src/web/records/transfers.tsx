@@ -25,7 +25,8 @@ export function expectTransfer(): void {
 const marks = { running: 'unknown', done: 'good', cancelled: 'warn', failed: 'bad' } as const
 
 /**
- * The user's exports, imports and replays in a topic. They are kept by the server, and so survive a reload.
+ * Lists the user's exports, imports and replays for a topic. The server keeps this list, so it survives a
+ * page reload.
  */
 export function Transfers({ topic }: { topic: string }) {
   const [transfers, setTransfers] = useState<readonly TransferView[]>([])
@@ -55,7 +56,7 @@ export function Transfers({ topic }: { topic: string }) {
       resumed.delete(id)
       throw problem
     }
-    // Removed last, because nothing else knows where the replay stopped.
+    // Remove the old transfer last, because it is the only record of where the replay stopped.
     await remove(id)
   }
   const button = (text: string, act: () => Promise<unknown>) => (

@@ -64,7 +64,8 @@ export function selection(): Record<string, string> {
 }
 
 /**
- * The URL of a route of a topic. Colons and commas stay as they are, which keeps long lists of records short.
+ * Returns the URL of one of a topic's API routes. Colons and commas are not percent-encoded, which keeps URLs
+ * with long lists of records short.
  */
 export function urlOf(topic: string, route: string, query: Record<string, string>): string {
   const given = Object.entries(query).filter(([, value]) => value !== '')
