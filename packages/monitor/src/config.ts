@@ -19,8 +19,8 @@ const schema = z.strictObject({
           name: z.string().min(1),
           ...logSettings,
           /**
-           * URL of its Prometheus metrics: `http://host:port/metrics`. The monitor reads them with the
-           * certificates of `client`.
+           * The URL of the broker's Prometheus metrics: `http://host:port/metrics`. The monitor connects with
+           * the certificates in `client`.
            */
           metrics: z.url().optional(),
         })

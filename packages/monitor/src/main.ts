@@ -126,8 +126,8 @@ async function testAlerts(config: MonitorConfig, settings: AlertSettings): Promi
 }
 
 /**
- * The configured file may be missing, as it may while the monitor runs. One that was named on the command
- * line must be there.
+ * Reads the alert settings. The file named in the configuration may be missing, just as it may while the
+ * monitor runs. A file named on the command line must exist.
  */
 async function readAlerts(config: MonitorConfig, named: string | undefined): Promise<AlertSettings> {
   const path = named ?? config.alertsFile

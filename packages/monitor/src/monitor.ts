@@ -50,8 +50,8 @@ interface Parts {
 }
 
 /**
- * Monitors a cluster. Each sample takes two paths: through the rules to the receivers, and into Kafka topics.
- * The first path never waits for the second.
+ * Monitors a cluster. Each sample takes two paths: through the alert rules to the receivers, and into Kafka
+ * topics. Alerting never waits for Kafka.
  */
 export class Monitor {
   readonly #config: MonitorConfig
@@ -107,7 +107,8 @@ export class Monitor {
   }
 
   /**
-   * The current status; null until every source has been sampled. `known`: the version of an earlier status.
+   * Returns the current status; null until every source has been sampled. `known` is the version of the
+   * status that the caller already has.
    */
   status(known: string | null = null): MonitorStatus | null {
     const { alerter, pair } = this.#parts ?? {}

@@ -14,7 +14,8 @@ export const topics = {
 } as const
 
 /**
- * One log entry of a ZooKeeper server or a broker. Topics `zookeeper-logs` and `kafka-logs`; key: its name.
+ * One log entry of a ZooKeeper server or a broker. It is written to `zookeeper-logs` or `kafka-logs`, keyed
+ * by the name of the server or broker.
  */
 export interface LogRecord {
   /**
@@ -84,9 +85,11 @@ export interface MetricsRecord {
   /** `looking`: it responds but serves no clients; `down`: it does not respond. */
   role: ServerRole
   /**
-   * Keys of `mntr` without `zk_`, plus `zxid_epoch` and `zxid_counter`, `cnt_latency` and `sum_latency` of
-   * all requests, `certificate_ends_ms` with TLS, and, for a server on this machine, `disk_total_bytes` and
-   * `disk_free_bytes`. Empty when the server is down.
+   * The `mntr` metrics, without their `zk_` prefix. Empty when the server is down. The monitor adds:
+   * - `zxid_epoch` and `zxid_counter`,
+   * - `cnt_latency` and `sum_latency`, over all requests,
+   * - `certificate_ends_ms`, if the server uses TLS,
+   * - `disk_total_bytes` and `disk_free_bytes`, if the server runs on the monitor's machine.
    */
   values: Record<string, number>
   /** The disk with the server's log, if the server is down and on this machine. */
@@ -147,8 +150,8 @@ export interface BrokerStatus {
   /** The log directory with the least free space; null if the broker does not report it. */
   disk: { totalBytes: number; freeBytes: number } | null
   /**
-   * Size of its replicas, when `traffic` was last sampled. Missing if it does not report it, and in records
-   * of earlier releases.
+   * The total size of the broker's replicas when `traffic` was last sampled. Missing if the broker does not
+   * report it, and in records of earlier releases.
    */
   sizeBytes?: number
   /**
@@ -161,8 +164,8 @@ export interface BrokerStatus {
   /** 99th percentile of the request queue time of recent produce and fetch requests. */
   queuedMs?: number
   /**
-   * When the certificate that it presents to clients expires: milliseconds since the Unix epoch. Missing
-   * without TLS.
+   * The expiry time of the certificate that the broker presents to clients, in milliseconds since the Unix
+   * epoch. Missing without TLS.
    */
   certificateEndsMs?: number
   /** Partitions whose records were lost with a disk of the broker. */
@@ -170,15 +173,18 @@ export interface BrokerStatus {
   /** The time of the cluster's last complete backup. Absent if the cluster has never been backed up. */
   lastBackupMs?: number
   /**
-   * How long it has been unable to copy old segments to remote storage; missing if it has none, or does not
-   * report it.
+   * How long the broker has been unable to copy old segments to remote storage. Missing if the broker has no
+   * remote storage, or does not report this metric.
    */
   remoteStalledSeconds?: number
-  /** How long its reads from remote storage have been failing; missing likewise. */
+  /**
+   * How long the broker's reads from remote storage have been failing. Missing if the broker has no remote
+   * storage, or does not report this metric.
+   */
   remoteReadFailingSeconds?: number
   /**
-   * Orphaned segments: those in remote storage that no longer belong to any log, for the partitions that it
-   * leads.
+   * The number of orphaned segments per topic, for the partitions that this broker leads. An orphaned segment
+   * is in remote storage, but no longer belongs to any log.
    */
   orphanedSegments?: { topic: string; count: number }[]
   /** Up to five topics for which it has failed produce requests in the last five minutes. */
@@ -293,8 +299,9 @@ export interface BrokersRecord {
    */
   written: number
   /**
-   * Unhealthy partitions, each as `topic-partition`: all are counted, the first 20 named. A replica on a
-   * broker that is down counts as neither leader nor in sync, even if the metadata still says so.
+   * This field and the next two list unhealthy partitions as `topic-partition`. All of them are counted, but
+   * only the first 20 are named. A replica on a broker that is down counts as neither leader nor in sync,
+   * even if the metadata still says so.
    */
   offline: Trouble
   underReplicated: Trouble
@@ -337,8 +344,8 @@ export interface BrokersRecord {
    */
   silentTopics?: Trouble
   /**
-   * Present only in the topic's records, and in at most every second one; less often the more topics have
-   * traffic.
+   * Per-topic traffic. Present only in records written to Kafka, and in at most every second record. The more
+   * topics have traffic, the less often it is sampled.
    */
   traffic?: TrafficSample
   scrapeMs: number
@@ -350,7 +357,7 @@ export interface TrafficSample {
   sinceMs: number
   /** Whether the metrics of brokers could be read. Without them, only `records` and `sizeBytes` change. */
   hasBytes: boolean
-  /** The 2,000 with the most records, and the number of the others. */
+  /** The 2,000 topics with the most records. `omitted` counts the remaining topics. */
   topics: TopicCounters[]
   omitted: number
 }
@@ -396,13 +403,13 @@ export interface GroupRecord {
    */
   lag: number
   /**
-   * A lower bound on the age of the oldest of them, in milliseconds; 0 if there is none. Missing in records
-   * of earlier releases.
+   * A lower bound on the age of the oldest unconsumed record, in milliseconds; 0 if there is no lag. Missing
+   * in records of earlier releases.
    */
   oldestMs?: number
   /**
-   * Sum of the end offsets of its partitions; its increase is the number of records written. Missing in
-   * records of earlier releases.
+   * The sum of the end offsets of the group's partitions. Its increase is the number of records written.
+   * Missing in records of earlier releases.
    */
   written?: number
   /**
@@ -484,8 +491,8 @@ export type Severity = 'info' | 'warning' | 'critical'
 export type AlertState = 'pending' | 'firing' | 'resolved' | 'inactive'
 
 /**
- * An alert after a change of its state. Topics `alerts` (the newest of each) and `alerts-history` (all); key:
- * fingerprint.
+ * An alert after a state transition. Records are keyed by fingerprint. The topic `alerts` keeps the newest
+ * record of each alert, and `alerts-history` keeps all records.
  */
 export interface AlertRecord {
   /** Identifies this transition permanently: receivers may drop a duplicate with the same id. */

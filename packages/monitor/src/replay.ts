@@ -18,7 +18,8 @@ import { clientSecurity, storeOf } from './watched-settings.ts'
 const sources = [topics.logs, topics.brokerLogs, topics.metrics, topics.brokers, topics.groups]
 
 /**
- * The topics have a sample every few seconds. In a longer gap, the monitor did not run, or its clock was set.
+ * The topics contain a sample every few seconds. A longer gap than this means that the monitor was not
+ * running, or that its clock was changed.
  */
 const gapMs = 20_000
 

@@ -5,9 +5,9 @@ import type { Moment } from './rules/lifecycle.ts'
 const pauseMs = 2_500
 
 /**
- * The clock of the rules. It follows the monotonic clock, so neither a timestamp nor a change of the system
- * time affects it. It starts at the wall time, or at the saved rule time if that is later, so that it never
- * goes back.
+ * The clock on which rules are evaluated ("rule time"). It follows the monotonic clock, so neither a sample's
+ * timestamp nor a change of the system time affects it. It starts at the wall-clock time, or at the saved
+ * rule time if that is later, so that it never goes backwards.
  */
 export class RuleClock {
   /** When the process last resumed, on the monotonic clock. */

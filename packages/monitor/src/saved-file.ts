@@ -26,8 +26,8 @@ export class SavedFile<T> {
   }
 
   /**
-   * Resolves when the content is on disk, or the write has failed. `content` is called when the write begins,
-   * so calls can share one.
+   * Resolves when the content is on disk, or the write has failed. `content` is not called until the write
+   * begins, so that several calls can share a single write.
    */
   write(content: () => T): Promise<void> {
     if (this.#isQueued) return this.written

@@ -19,8 +19,8 @@ const consequences = {
 }
 
 /**
- * Rules about data that cannot be read or written while a broker or server is down. Maintenance does not
- * silence them.
+ * Rules that report unavailable data, listed by the kind of process whose downtime can cause them. A
+ * maintenance window does not silence these rules.
  */
 const outages = {
   broker: ['UnderMinIsr', 'OfflinePartitions', 'WritesStalled', 'NoController', 'PublishingStalled'],
@@ -47,8 +47,8 @@ function kindOf(name: string): 'broker' | 'server' {
 }
 
 /**
- * Whether a silence with this key matches the alert. Maintenance of a broker or server also silences the
- * consequences of its absence, but never an alert that data cannot be read or written.
+ * Whether a silence with this key matches the alert. A maintenance window for a broker or server also
+ * silences the consequences of its downtime, but never an alert about unavailable data.
  */
 export function isSilencedBy(key: string, { rule, fingerprint, labels }: Named): boolean {
   const name = underMaintenance(key)

@@ -44,8 +44,8 @@ export const watchedSettings = {
   /** How to connect to the brokers, if they require TLS or authentication. */
   client: kafkaClient.optional(),
   /**
-   * How to connect to the ZooKeeper servers, if they require TLS or authentication. The monitor needs only
-   * TLS there.
+   * How to connect to the ZooKeeper servers, if they require TLS or authentication. The monitor uses only the
+   * TLS settings.
    */
   zookeeper: zooKeeperClient.optional(),
   /**

@@ -102,7 +102,7 @@ test('a monitor without its own state adopts reported alerts, and samples for a 
   assert.deepEqual(Object.keys(openAccordingTo(after.alerts, 0)), [])
 })
 
-test('a counter rises from the start of a period, and from zero after a restart', () => {
+test('a counter’s increase is measured from the start of the period, and from zero after a restart', () => {
   const view = viewFrom('c', ['s1'])
   const sample = { server: 's1', cluster: 'c', role: 'standalone', scrapeMs: 1 } as const
   const rejected = (ts: number, connection_rejected: number) => {

@@ -32,7 +32,7 @@ function reparsed({ pattern, print }: Printer, isConfigured: boolean) {
   })
 }
 
-test('a log in any generated pattern either triggers the same rules as the original or is wholly unreadable, and at least 95 % are readable', t => {
+test('logs in generated layouts trigger the same rules as the original log or are reported as unreadable, and at least 95 % of the layouts are readable', t => {
   let [understood, exact] = [0, 0]
   for (const printer of generated) {
     const entries = reparsed(printer, false)

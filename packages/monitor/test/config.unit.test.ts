@@ -24,7 +24,7 @@ test('receivers of alerts have the same settings in monitor.json as in alerts.js
   assert.deepEqual((await read({ webhook: { url } })).webhook, receiver)
 })
 
-test('a monitor describes a cluster as the dashboard does', async () => {
+test('monitor.json and dashboard.json describe a cluster with the same settings', async () => {
   const zookeeper = { sasl: { username: 'a', password: 'b' } }
   const { servers } = await read({ zookeeper, servers: [{ name: 'zk1', address: '[::1]' }] })
   assert.deepEqual(servers, [{ name: 'zk1', address: '[::1]' }])

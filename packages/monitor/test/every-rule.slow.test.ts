@@ -176,7 +176,7 @@ const lasts: Record<string, number> = { DiskFills: 4 * 3_600, LogSilent: 900 }
 /** Longer than any rule's lookback window. */
 const calmSeconds = 920
 
-test('every rule has a scene here', () => {
+test('every rule has a test scenario in this file', () => {
   assert.deepEqual(
     rules.map(({ name }) => name).filter(name => scenes[name] === undefined),
     [],

@@ -135,7 +135,7 @@ test('records that retention has deleted do not count as lag', () => {
   assert.equal(look(605_000, 1_000, 1_007).lag, 7)
 })
 
-test('a group whose speed is close to what arrives has one verdict until it catches up', () => {
+test('the verdict does not flap while a group consumes at nearly the rate at which records arrive', () => {
   // Each commit leaves a little more or less lag than the one before.
   const backlog = (second: number) => {
     const [slow, fast] = [Math.min(second, 3_600), Math.max(0, second - 3_600)]
@@ -148,7 +148,7 @@ test('a group whose speed is close to what arrives has one verdict until it catc
   assert.deepEqual(said.slice(said.indexOf('falling-behind')), ['falling-behind', 'keeping-up'])
 })
 
-test('a group that reads a little less than arrives has one verdict for seven hours, and one that reads a little more never falls behind', () => {
+test('a slightly too slow group keeps the same verdict for seven hours, and a slightly faster group never falls behind', () => {
   const said = (speed: number) => {
     const random = noise()
     let [end, committed] = [100_000, 0]
@@ -202,7 +202,7 @@ test('a member that has retried one record for seven minutes is stuck, even if t
   }
 })
 
-test('one long gap between commits does not make the next one usual', () => {
+test('a single long gap between commits is not learned as normal', () => {
   const committed = (second: number) =>
     second - Math.max(0, Math.min(second - 600, 420)) - Math.max(0, second - 1_500)
   assert.deepEqual(

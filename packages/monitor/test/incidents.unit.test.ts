@@ -42,7 +42,7 @@ function notifications(lives: readonly Life[], silenced: readonly string[] = [])
   return lines
 }
 
-test('two hung servers are one notification and one resolution, whatever is noticed afterwards', () => {
+test('two hung servers cause one notification and one resolution, whatever alerts follow', () => {
   assert.deepEqual(
     notifications([
       ['ServerDown a', 0, 3, 60],
@@ -57,7 +57,7 @@ test('two hung servers are one notification and one resolution, whatever is noti
   )
 })
 
-test('a full disk is one notification, with the crashes that follow', () => {
+test('a full disk and the crashes that follow cause a single notification', () => {
   assert.deepEqual(
     notifications([
       ['ServerDiskFull a', 0, 0, 100],
@@ -122,7 +122,7 @@ test('a consequence that outlasts its cause is announced before the cause is res
   )
 })
 
-test('a silenced failure hides no outage', () => {
+test('silencing a failure does not suppress the notification of an outage', () => {
   assert.deepEqual(
     notifications(
       [
@@ -197,7 +197,7 @@ const timelines: [title: string, lives: Life[], expected: string[], silenced?: s
 for (const [title, lives, expected, silenced] of timelines)
   test(title, () => assert.deepEqual(notifications(lives, silenced), expected))
 
-test('a notification lists up to 20 alerts that its alert caused, and a restarted monitor resolves it without sending it again', () => {
+test('a notification lists up to 20 consequences of its alert, and a restarted monitor resolves the alert without notifying it again', () => {
   const [now, cause] = [{ nowMs: 0, wallMs: 0 }, alert({})]
   for (const [count, last] of [
     [0, undefined],

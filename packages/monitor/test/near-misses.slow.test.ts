@@ -80,7 +80,7 @@ for (const [what, { scene, fires }] of Object.entries(scenes))
     assert.deepEqual(story.firing(), fires === undefined ? [] : [fires])
   })
 
-test('a risk that stays is reported once, not again after each restart of a broker', () => {
+test('a persistent risk is reported once, and not again after each broker restart', () => {
   const story = new Story()
   const topics = { singleCopy: { count: 1, names: ['a-0'] }, needAll: { count: 1, names: ['b-0'] } }
   const restart = [broker(0), broker(1), { ...broker(2), isUp: false, leads: 0 }]

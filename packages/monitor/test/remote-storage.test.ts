@@ -11,7 +11,7 @@ import { until } from '../../test-support/src/until.ts'
 import { BrokerScraper } from '../src/collect/kafka/broker-scraper.ts'
 import { clock, network, readSlowPage } from './stall-proof-world.ts'
 
-test('the monitor knows what a broker keeps in remote storage, and what it pays for that', async () => {
+test('the monitor reports a broker’s remote storage usage and its number of billable requests', async () => {
   await using parts = new AsyncDisposableStack()
   const root = await mkdtemp(join(tmpdir(), 'vivarium-segments-'))
   parts.defer(() => rm(root, { recursive: true }))

@@ -234,7 +234,7 @@ test('a broker that crashes right after a graceful restart is down, whether or n
   }
 })
 
-test('one broker has a minute for its restart, but two at the same time do not', () => {
+test('a restarting broker gets a grace period of one minute, unless a second broker is down at the same time', () => {
   for (const [ids, firing] of [
     [[2], []],
     [

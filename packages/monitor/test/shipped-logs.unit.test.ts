@@ -282,6 +282,6 @@ test('if the shipper sends no file path, the `source` setting never drops lines 
   assert.match(feed([zookeeper], [withName]).problems.get('zk1')!, /name zookeeper.log, which lacks/)
 })
 
-test("the hint for the Collector's binary records names the section of the key", () => {
+test('the error for binary OpenTelemetry Collector records names the configuration section to change', () => {
   assert.match(feed([logOf('zk1')], ['\n\x05\x12\x03abc']).problem!, /in the section `logs`/)
 })

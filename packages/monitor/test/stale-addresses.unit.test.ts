@@ -29,7 +29,7 @@ test('a restarted broker that is registered but unreachable is reported only aft
   assert.equal(isBrokerDown(story), true)
 })
 
-test('a rolling restart may stop the next broker before the monitor reaches the previous broker', () => {
+test('no alert fires if a rolling restart stops the next broker before the monitor can reach the previous broker', () => {
   const story = afterRestartOfBroker2()
   story.play(1, { logs: logOf(1, 'shutting down'), brokers: onlyBroker2Unreachable })
   story.play(14, { brokers: { brokers: [broker(0), stopped(1), unreachable(2)] } })

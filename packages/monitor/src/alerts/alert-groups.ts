@@ -1,7 +1,7 @@
 /**
- * Groups of alerts, as in Alertmanager with `group_by: [alertname, cluster]`. Receivers open one page for a
- * group and close it when the group is resolved, so a notification must also name the group's alerts that
- * still fire. Pure.
+ * Groups of alerts, as in Alertmanager with `group_by: [alertname, cluster]`. A paging service opens one
+ * incident per group and closes it when the group resolves, so a notification must also list the group's
+ * alerts that are still firing. Pure.
  */
 import type { AlertRecord } from '../records.ts'
 import { episodeOf } from './impact.ts'

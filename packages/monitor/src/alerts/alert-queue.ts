@@ -3,7 +3,7 @@ import { type AlertRecord, severityRanks } from '../records.ts'
 
 interface Entry {
   alert: AlertRecord
-  /** Posts that failed because the receiver did not respond or returned a retriable error. */
+  /** The number of posts that failed because the receiver did not respond or returned a retriable error. */
   failures: number
   /** A batch containing this alert was rejected, so it is sent on its own. */
   isSentAlone: boolean
@@ -35,7 +35,7 @@ const maxQueued = 10_000
  *
  * The most severe alerts go first, so that a page does not wait behind warnings at a receiver's rate limit.
  * The notifications of one alert keep their order: a resolution is sent only after its firing notification.
- * If that was never sent, because it is silenced or was rejected, the resolution removes both.
+ * If the firing notification was never delivered, because it is silenced or was rejected, both are dropped.
  */
 export class AlertQueue {
   #entries: Entry[]
@@ -89,7 +89,8 @@ export class AlertQueue {
   }
 
   /**
-   * The batch for the next post: at most `max` alerts in the same state, of one incident or else of one rule.
+   * Returns the batch for the next post: at most `max` alerts that have the same state and belong to the same
+   * incident. Alerts without an incident are batched by rule.
    */
   next(nowMs: number, max: number, isSilenced: (alert: AlertRecord) => boolean): readonly AlertRecord[] {
     // Drop a reminder if a newer notification for its alert is queued. Otherwise a silenced or rejected
@@ -224,7 +225,7 @@ function rankOf({ alert }: Entry): number {
   return severityRanks[alert.severity]
 }
 
-/** Alerts that were never tried go first, rejected ones last. */
+/** A sort key: alerts that were never tried go first, and rejected alerts last. */
 function setbacksOf({ refusal, failures }: Entry): number {
   return refusal === null ? failures : Number.MAX_SAFE_INTEGER
 }

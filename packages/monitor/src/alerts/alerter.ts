@@ -49,7 +49,8 @@ export interface AlerterEvents {
 /** The rules are evaluated at least this often. */
 const evaluateMs = 1_000
 /**
- * A sample is fresh for this long after the next one was due: enough for a probe whose every step times out.
+ * A sample stays fresh for this long after the next sample was due. This is long enough for a probe in which
+ * every step times out.
  */
 const freshMs = 20_000
 /** Maximum time for which a notification waits for the disk. */

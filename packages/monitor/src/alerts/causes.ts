@@ -1,4 +1,4 @@
-/** Which alerts are causes of which others. */
+/** Defines which alerts can cause which other alerts. */
 import type { AlertRecord } from '../records.ts'
 import { fullRatio } from '../rules/rule.ts'
 
@@ -18,8 +18,8 @@ const outages = [
   'ControllerQuorumLost',
 ]
 /**
- * Rules about a state that needs attention if it outlasts its cause. The others count events, and resolve on
- * their own.
+ * Rules about a lasting state, which needs attention if it persists after its cause is gone. All other rules
+ * count events, so their alerts resolve on their own.
  */
 const lasting = [
   ...disks,
@@ -78,8 +78,8 @@ export function isCause({ rule }: Alert): boolean {
 }
 
 /**
- * Whether an alert names something that has failed. It is always sent as an alert of its own, never only as a
- * consequence.
+ * Whether an alert names a failed component. Such an alert is always sent in its own right, and never only
+ * listed as a consequence of another alert.
  */
 export function isRoot({ rule }: Alert): boolean {
   return disks.includes(rule) || failures.includes(rule)
@@ -94,8 +94,8 @@ export function isFullDisk({ rule, value }: Alert): boolean {
 }
 
 /**
- * Whether an alert says how the cluster has reacted to a failure. It is sent even if it fires after the
- * incident's notification.
+ * Whether an alert reports a failover. Such an alert is sent even if it fires after the incident's first
+ * notification.
  */
 export function isFailover({ rule }: Alert): boolean {
   return rule === 'LeaderChanged'

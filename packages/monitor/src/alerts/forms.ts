@@ -164,8 +164,8 @@ function slackBody(alerts: readonly AlertRecord[], stillFiring: readonly AlertRe
 }
 
 /**
- * Escapes untrusted text. Slack reads `<!channel>` and `<http://…|a link>` as commands, Mattermost and
- * Discord `@channel` and `@everyone`: an invisible character after the `@` prevents that.
+ * Escapes untrusted text. Slack interprets `<!channel>` and `<http://…|a link>` as commands. Mattermost and
+ * Discord interpret `@channel` and `@everyone`, so an invisible character is inserted after each `@`.
  */
 function slackText(text: string): string {
   return shortened(text, maxSlackLine)

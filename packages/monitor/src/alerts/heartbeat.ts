@@ -44,7 +44,7 @@ export class HeartbeatSender {
       this.#dueMs = Math.min(this.#dueMs, clock.monotonicMs() + retryBackoffMs)
       if (this.#hasFailed || this.#closing.signal.aborted) return
       this.#hasFailed = true
-      // The rest of a URL is often secret.
+      // Log only the host, because the rest of a URL often contains a secret.
       const { host } = new URL(settings.url)
       log.warn(
         `${host} did not accept the heartbeat: ${error.message}. Fix: correct "heartbeat" in alerts.json`,

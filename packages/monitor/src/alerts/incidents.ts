@@ -47,7 +47,8 @@ export interface Incident {
  */
 const gatherMs = 7_000
 /**
- * An outage that begins later than this after the notification is an escalation, and is notified separately.
+ * An outage that begins more than this long after the incident's notification is an escalation, and gets its
+ * own notification.
  */
 const escalationMs = 20_000
 /**
@@ -56,12 +57,13 @@ const escalationMs = 20_000
  */
 const recoveryMs = 30_000
 /**
- * Other alerts count as consequences if they begin within this time of the notification, or of the end of the
- * causes.
+ * An alert counts as a consequence of an incident if it begins within this time after the incident's
+ * notification, or after the incident's causes have resolved.
  */
 const aftermathMs = 90_000
 /**
- * Longer than any rule's lookback window. No alert stays attached for longer after the causes are resolved.
+ * The maximum time that an alert stays attached to an incident after the incident's causes have resolved. It
+ * is longer than any rule's lookback window.
  */
 const forgetMs = 20 * 60_000
 /** Upper bound on how long the servers take to elect a leader once they are back. */
@@ -101,7 +103,8 @@ export class Incidents {
     const open = new Map(alerts.map(alert => [alert.fingerprint, alert]))
     for (const incident of this.#all) this.#follow(incident, open, now.nowMs)
     const unnotified = this.#attach(alerts, now.nowMs, isSilenced)
-    // Firing first: an alert that outlasts an incident is announced before the incident is resolved.
+    // Send firing notifications first, so that an alert that outlasts an incident is announced before the
+    // incident is resolved.
     const notifications = this.#announce(unnotified, alerts, now, isSilenced)
     for (const incident of this.#all) {
       if (incident.isResolved || !this.#isOver(incident, open)) continue
@@ -120,8 +123,8 @@ export class Incidents {
   }
 
   /**
-   * Records whether the causes are resolved, and detaches consequences that are resolved or have outlasted
-   * them.
+   * Records whether the incident's causes have resolved, and detaches consequences that have resolved or have
+   * outlasted those causes.
    */
   #follow(incident: Incident, open: ReadonlyMap<string, AlertRecord>, nowMs: number): void {
     // A cause that is pending again continues its incident, so that a crash loop pages once.
@@ -163,7 +166,7 @@ export class Incidents {
     return unnotified
   }
 
-  /** Opens incidents for alerts, unless they should wait for a pending one. */
+  /** Opens incidents for alerts, unless they should wait for a pending alert that may be their cause. */
   #announce(
     unnotified: readonly AlertRecord[],
     alerts: readonly AlertRecord[],
@@ -220,8 +223,8 @@ export class Incidents {
   }
 
   #open(causes: readonly AlertRecord[], effects: readonly AlertRecord[], nowMs: number): AlertRecord[] {
-    // Programs react to alerts by name, so warnings are included. A critical one would page somebody a second
-    // time.
+    // Send the firing warnings among the consequences as alerts too, because automation reacts to alerts by
+    // name. Leave out critical consequences, which would page somebody a second time.
     const warnings = effects.filter(
       alert => alert.state === 'firing' && alert.severity !== 'critical' && !isLasting(alert),
     )
@@ -251,7 +254,8 @@ function causesOf({ sent }: Incident): AlertRecord[] {
 }
 
 /**
- * Whether the notification of `cause` inhibits that of `alert`: it must reach at least the same receivers.
+ * Whether the notification for `cause` inhibits the notification for `alert`. `cause` must be at least as
+ * severe, so that it reaches the receivers that `alert` would reach.
  */
 function inhibits(cause: AlertRecord, alert: AlertRecord): boolean {
   return explains(cause, alert) && isAtLeastAsSevere(cause, alert)
@@ -265,8 +269,8 @@ function isAtLeastAsSevere(main: AlertRecord, other: AlertRecord): boolean {
 function covers(incident: Incident, alert: AlertRecord, nowMs: number): boolean {
   const { notifiedMs, calmSinceMs, isResolved } = incident
   if (!causesOf(incident).some(cause => inhibits(cause, alert))) return false
-  // An election after the failure of one server is notified. One that ends the failure of several is part of
-  // the recovery.
+  // A leader election after a single server has failed gets its own notification. An election that ends an
+  // outage of several servers is part of the incident's recovery.
   if (isFailover(alert)) return causesOf(incident).length > 1 && nowMs - (calmSinceMs ?? nowMs) < electionMs
   if (calmSinceMs === null)
     return isRoot(alert) || nowMs - notifiedMs < (isOutage(alert) ? escalationMs : aftermathMs)

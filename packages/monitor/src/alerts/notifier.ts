@@ -18,8 +18,8 @@ import { Secrets } from './secrets.ts'
 const maxSilenceMs = 30 * 24 * 3_600_000
 
 /**
- * The receivers of monitor.json and alerts.json with their secrets, and the problems of those that cannot be
- * used.
+ * Resolves the secrets of the receivers in monitor.json and alerts.json. Returns the usable receivers, and an
+ * error message for each unusable receiver.
  */
 export async function resolveEndpoints(
   { webhook, receivers = [], dashboardUrl }: MonitorConfig,
@@ -129,8 +129,8 @@ export class Notifier {
     if (problem !== null && problem !== this.#secretProblem) log.error(problem)
     this.#secretProblem = problem
     const used = JSON.stringify([receivers, heartbeat])
-    // A file with a secret may be missing for a moment while it is replaced. Its receiver must not lose its
-    // undelivered alerts.
+    // Keep the current receivers if a secret cannot be read. The secret's file may be missing briefly while
+    // it is replaced, and the receiver must not lose its undelivered alerts.
     if (!isChanged && this.#used !== null && (used === this.#used || problem !== null)) return
     this.#used = used
     this.#heartbeat.use(heartbeat)

@@ -94,10 +94,12 @@ export class Outbox {
   }
 
   /**
-   * Loads the alerts that an earlier run left, if necessary from `earlierPath`, the file of an earlier
-   * release. Drops those that are neither firing nor resolved, because nothing would ever resolve them. A
-   * receiver without a file is new, and gets everything in `notified`. `onOpen` is called in the same tick as
-   * `notified`, so that no notification falls between the two.
+   * Loads the undelivered alerts of the previous run, falling back to `earlierPath`, where earlier releases
+   * stored them. Drops a queued alert if it is no longer firing and has no queued resolution, because nothing
+   * would ever resolve it. If there is no file, the receiver is new, and is sent all alerts in `notified`.
+   *
+   * `onOpen` is called in the same tick as `notified`, so that no notification is missed between the two
+   * calls.
    */
   async open(
     notified: () => readonly AlertRecord[],
@@ -163,8 +165,8 @@ export class Outbox {
   }
 
   /**
-   * A receiver gets no alerts about its own failures. PagerDuty pages for each alert, so it gets only the
-   * first of an incident.
+   * Whether to send an alert to this receiver. A receiver gets no alerts about its own failures. PagerDuty
+   * pages once per alert, so it gets only the first alert of an incident.
    */
   #isWanted = (alert: AlertRecord): boolean =>
     severityRanks[alert.severity] >= severityRanks[this.#receiver.minimum] &&

@@ -10,7 +10,7 @@ export class Receivers {
   readonly #directory: string
   readonly #world: OutboxWorld
   readonly #newOutbox: (named: Named) => Outbox
-  /** By the receiver's settings and position in the list. */
+  /** The outboxes, keyed by the receiver's settings and its position in the list. */
   readonly #outboxes = new Map<string, Outbox>()
   /** Ids of the notifications that the other monitor of a pair delivers. */
   #ceded: ReadonlySet<string> = new Set()
@@ -127,7 +127,7 @@ interface Named {
   name: string
   /** Name of the file that holds its queue. */
   file: string
-  /** File of an earlier release, which kept the alerts of all PagerDuty services in one. */
+  /** The queue file of earlier releases, in which all PagerDuty services shared a single file. */
   earlierFile: string
 }
 

@@ -10,8 +10,8 @@ import { named } from './receivers.ts'
 import { Secrets } from './secrets.ts'
 
 /**
- * Sends a test alert and its resolution to each receiver. Returns a line about each, and whether all have
- * accepted both.
+ * Sends a test alert and its resolution to each receiver. Returns a result line per receiver, and whether
+ * every receiver accepted both notifications.
  */
 export async function testReceivers(
   config: MonitorConfig,

@@ -74,7 +74,7 @@ export function postJson(
   const basic =
     basicAuth && `Basic ${Buffer.from(`${basicAuth.username}:${basicAuth.password}`).toString('base64')}`
   const authorization = bearerToken === undefined ? basic : `Bearer ${bearerToken}`
-  // The error for an invalid header would quote it.
+  // Validate the header here, because the HTTP client's error for an invalid header would quote the secret.
   if (/[^\x20-\x7e]/.test(authorization ?? ''))
     return Promise.reject(new Error('the bearer token contains a line break or a non-ASCII character'))
   const all = {

@@ -20,8 +20,8 @@ const logsEveryMs = 250
 
 export interface CollectorEvents {
   /**
-   * `startedMs`: when the sample was requested, on the monotonic clock. `isNew` is false if a probe has only
-   * confirmed the last sample.
+   * Reports a sample. `startedMs` is when the sample was requested, on the monotonic clock. `isNew` is false
+   * if a probe has only confirmed the previous sample.
    */
   sample(sample: Sample, about: { startedMs: number; isNew: boolean }): void
   /** The log of this server or broker has new entries. */
@@ -33,8 +33,8 @@ export interface CollectorEvents {
 }
 
 /**
- * Samples servers, brokers, consumer groups and logs. Each source has its own loop, so one that hangs delays
- * no other.
+ * Samples servers, brokers, consumer groups and logs. Each source has its own loop, so a source that hangs
+ * does not delay the other sources.
  */
 export class Collector {
   readonly #config: MonitorConfig

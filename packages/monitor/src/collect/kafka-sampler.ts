@@ -169,7 +169,10 @@ export class KafkaSampler {
   }
 }
 
-/** The traffic of topics can be large, and only its topic needs it. */
+/**
+ * Removes the per-topic traffic, which can be large and is needed only in the record that is written to
+ * Kafka.
+ */
 export function withoutTraffic({ traffic: _, ...record }: BrokersRecord): BrokersRecord {
   return record
 }

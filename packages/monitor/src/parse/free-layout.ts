@@ -2,8 +2,8 @@
  * Finds the fields of a line whose layout is unknown.
  *
  * A pattern of log4j or logback puts its fields in any order, with any separators. But most fields can be
- * told by their shape, so the line is read token by token, and the message begins after the last token that
- * is certainly a field:
+ * recognised by their shape, so the line is read token by token, and the message begins after the last token
+ * that is certainly a field:
  *
  *     2026-03-02 10:15:34.123  WARN   (main)   zk1       o.a.z.s.NIOServerCnxnFactory   Too many connections from …
  *     timestamp                level  thread   unknown   logger                         unknown, and followed by prose
@@ -15,8 +15,8 @@
  * Invariants:
  * - In doubt, text stays in the message, and the line is marked `isGuessed`. The rules can skip a prefix
  *   (`rules/phrases.ts`), but they cannot match words that were taken for a field.
- * - A line without a level is not an entry. No rule could tell its errors, so its log must count as
- *   unreadable.
+ * - A line without a level is not an entry. No rule could detect errors in such a log, so the log must be
+ *   reported as unreadable.
  * - The work for a line is bounded by `maxHeaderLength` and `maxTokens`.
  */
 import { isStackLine } from './envelopes.ts'

@@ -4,8 +4,8 @@
  *
  * Kafka keeps the order of records only within a partition, and a consumer reads the partitions in turns. So
  * the line that arrived before a stack frame may be any line of the file. The file's order is restored from
- * what the records say about themselves: their offset in the file, else the time at which the shipper read
- * them, else the time at which it produced them.
+ * the records' metadata, in order of preference: the file offset, the time at which the shipper read the
+ * line, or the time at which it produced the record.
  *
  * Times can be equal. A continuation line may then belong to any of several entries:
  *

@@ -6,8 +6,8 @@ import { RecordBuffer } from './record-buffer.ts'
 
 const maxBytes = 16 * 2 ** 20
 /**
- * Maximum number of unpublished transitions that are saved. At startup, the same number is read back from the
- * history.
+ * The maximum number of unpublished alert transitions that are saved. At startup, the same number of records
+ * is read from the history topic, to find out which transitions have already been written.
  */
 const maxUnpublished = 2_000
 
@@ -39,8 +39,8 @@ export class AlertLog {
   }
 
   /**
-   * Waits for the brokers. Resolves to the alerts that are open according to the topic, and have no newer
-   * transition.
+   * Waits until the brokers are reachable. Resolves to the alerts that the `alerts` topic lists as open,
+   * except for alerts that have had a newer transition in this monitor.
    */
   async open(): Promise<AlertRecord[]> {
     const connection = this.#connection

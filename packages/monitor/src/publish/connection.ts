@@ -34,7 +34,7 @@ const deliveryTimeoutMs = 7 * 24 * 3_600_000
  * seconds.
  */
 const logAfterMs = 10_000
-/** New records end the wait early, so a long wait only saves requests. */
+/** A fetch returns as soon as records arrive, so a long wait adds no latency and saves requests. */
 const fetchMaxWaitMs = 5_000
 const replicationCheckMs = 5_000
 
@@ -50,8 +50,8 @@ const fastGzip = {
 }
 
 /**
- * The monitor's access to its topics: JSON under string keys. Everything here may take as long as an outage
- * lasts.
+ * Reads and writes the monitor's topics, which have string keys and JSON values. During a Kafka outage, any
+ * call may block until the outage ends.
  */
 export class Connection {
   readonly signal: AbortSignal
@@ -173,8 +173,8 @@ export class Connection {
   }
 
   /**
-   * Reads a topic from these offsets by partition, or else from its beginning, until the connection is
-   * closed.
+   * Reads a topic until the connection is closed. Each partition starts at its entry in `offsets`, or at its
+   * beginning if it has no entry.
    */
   follow(topic: string, offsets: ReadonlyMap<number, number>): AsyncGenerator<ReceivedRecord[]> {
     return readTopics(this.#cluster, [{ topic, last: Number.POSITIVE_INFINITY, offsets }], {
@@ -196,8 +196,8 @@ export class Connection {
 }
 
 /**
- * The value of a record as a JSON object. null for a tombstone, and for whatever else somebody has written to
- * the topic.
+ * Parses a record's value as a JSON object. Returns null for a tombstone, and for any other value that a
+ * different program has written to the topic.
  */
 export function objectIn<T>({ value }: Pick<ReceivedRecord, 'value'>): Partial<T> | null {
   const json = tryParseJson(value?.toString() ?? 'null')

@@ -194,12 +194,13 @@ export function outgoingOf(
   entry: LogRecord | DeadLetter,
 ): OutgoingText | null {
   const { name: key, topic, audit, skipsAudit } = log
-  // The source of the ordinary log publishes everything else in a shared file.
+  // If the audit log shares a file with the ordinary log, the ordinary log's shipper publishes all other
+  // entries.
   if (!isParsed(entry))
     return audit?.isShared ? null : { topic: topics.deadLetters, key, value: JSON.stringify(entry) }
   if (!isAuditEntry(entry)) return audit === undefined ? { topic, key, value: jsonOf(entry) } : null
   const event = withoutHashes(entry)
   if (audit === undefined) return skipsAudit ? null : { topic, key, value: JSON.stringify(event) }
-  // With the time of the event, readers can find the change behind a znode's mtime.
+  // Use the event's time as the record timestamp, so that readers can look up a change by the znode's mtime.
   return { topic, key, value: JSON.stringify(auditRecordOf(event, audit.server)), timestampMs: event.ts }
 }

@@ -29,8 +29,8 @@ export interface PublisherEvents {
 }
 
 /**
- * The monitor's Kafka side: publishes logs, samples and alerts, and reads silences. Nothing else ever waits
- * for it.
+ * Publishes logs, samples and alerts to Kafka, and reads silences from Kafka. The rest of the monitor never
+ * waits for the publisher.
  */
 export class Publisher {
   readonly alerts: AlertLog

@@ -5,7 +5,8 @@ import type { Connection, Outgoing } from './connection.ts'
 const maxSendBytes = 512 * 1024
 
 /**
- * An ordered buffer of records to be produced. While the brokers accept none, keeps the newest `maxBytes`.
+ * An ordered buffer of records to be produced. While the brokers do not accept writes, it keeps only the
+ * newest `maxBytes` of records.
  */
 export class RecordBuffer {
   readonly #name: string

@@ -1,9 +1,9 @@
 /**
- * Holds the entries that the rules have read, until the publisher of their log gets to them. Pure.
+ * Caches the log entries that were parsed for the alert rules, until the log's publisher needs them. Pure.
  *
- * The publisher has a reader of its own, because it may be hours behind the rules after an outage of Kafka.
- * Usually it is right behind them, and takes its entries from here instead of reading and parsing them again.
- * A run is a batch of consecutive entries:
+ * The publisher has a reader of its own, because it may be hours behind the rules after a Kafka outage.
+ * Usually it is only just behind, and takes its entries from this cache instead of reading and parsing them
+ * again. A run is a batch of consecutive entries:
  *
  *     file     ── published ──┬── run 1 ──┬── run 2 ──┬── not read yet ──
  *                         publisher                 rules
@@ -13,8 +13,8 @@
  *
  * Invariants:
  * - `takeAfter` returns exactly the records that follow a position in its file, without a gap.
- * - At most `maxBytes` are held. They are serialised, which keeps them out of the heap while the brokers are
- *   slow.
+ * - At most `maxBytes` are held. Records are held in serialised form, which keeps them out of the heap while
+ *   the brokers are slow.
  */
 import { Fifo } from '@vivarium/platform'
 import type { Position } from '../collect/log-files/log-follower.ts'

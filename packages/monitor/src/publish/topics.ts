@@ -15,7 +15,7 @@ const keptFor = (days: number) => ({
   'retention.ms': String(days * dayMs),
   ...sizeLimit,
 })
-/** The active segment is never compacted. */
+/** Compacted topics need small segments, because the active segment is never compacted. */
 const compacted = { 'cleanup.policy': 'compact', 'segment.bytes': String(8 * mebibyte) }
 
 const always = new Map<string, Readonly<Record<string, string>>>([
@@ -99,8 +99,8 @@ export class MonitorTopics {
   }
 
   /**
-   * Adds the size limit to topics of an earlier release, unless a user has set their retention. Returns the
-   * names of those.
+   * Adds the size limit to topics created by an earlier release, unless a user has changed their retention.
+   * Returns the names of the changed topics.
    */
   async limit(): Promise<string[]> {
     const changed: string[] = []

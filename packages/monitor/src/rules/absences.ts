@@ -20,8 +20,9 @@ export class Absences {
   }
 
   /**
-   * Whether the group has been absent for this long at least twice before. One weekend without consumers does
-   * not make it usual.
+   * Whether the group's current period without members is normal, that is, shorter than `tolerance` times its
+   * second longest earlier absence. The longest absence is ignored, so that a single weekend without
+   * consumers does not count as usual.
    */
   isUsual(ts: number): boolean {
     const usualMs = this.#past.toSorted((a, b) => b - a)[1]

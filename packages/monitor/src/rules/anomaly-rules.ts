@@ -8,7 +8,7 @@ export const anomalyRules: readonly Rule[] = [
     name: 'NewError',
     when: 'after `learnedHours` hours of learning, a new kind of error was logged within `withinSeconds` seconds, and at least `settledSeconds` seconds after the last restart',
     severity: 'info',
-    // If the error follows from the failure or the restart of a server, that is known by then.
+    // Wait before firing, to find out whether the error is caused by a server's failure or restart.
     forSeconds: 15,
     thresholds: { learnedHours: 24, withinSeconds: 600, settledSeconds: 180 },
     advice:

@@ -28,8 +28,8 @@ export class Arrivals {
 }
 
 /**
- * Index of the mark to drop: the one whose neighbours are closest in time, so that the rest stay evenly
- * spaced.
+ * Returns the index of the mark to drop. It picks the mark whose neighbours are closest in time, so that the
+ * remaining marks stay evenly spaced.
  */
 function densestMark(marks: readonly Mark[]): number {
   const gaps = marks.slice(2).map(({ ts }, index) => ts - marks[index]!.ts)

@@ -9,23 +9,23 @@ export interface Point {
 const pointMs = 30_000
 const maxPoints = 20
 /**
- * Records arrive in bursts and are consumed in batches, so only the lowest lag within this time and this many
- * points counts.
+ * Lag fluctuates, because records arrive in bursts and are consumed in batches. So the lag level is the
+ * minimum over a window that covers at least this time and this many points.
  */
 const levelMs = 5 * 60_000
 const levelPoints = 3
 /** Share of the arriving records that a group may leave unread without falling behind. */
 const tolerableShare = 0.03
 /**
- * A change in lag is significant if it is larger than this share of what arrives while `maxPoints` are
- * collected.
+ * A change in lag is significant if it exceeds this fraction of the records that arrive during `maxPoints`
+ * points.
  */
 const significantShare = 0.05
 
 /**
- * Decides whether a group's lag is growing in the long run, with hysteresis: from a significant rise above
- * its lowest level until a significant fall below its highest. Comparing two samples would flap for a group
- * that is nearly fast enough.
+ * Decides whether a group's lag is growing in the long run. It uses hysteresis: the lag counts as growing
+ * once it has risen significantly above its lowest level, and until it has fallen significantly below its
+ * highest level. Simply comparing two samples would flap for a group that is nearly fast enough.
  */
 export class Backlog {
   #points: Point[] = []

@@ -25,7 +25,8 @@ export function learn(known: Baseline | undefined, value: number): Baseline {
 }
 
 /**
- * The largest usual value, or null while too little is known. `slack` is always allowed on top of the mean.
+ * Returns the largest value that counts as normal, or null while the baseline has too few points. The result
+ * is at least `slack` above the mean.
  */
 export function usualUpTo(known: Baseline | undefined, slack: number): number | null {
   if (known === undefined || known.points < pointsToJudge) return null

@@ -9,8 +9,8 @@ const minutes10 = 600
 const brokersWhose = thresholdRules('broker', view => brokersIn(view).filter(({ isUp }) => isUp))
 
 /**
- * Share of requests that failed in the last five minutes. A few failures mean nothing, and so do those after
- * a restart.
+ * The fraction of requests that failed in the last five minutes. Fewer than ten failures are ignored, and so
+ * are failures around a restart.
  */
 const failing =
   (failed: 'failedWrites' | 'failedReads', all: 'writes' | 'reads') =>

@@ -120,8 +120,8 @@ function findIn(view: View, own: Exclude<CustomRule, { log: RegExp }>): Finding[
 function inServers(view: View, name: string, own: Limits): Finding[] {
   const servers = serving(view)
   const isKnown = servers.some(({ values }) => Object.hasOwn(values, name))
-  // A misspelled metric would never fire. Only the leader has some metrics, so all servers must have been
-  // sampled.
+  // Report a metric that no server has, because a rule with a misspelled metric would never fire. Some
+  // metrics exist only on the leader, so wait until all servers have been sampled.
   if (servers.length === view.expected.length && !isKnown) {
     const similar = nearest(name, Object.keys(servers[0]!.values))
     const hint = similar === null ? '' : `; did you mean ${similar}?`

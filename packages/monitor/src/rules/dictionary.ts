@@ -1,6 +1,6 @@
 /**
- * Values by name, in state that is saved as JSON. Unlike a plain object it has no prototype, so `constructor`
- * and `__proto__` are names like any other.
+ * A string-keyed map for state that is saved as JSON. Unlike a plain object, it has no prototype, so
+ * `constructor` and `__proto__` are ordinary keys.
  */
 export type Dictionary<T> = Record<string, T>
 

@@ -119,8 +119,8 @@ export class RuleEngine {
   }
 
   /**
-   * Adopts alerts that an earlier monitor reported, so that they are eventually resolved. Returns those that
-   * were new.
+   * Adopts the alerts that an earlier monitor reported, so that they are eventually resolved. Returns the
+   * alerts that this monitor did not know yet.
    */
   adopt(reported: readonly AlertRecord[]): AlertRecord[] {
     const { view, open } = this.state
@@ -173,8 +173,8 @@ export class RuleEngine {
 }
 
 /**
- * Whether the subject of an alert cannot be observed now. Its alert then stays open: a disk is not less full
- * because its broker has crashed.
+ * Whether an alert's subject cannot be observed at the moment. The alert then stays open. For example, a disk
+ * alert must not resolve just because the broker that reports the disk has crashed.
  */
 function isUnobservable(
   view: View,

@@ -3,8 +3,8 @@ import { type Finding, howOften, type Rule, rule } from './rule.ts'
 import { increase, isServing, isSettled, leaders, serving, type View } from './view.ts'
 
 /**
- * How long a server may be down during a restart. Vivarium's servers log a graceful shutdown. Apache's do
- * not, so they always get this grace period.
+ * The grace period for a server restart. If a Vivarium server's log is collected, the server gets this period
+ * only after logging a graceful shutdown. Apache's servers log no shutdown, so they always get it.
  */
 const restartSeconds = 30
 
@@ -32,7 +32,7 @@ export const ensembleRules: readonly Rule[] = [
     name: 'LeaderChanged',
     when: 'another ZooKeeper server has become the leader, unless the previous leader was restarted gracefully within `restartSeconds` seconds',
     severity: 'warning',
-    // The log may show a moment later that the previous leader was shut down gracefully.
+    // Wait a moment, because the log may still show that the previous leader was shut down gracefully.
     forSeconds: 1,
     thresholds: { restartSeconds },
     advice:
@@ -41,7 +41,7 @@ export const ensembleRules: readonly Rule[] = [
       if (view.leaderChange === null) return []
       const { from, to, ts, ledUntilMs = 0 } = view.leaderChange
       if (isRestarting(view, from, limits.restartSeconds)) return []
-      // A restart after which it led again is not the reason.
+      // Ignore a restart after which the server became leader again, because it did not cause this change.
       const sinceMs = Math.max(ledUntilMs, ts - limits.restartSeconds * 1000)
       if (hasRestarted(view.presence, from, sinceMs)) return []
       return [{ labels: { from, to }, summary: `ZooKeeper leader changed from ${from} to ${to}` }]
@@ -159,7 +159,7 @@ export const ensembleRules: readonly Rule[] = [
     name: 'FollowerLeft',
     when: 'a follower has lost its leader at least `times` times within `withinSeconds` seconds, without an election',
     severity: 'warning',
-    // The leader may turn out to have failed.
+    // Wait before firing, because the leader may turn out to have failed.
     forSeconds: 5,
     thresholds: { times: 1, withinSeconds: 300 },
     advice:

@@ -76,7 +76,7 @@ function countAt(habits: EventRates, key: string, name: string, ts: number, by: 
   let rate = habits[key] ?? { minute, count: 0, usual: undefined, name, since: minute, peaks: {} }
   if (minute > rate.minute) {
     let usual = learn(rate.usual, rate.count)
-    // Minutes without any event count, too. An hour of them is enough.
+    // Minutes without events also count towards the baseline, up to a maximum of an hour.
     for (let quiet = rate.minute + 1; quiet < Math.min(minute, rate.minute + 60); quiet++)
       usual = learn(usual, 0)
     const { since = minute, peaks = {}, count } = rate

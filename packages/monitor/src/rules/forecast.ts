@@ -11,8 +11,8 @@ const stepMs = 10 * minuteMs
 /** The fill rate is measured over this time. */
 const rateWindowMs = 3 * hourMs
 /**
- * A disk that has lost little free space in this time is no longer filling: a batch job has ended, or files
- * were deleted.
+ * If a disk has lost little free space within this time, it is no longer filling up: a batch job has ended,
+ * or files were deleted.
  */
 const recentMs = 30 * minuteMs
 /** Enough to compare the fill rate with that of the same hours yesterday. */
@@ -37,8 +37,9 @@ export function followDisk(disks: Record<string, DiskHistory>, name: string, poi
 }
 
 /**
- * Assumes that the last day's pattern repeats, such as a nightly job and the deletion of old files, plus
- * whatever the current fill rate exceeds yesterday's by.
+ * Forecasts the hours until the disk is full. Assumes that the last day's usage pattern repeats, such as a
+ * nightly job followed by the deletion of old files. If the disk is filling faster than at this time
+ * yesterday, the difference is added on top.
  */
 function hoursUntilFull(points: readonly DiskPoint[]): number | null {
   const now = points.at(-1)

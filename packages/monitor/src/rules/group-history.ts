@@ -19,8 +19,8 @@ export interface PartitionProgress {
   start: number
   end: number
   /**
-   * Offset of the first record that consumers get, if transaction markers or aborted records are at
-   * `committed`.
+   * The offset of the first record that consumers would receive. Set if `committed` points to transaction
+   * markers or aborted records.
    */
   next?: number | undefined
   /** Its end offsets at earlier times, oldest first. Only the first sample needs them. */
@@ -39,7 +39,10 @@ const judgedAfterMs = 25_000
  * one batch for this long (`max.poll.interval.ms`).
  */
 const minGroupGapMs = 5 * 60_000
-/** The same for one partition: a member may work on one for a long time while its others wait. */
+/**
+ * The minimum time without a commit before a single partition can count as stuck. A member may work on one
+ * partition for a long time while its other partitions wait.
+ */
 const minPartitionGapMs = 10 * 60_000
 
 /**
@@ -52,7 +55,8 @@ export class GroupHistory {
   #committed = new Map<string, number>()
   #firstMs: number | null = null
   /**
-   * Commits since the group has had no members. Apache Flink, for example, commits without being a member.
+   * The number of commits since the group became empty. Apache Flink, for example, commits without joining
+   * the group.
    */
   #commitsWithoutMembers = 0
   #hadMembers = true

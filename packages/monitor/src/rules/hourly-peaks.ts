@@ -5,8 +5,8 @@ interface Peak {
 }
 
 /**
- * The highest per-minute counts for each hour of the day, in this week and the last. By hour; plain data, so
- * that it can be saved.
+ * The highest per-minute count for each hour of the day, in this week and in the previous week. It is plain
+ * data, so that it can be saved as JSON.
  */
 export type HourlyPeaks = Record<number, { thisWeek: Peak; lastWeek: Peak | null }>
 
@@ -25,8 +25,8 @@ export function notePeak(peaks: HourlyPeaks, peak: Peak): void {
 }
 
 /**
- * The highest count at about this time of the day. Jobs do not always start at the same minute, and daylight
- * saving time shifts them.
+ * Returns the highest count seen at this time of day, give or take an hour. The margin is needed because jobs
+ * do not always start at the same minute, and daylight saving time shifts them.
  */
 export function peakAround(peaks: HourlyPeaks, minute: number): number {
   const around = [-1, 0, 1].flatMap(step => {

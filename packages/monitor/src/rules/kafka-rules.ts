@@ -18,7 +18,8 @@ function partitionsIn(
     find: (view, limits) => {
       const trouble = view.brokers?.[kind]
       if (trouble === undefined || trouble.count === 0) return []
-      // A planned restart excuses a problem that begins with it, but does not resolve an alert.
+      // A planned restart keeps a new alert from starting, but does not resolve an alert that is already
+      // firing.
       const isExcused = brokersIn(view).some(({ name }) => isRestarting(view, name, limits.restartSeconds))
       return [{ ...findingAbout(trouble, summarize), isExcused }]
     },

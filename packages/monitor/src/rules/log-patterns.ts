@@ -107,7 +107,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
   PeerLinkDown: {
     entry: '"Cannot open channel to" or "Connection broken for id"',
     severity: 'warning',
-    // While a server restarts, the other servers log this, too.
+    // Wait before firing, because the other servers also log this message while a server restarts.
     forSeconds: 60,
     withinSeconds: 30,
     matches: message(/^(Cannot open channel to|Connection broken for id)/),
@@ -120,7 +120,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     severity: 'critical',
     // When a whole ensemble is stopped, its leader logs this, too, before it exits.
     isAboutThisRun: true,
-    // By then it is known whether the followers were stopped.
+    // Wait long enough to know whether the followers were stopped deliberately.
     forSeconds: 6,
     matches: message(/^Shutdown called\..*([Nn]ot sufficient|[Nn]o quorum|quorum is lost)/),
     summarize: () => 'stepped down as leader because it lost its quorum of followers',
@@ -158,7 +158,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
   DataUnreadable: {
     entry: '"Severe unrecoverable error", "Unable to load database" or "invalid snapshot"',
     severity: 'critical',
-    // The server exits, and one notification reports both.
+    // Wait for the server to exit, so that one notification reports both the error and the exit.
     forSeconds: 2,
     withinSeconds: 300,
     matches: message(/Severe unrecoverable error|Unable to load database|invalid snapshot/i),

@@ -13,7 +13,8 @@ interface Kind {
 }
 
 /**
- * Every kind of error that servers and brokers have logged, by template. Plain data, so that it can be saved.
+ * Every kind of error that servers and brokers have logged, keyed by message template. It is plain data, so
+ * that it can be saved as JSON.
  */
 export interface ErrorKinds {
   /** Time of the first log entry of any level. */

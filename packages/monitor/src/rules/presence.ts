@@ -45,7 +45,8 @@ export interface Presence {
   /** Servers and brokers whose log the monitor reads. */
   logged: Dictionary<true>
   /**
-   * The process of each server, as of the last sample with values. A server reports none during an election.
+   * The start time and implementation of each server's process, from the latest sample that had metrics. A
+   * server reports no metrics during an election.
    */
   processes: Dictionary<{ startedMs: number; isVivarium: boolean }>
   /** Brokers that have led a partition since they were last down. */
@@ -85,7 +86,7 @@ export function noteLogEntry(presence: Presence, { server, message, ts }: LogRec
   // stop.
   if (!message.includes('Server id=') && !/^(?:Stopping|shutting down)/.test(message)) return false
   const absence = presence.away[server]
-  // The restart is over, even if no probe sees the broker before it crashes.
+  // A logged start ends the restart, even if the broker crashes again before any probe reaches it.
   if (startMessage.test(message)) {
     delete presence.stops[server]
     if (absence !== undefined && absence.sinceMs < ts)
@@ -178,7 +179,8 @@ function isPlanned({ isRestart, isStarting }: Absence): boolean {
 }
 
 /**
- * Whether a broker that starts or restarts is a member of the cluster, and only the monitor cannot reach it.
+ * Whether a starting or restarting broker has already registered in the cluster, although the monitor cannot
+ * reach it.
  */
 function isOnlyUnreachable(absence: Absence): boolean {
   return isPlanned(absence) && absence.isRegistered === true
@@ -197,8 +199,9 @@ interface Present {
 }
 
 /**
- * Whether a server or broker is down within the grace period of a planned restart. A rolling restart takes
- * down one at a time, so the period is short if another of its kind is down, too.
+ * Whether a server or broker is down but still within the grace period of a planned restart. A rolling
+ * restart stops one process at a time, so the grace period is short if two brokers, or two servers, are down
+ * at once.
  */
 export function isRestarting({ presence, nowMs, expected }: Present, name: string, seconds: number): boolean {
   const absence = presence.away[name]

@@ -6,8 +6,8 @@ const stalledTolerance = 1.5
 /** With fewer gaps between commits, their usual length is unknown. */
 const knownGaps = 3
 /**
- * While that length is unknown, a gap must last this long: a minute more than Java's default
- * `max.poll.interval.ms`.
+ * While the usual gap between commits is unknown, a gap must last this long to be anomalous. This is a minute
+ * more than Java's default `max.poll.interval.ms`.
  */
 const unknownGapMs = 6 * 60_000
 
@@ -20,7 +20,7 @@ export class Progress {
   /** Time since which records have waited without a commit; null while no records wait. */
   waitingSinceMs: number | null = null
   #longestGapMs = 0
-  /** The last gap that counted as stuck. It becomes usual only if it happens again. */
+  /** The last gap that counted as stuck. Such a gap is accepted as usual only if it happens again. */
   #outlierMs = 0
   #gaps = 0
   #nowMs = 0

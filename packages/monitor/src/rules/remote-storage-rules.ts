@@ -35,7 +35,8 @@ export const remoteStorageRules: readonly Rule[] = [
     name: 'RemoteSegmentsOrphaned',
     when: 'remote storage holds at least one segment of a topic that belongs to none of its logs',
     severity: 'critical',
-    // Only leaders report them, and a new leader needs some time to list the bucket.
+    // Keep the alert open across a leader change. Only leaders report orphaned segments, and a new leader
+    // needs some time to list the bucket.
     keepSeconds: 600,
     advice:
       'A lost disk or an unclean leader election has removed these records from the log. They stay in remote storage until retention or the deletion of the topic removes them, so do not delete the topic. Run `vivarium restore --topic NAME --dry-run`; see docs/guides/tiered-storage.md.',

@@ -7,7 +7,7 @@ export interface Finding {
   labels?: Record<string, string>
   summary: string
   value?: number | null
-  /** The problem is expected for now: it keeps a firing alert open, but starts none. */
+  /** The problem is expected for now. It keeps a firing alert open, but does not start a new alert. */
   isExcused?: boolean
   /** The alert fires without waiting for `forSeconds`. */
   isUrgent?: boolean

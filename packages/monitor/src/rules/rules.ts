@@ -45,8 +45,8 @@ const commonKeys = ['enabled', 'severity', 'forSeconds', 'keepSeconds']
 const retired: Readonly<Record<string, readonly string[]>> = { SingleCopy: ['restartSeconds'] }
 
 /**
- * The rules with changes applied. `restartSeconds` replaces the default of all rules that have this
- * threshold. Throws ConfigError for a rule or threshold that does not exist.
+ * Returns the rules with the user's `changes` applied. `restartSeconds` overrides the default in every rule
+ * that has this threshold. Throws a ConfigError if a change names an unknown rule or threshold.
  */
 export function withChanges(
   changes: Readonly<Record<string, RuleChange>>,

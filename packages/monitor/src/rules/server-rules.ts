@@ -63,7 +63,7 @@ export const serverRules: readonly Rule[] = [
     name: 'LatencyPeak',
     when: 'within `withinSeconds` seconds, the maximum latency of a server has risen above `ticks` ticks',
     severity: 'info',
-    // A request may have waited for a new leader. That is known by then.
+    // Wait before firing, to find out whether the request was slow because of a leader election.
     forSeconds: 30,
     thresholds: { ticks: 2, withinSeconds: 300 },
     advice:
@@ -229,8 +229,8 @@ export const serverRules: readonly Rule[] = [
     name: 'LargeAnswers',
     when: 'within 5 minutes, the largest response of a server has grown beyond `above` bytes',
     severity: 'warning',
-    // Servers report only the largest response since their start, so the alert would otherwise resolve when
-    // that stops growing.
+    // Keep the alert open for an hour. Servers report only the largest response since their start, so the
+    // alert would otherwise resolve as soon as that maximum stops growing.
     keepSeconds: 3_600,
     threshold: 0.8 * 2 ** 20,
     read: (record, view) =>
@@ -243,7 +243,7 @@ export const serverRules: readonly Rule[] = [
     name: 'ReplicaDiffers',
     when: 'a server whose log is not read counts more than `above` digest mismatches within 5 minutes',
     severity: 'critical',
-    // DigestMismatch reports it if the monitor reads the log.
+    // If the monitor reads the server's log, the DigestMismatch rule reports the mismatch instead.
     read: (record, view) =>
       view.presence.logged[record.server] === true ? 0 : rose('digest_mismatches_count')(record, view),
     summarize: () => "has data that differs from the leader's",

@@ -1,5 +1,6 @@
 /**
- * The time after the monitor was suspended, by a laptop's lid, a paused virtual machine, or Ctrl-Z.
+ * Prevents false alerts after the monitor was suspended, for example by laptop sleep, a paused virtual
+ * machine or Ctrl-Z.
  *
  * If the cluster runs on the same machine, all its timeouts are overdue when it resumes: the ZooKeeper leader
  * steps down, sessions expire, and brokers register again. It recovers within seconds, and nobody needs to
@@ -9,9 +10,9 @@
  *   minutes;
  * - an alert about a state stays pending. It fires at the end of that time if the cluster has not recovered.
  *
- * The monitor cannot tell directly who else was suspended. But a log entry from the middle of its pause
- * proves that the cluster kept running, and ends these exceptions at once. Signs of lost or diverged data
- * always count.
+ * The monitor cannot tell directly whether the cluster was suspended too. But a log entry written during the
+ * monitor's pause proves that the cluster kept running, and ends the grace period at once. Signs of lost or
+ * diverged data always count.
  */
 
 /** A period in which the monitor was suspended. All times are on the rule engine's clock. */

@@ -3,7 +3,9 @@ import { serving, type View } from './view.ts'
 
 const dayMs = 24 * 60 * 60_000
 
-/** The servers and brokers that are up, each with a value. Those without one are omitted. */
+/**
+ * Returns the servers and brokers that are up, each with its value. Processes without a value are omitted.
+ */
 function members(
   view: View,
   ofServer: (values: Readonly<Record<string, number>>, name: string) => number | undefined,

@@ -106,8 +106,8 @@ export const healthy: OwnHealth = {
 }
 
 /**
- * The cluster as the samples describe it, for the rules. Saved as JSON. Every time in it but `wallMs` is rule
- * time.
+ * The state of the cluster that the rules evaluate, built from the samples and saved as JSON. All times
+ * except `wallMs` are on the rule clock.
  */
 export interface View {
   cluster: string
@@ -156,7 +156,7 @@ export interface View {
   restoredMs: number
 }
 
-/** Restores a saved view. One of an earlier release has fewer fields. */
+/** Restores a saved view. A view saved by an earlier release lacks some fields. */
 export function viewFrom(cluster: string, expected: readonly string[], saved: Partial<View> = {}): View {
   const servers = dictionary(saved.servers)
   const presence = presenceFrom(saved.presence)
@@ -207,8 +207,8 @@ export type CountingRules = readonly { readonly name: string; counts?(record: Lo
 export function applyLog(view: View, record: LogRecord, rules: CountingRules): boolean {
   view.lastLines[record.server] = record.ts
   const isStop = noteLogEntry(view.presence, record)
-  // When a whole cluster is stopped and started, the monitor reads the errors caused by the shutdown
-  // afterwards.
+  // After a restart of the whole cluster, the monitor reads the errors that the shutdown caused. If a
+  // shutdown predates the monitor's start, discard the events counted for that server.
   if (isStop && record.ts < view.wokeMs)
     for (const { name } of rules) delete view.events[`${name} ${record.server}`]
   if (view.suspension !== null && disproves(view.suspension, record.ts)) view.suspension = null
@@ -282,7 +282,7 @@ function followLeader(view: View, record: MetricsRecord): void {
     leaders(view).length === (view.expected.length > 1 ? 1 : 0)
   if (!isWhole) view.wholeSince = null
   else view.wholeSince ??= record.ts
-  // The change is forgotten: a follower that fails later has nothing to do with it.
+  // Forget the leader change, so that a later follower failure is not attributed to it.
   if (view.wholeSince !== null && view.nowMs - view.wholeSince >= settledMs) view.leaderChange = null
 }
 
@@ -322,9 +322,10 @@ export function applyGroup(view: View, id: string, record: GroupRecord | null): 
 }
 
 /**
- * Number of records that a group will consume again. If the end offsets fell, too, a topic was deleted, and
- * nothing is known. A share group's progress is measured just before the end offsets, so a step back by less
- * than what was written means nothing.
+ * Returns the number of records that a group will consume again because its offsets moved backwards. Returns
+ * 0 if the end offsets have also decreased, which means that a topic was deleted. Also returns 0 if the step
+ * back is no larger than the number of records written meanwhile: that can be a measurement error, because a
+ * share group's progress is read just before the end offsets.
  */
 function rewound(before: GroupRecord, now: GroupRecord): number {
   if (before.written === undefined || now.written === undefined) return 0
@@ -338,7 +339,8 @@ export function isServing(record: MetricsRecord | undefined): boolean {
 }
 
 /**
- * Whether the last `seconds` were normal operation: nothing was down, or started, in them or shortly before.
+ * Whether the cluster has operated normally for the last `seconds`: no process was down or has started during
+ * that time, or shortly before it.
  */
 export function isSettled(view: View, { values }: MetricsRecord, seconds: number): boolean {
   const uptimeMs = values.uptime ?? Number.POSITIVE_INFINITY
@@ -362,8 +364,8 @@ export function leaders(view: View): string[] {
 }
 
 /**
- * How much a counter of a server or broker rose in the last seconds, but not before `notBeforeMs`. A counter
- * that was reset, for example by a restart, counts from zero.
+ * Returns the increase of a server's or broker's counter over the last `seconds`, ignoring samples before
+ * `notBeforeMs`. A counter that was reset, for example by a restart, counts from zero.
  */
 export function increase(
   view: View,

@@ -23,8 +23,8 @@ interface Answer {
 }
 
 /**
- * Finds out which brokers are up. Metadata lists a killed broker until its ZooKeeper session expires, so each
- * one is probed.
+ * Finds out which brokers are up. Each broker is probed directly, because the metadata lists a killed broker
+ * until its ZooKeeper session expires.
  */
 export class BrokerProber {
   /** Last known address of each broker: metadata leaves out brokers that are down. */

@@ -48,8 +48,8 @@ export interface BrokerScraperOptions {
 }
 
 /**
- * Samples the brokers of a cluster and the state of all partitions. Never waits for more than a few timeouts,
- * whatever is down.
+ * Samples the brokers of a cluster and the state of all partitions. A scrape takes at most a few request
+ * timeouts, no matter which brokers are down.
  */
 export class BrokerScraper implements AsyncDisposable {
   /** Why the metrics of brokers that are up cannot be read, by `broker-<id>`. */
@@ -136,7 +136,7 @@ export class BrokerScraper implements AsyncDisposable {
     const { error: _, quorum: _quorum, lag: _lag, canary: _canary, ...earlier } = this.#last ?? {}
     this.#last = {
       ...judged,
-      // Without any metadata, the findings of the earlier run still stand.
+      // If no broker has provided metadata yet, keep the findings of the monitor's previous run.
       ...(this.#partitions === null && earlier),
       ts,
       cluster: this.#options.cluster,
@@ -238,7 +238,10 @@ export class BrokerScraper implements AsyncDisposable {
     })
   }
 
-  /** With `sizes`, also asks for all replicas, and keeps the size of the largest of each partition there. */
+  /**
+   * Reads a broker's disks. If `sizes` is given, also fetches the sizes of all replicas, and stores the size
+   * of each partition's largest replica in `sizes`.
+   */
   async #readDisks(address: string, sizes?: Map<string, number>): Promise<Disks> {
     const { results } = await this.#clients.at(address).any(describeLogDirs, { topics: sizes ? null : [] })
     let sizeBytes = 0

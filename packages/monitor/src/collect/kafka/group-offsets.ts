@@ -19,9 +19,9 @@ const concurrency = 32
 const deadlineMs = 15_000
 
 /**
- * Reads members and committed offsets of all groups whose coordinators respond. `known`: the groups of
- * earlier scrapes, the one with the oldest sample first. Such a group counts as deleted only if its
- * coordinator says so, because ListGroups omits the groups of a broker that is down.
+ * Reads the members and committed offsets of all groups whose coordinators respond. `known` lists the groups
+ * from earlier scrapes, least recently sampled first. A known group counts as deleted only if its coordinator
+ * says so, because ListGroups omits the groups of a broker that is down.
  */
 export async function readGroups(
   cluster: Cluster,
@@ -37,7 +37,7 @@ export async function readGroups(
   let hasFailed = false
   const read = async (groupId: string) => {
     const entry = listed.get(groupId)
-    // One failure is enough to know that a coordinator is missing.
+    // After one failure, skip the unlisted groups: their coordinator is known to be down.
     if (entry === undefined && hasFailed) return
     const group =
       entry?.state === 'Empty'

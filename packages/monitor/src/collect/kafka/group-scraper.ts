@@ -14,8 +14,8 @@ const minuteMs = 60_000
 const maxStuckNamed = 5
 const maxLaggingNamed = 20
 /**
- * The first sample of a group looks up the end offsets of its partitions this long ago, to learn how long its
- * records have waited: 1, 2, 4, 8 … minutes, and 6 days.
+ * When a group is first sampled, the monitor looks up the end offsets that its partitions had at these times
+ * in the past, to estimate how long its records have waited: 1, 2, 4, 8 … minutes ago, up to about 6 days.
  */
 const earlierMs = Array.from({ length: 14 }, (_, power) => 2 ** power * minuteMs).reverse()
 
@@ -70,7 +70,7 @@ export class GroupScraper {
   }
 
   /**
-   * The groups that can be sampled now, and the ids of those that were deleted. Rejects if no broker
+   * Returns a sample of each group that can be read now, and the ids of deleted groups. Rejects if no broker
    * responds.
    */
   async scrape(): Promise<{ groups: GroupRecord[]; deleted: string[] }> {
@@ -90,7 +90,8 @@ export class GroupScraper {
       readOffsets(this.#cluster, all, 'latest'),
       groups.some(({ type }) => type === 'share') ? this.#countJobs() : null,
     ])
-    // A partly unknown lag would look smaller than it is.
+    // Sample only groups whose end offsets are all known, because a partial lag would look smaller than it
+    // is.
     const complete = groups.flatMap(group => {
       const existing = this.#positionsOf(group, ends).filter(position =>
         partitions.has(partitionKey(position)),
@@ -156,9 +157,10 @@ export class GroupScraper {
   }
 
   /**
-   * The committed offsets. An assigned partition without one counts from its end offset when it was first
-   * seen, so that a member that fails on its very first record has a lag. This does not apply to a group that
-   * never commits, which keeps its offsets elsewhere.
+   * Returns a group's committed offsets. If an assigned partition has no committed offset, its end offset
+   * when it was first seen is used instead, so that a member that fails on its very first record shows lag.
+   * This fallback does not apply to a group that never commits, because such a group keeps its offsets
+   * elsewhere.
    */
   #positionsOf({ groupId, type, committed, members }: GroupOffsets, ends: Ends['ends']): PartitionOffset[] {
     if (committed.length === 0 || type === 'share') return [...committed]
@@ -232,7 +234,7 @@ export class GroupScraper {
     const { pages: configured = [], discoveredPages, tls = {}, readPage: read = readPage } = this.#options
     const urls = [...configured, ...(discoveredPages?.() ?? [])]
     const answers = await Promise.allSettled(urls.map(url => read(`${url}?${jobsQuery}`, tls, pageTimeoutMs)))
-    // Members hold no records of a broker that does not respond.
+    // Ignore brokers that do not respond: members cannot hold any records of such a broker.
     const pages = answers.flatMap(answer => (answer.status === 'fulfilled' ? answer.value : []))
     return pages.some(countsJobs) ? jobCounts(pages) : null
   }

@@ -13,8 +13,8 @@ export function countsJobs(page: string): boolean {
 }
 
 /**
- * Sums the unacknowledged records of each share group over the brokers' Prometheus metrics pages, in any
- * order.
+ * Sums each share group's unacknowledged records over the Prometheus metrics pages of all brokers. The order
+ * of the pages does not matter.
  */
 export function jobCounts(pages: readonly string[]): ReadonlyMap<string, readonly Attempts[]> {
   const groups = new Map<string, Map<number, { held: number; released: number }>>()

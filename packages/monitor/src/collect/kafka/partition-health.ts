@@ -13,8 +13,8 @@ export interface Partition {
 
 const maxNamed = 20
 /**
- * With fewer brokers, a replication factor of 1 is deliberate: a two-broker cluster is a test, or is being
- * resized.
+ * With fewer brokers than this, a replication factor of 1 is assumed to be deliberate: a two-broker cluster
+ * is a test cluster, or is being resized.
  */
 const enoughForReplicas = 3
 /** Healthy followers fetch a record within milliseconds. */
@@ -32,10 +32,12 @@ type Health = Pick<
 >
 
 /**
- * Evaluates the health of partitions by their metadata and by the brokers that are really up. `brokers`
- * includes those that are down. `addingReplicas` has the number of replicas that a reassignment is adding, by
- * the name of the partition. As in Apache Kafka (KIP-352), a partition is not under-replicated merely because
- * these replicas are still copying.
+ * Evaluates the health of partitions from their metadata and from the probed state of the brokers. `brokers`
+ * includes brokers that are down.
+ *
+ * `addingReplicas` maps a partition's name to the number of replicas that a reassignment is adding. As in
+ * Apache Kafka (KIP-352), a partition is not under-replicated merely because these new replicas are still
+ * catching up.
  */
 export function healthOf(
   partitions: readonly Partition[],
@@ -83,7 +85,7 @@ export class StalledPartitions {
   #waiting = new Map<string, { highWatermark: number | null; sinceMs: number }>()
 
   /**
-   * `earlier`: partitions that an earlier run of the monitor has found stalled. They count as stalled
+   * `earlier` lists the partitions that were stalled in the monitor's previous run. They count as stalled
    * immediately.
    */
   constructor(earlier: readonly string[] = []) {

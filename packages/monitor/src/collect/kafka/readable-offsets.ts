@@ -8,14 +8,14 @@ const fetchBytes = 16 * 1024
 
 /**
  * Finds the first record that a consumer would receive at or after a committed offset. Some clients, such as
- * kafkajs, commit the offset after the last record, rather than after the transaction marker that follows it:
- * their lag would never reach 0.
+ * kafkajs, commit the offset after the last record, rather than after the transaction marker that follows it.
+ * Without this lookup, their lag would never reach 0.
  */
 export class ReadableOffsets {
   readonly #cluster: Cluster
   /**
-   * By `topic partition offset`. `isFinal`: there is a record at `next`, or the monitor may not read the
-   * topic.
+   * Cached lookups, keyed by `topic partition offset`. `isFinal` means that the result cannot change: there
+   * is a record at `next`, or the monitor is not authorized to read the topic.
    */
   #known = new Map<string, { next: number; isFinal: boolean }>()
 
@@ -36,7 +36,7 @@ export class ReadableOffsets {
     const open = unique
       .map(([key, position]) => ({ key, position, next: before.get(key)?.next ?? position.offset }))
       .filter(({ key, position, next }) => !before.get(key)?.isFinal && next < position.end)
-      // A small lag is most likely a marker.
+      // Examine the smallest lags first, because they are most likely to be just a transaction marker.
       .sort((a, b) => a.position.end - a.next - (b.position.end - b.next))
       .slice(0, maxFetches)
     const byLeader = Map.groupBy(open, ({ position }) =>

@@ -3,11 +3,13 @@ import { offsetsOf } from '@vivarium/kafka-client/internal'
 
 const minuteMs = 60_000
 const dayMs = 24 * 60 * minuteMs
-/** A shorter silence means nothing. */
+/** A topic must be silent for at least this long to be reported. */
 const silenceMs = 10 * minuteMs
 /** Six days contain a Saturday or a Sunday, so a topic that is idle at weekends is not reported. */
 const days = 6
-/** With fewer records in the same minutes of any of these days, a silence may be chance. */
+/**
+ * If the topic had fewer records than this at the same time on any of those days, its silence may be chance.
+ */
 const usualRecords = 10
 /** Limits the requests of one scrape. */
 const judgedPerScrape = 20
@@ -22,8 +24,9 @@ interface Topic {
 }
 
 /**
- * Finds topics that receive no records although they did at this time on each of the last days. The topics
- * themselves provide the baseline, so it is available as soon as the monitor starts.
+ * Finds topics that receive no records now, although they received records at this time of day on each of the
+ * last few days. The baseline is read from the topics themselves, so it is available as soon as the monitor
+ * starts.
  */
 export class SilentTopics {
   readonly #cluster: Cluster
@@ -40,8 +43,8 @@ export class SilentTopics {
   }
 
   /**
-   * Takes the end offsets of partitions by `topic-partition`. Partitions whose leader does not respond are
-   * missing. Returns the names.
+   * Returns the names of the topics that are unusually silent. `ends` maps `topic-partition` to the end
+   * offset, and omits partitions whose leader does not respond.
    */
   async find(
     partitions: readonly (TopicPartition & { name: string })[],

@@ -13,14 +13,17 @@ type Field = keyof typeof metricNames | 'records'
 
 export const trafficMetrics: readonly string[] = Object.values(metricNames)
 
-/** A chart of a week has a point every 63 minutes, one of which must see the last change of a topic. */
+/**
+ * How long an idle topic stays in the samples. A one-week chart has a point every 63 minutes, and at least
+ * one point must include the topic's last change.
+ */
 const listedForMs = 70 * 60_000
 /** Keeps a sample below the default `max.message.bytes`, even with the longest names. */
 const maxTopics = 2_000
 const minIntervalMs = 10_000
 /**
- * The interval grows with the samples, so that a week of them takes about 200 MB, and with the work for the
- * brokers.
+ * The sampling interval grows with the number of active topics, so that a week of samples takes about 200 MB.
+ * It also grows with the number of partitions, to limit the load on the brokers.
  */
 const msPerTopic = 100
 const msPerPartition = 3

@@ -6,8 +6,8 @@ export class WrittenRecords {
   readonly #byLeader = new Map<number, number>()
 
   /**
-   * Adds the records written since the last call. A partition whose leader does not respond keeps its last
-   * end offset; otherwise it would seem to shrink and then to grow.
+   * Adds the records written since the last call to the total. If a partition's leader does not respond, its
+   * last known end offset is kept; otherwise the partition would seem to shrink and then grow again.
    */
   add(
     partitions: Iterable<string>,

@@ -37,12 +37,12 @@ const pieceBytes = 8 * 1024
  * Assembles the bytes of a log file into entries, and parses each line once. The bytes arrive in order, in
  * chunks that may end anywhere.
  *
- * An entry ends where the next begins, or when `finish` is called because nothing followed for a while. A
- * line without its newline yet is never part of an entry: its writer has not finished it. Memory is bounded
- * by twice `maxEntryBytes`.
+ * An entry ends where the next begins, or when `finish` is called because nothing followed for a while. An
+ * unterminated line is never part of an entry, because its writer has not finished it. Memory is bounded by
+ * twice `maxEntryBytes`.
  *
- * Lines end in LF or CRLF. A CR alone is part of its message, unless the text before the first LF has entries
- * that end in CR alone.
+ * Lines end in LF or CRLF. A lone CR is treated as part of the message, unless the text before the file's
+ * first LF has a lone CR that is followed by the start of an entry.
  */
 export class EntryAssembler {
   readonly #parser: LineParser
@@ -106,7 +106,8 @@ export class EntryAssembler {
   }
 
   /**
-   * Returns the open entry, because nothing has followed it for a while. A line without its newline stays.
+   * Completes and returns the open entry. Call it when no bytes have arrived for a while. An unterminated
+   * last line stays buffered.
    */
   finish(): Entry[] {
     const open = this.#open

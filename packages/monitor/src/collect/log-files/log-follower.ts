@@ -25,8 +25,9 @@ import { fingerprintIn, inodeIn, isCopyOf } from './file-identity.ts'
 import { findPlace, look, type Opener, type Place, type Seen } from './log-search.ts'
 
 /**
- * Position at which reading resumes. `file` is inode, length and hash of the first bytes: it stays the same
- * when the file is renamed, but not when it is rewritten.
+ * The position at which reading resumes. `file` is a file id, made of the inode and the length and hash of
+ * the file's first bytes. The id stays the same when the file is renamed, but changes when the file is
+ * rewritten.
  */
 export interface Position {
   file: string

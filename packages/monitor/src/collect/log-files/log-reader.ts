@@ -45,7 +45,8 @@ const liveMs = 5_000
  */
 export class LogReader {
   /**
-   * Position of the last entry that was returned. A reader that starts there neither misses nor repeats one.
+   * The position of the last entry that was returned. A reader that resumes there neither misses nor repeats
+   * an entry.
    */
   position: Position | null
   readonly #source: LogSource

@@ -5,8 +5,8 @@ import type { Position } from './log-follower.ts'
 import { isParsed, LogReader, type LogSource } from './log-reader.ts'
 
 /**
- * At the very first start, the rules get only this much of each log, so that they do not wait for gigabytes
- * of history.
+ * On the monitor's first start, the alert rules read only this many bytes from the end of each log, so that
+ * they are not delayed by gigabytes of history.
  */
 const maxBacklogBytes = 1024 * 1024
 /** Several lines in a row without a known layout are not just a stray line, such as a JVM banner. */

@@ -6,8 +6,8 @@ const maxOffsetMs = 14 * 60 * minuteMs
 const toleranceMs = 3 * minuteMs
 
 /**
- * The time zone of a log whose layout names none: configured, or detected by comparing a line's timestamp
- * with when it was written.
+ * The time zone of a log whose timestamps have no zone. It is either configured, or detected by comparing a
+ * line's timestamp with the time at which the line was written.
  */
 export class LogZone {
   readonly #configured: Intl.DateTimeFormat | null

@@ -2,15 +2,15 @@
  * Assembles the records of a shipper's topic into the log entries of servers and brokers. Pure.
  *
  * A topic mixes the files of many machines, and a stack trace comes as one record per line, possibly in other
- * partitions than its entry. So each line is assigned to its stream, which is one file of one log, and is
- * held for a moment. When the oldest line is due, `parse/line-order.ts` finds the continuation lines of the
- * held entries.
+ * partitions than its entry. So each line is assigned to a stream (one file of one log) and is buffered, or
+ * "held", briefly. When the oldest line has been held long enough, `parse/line-order.ts` finds the
+ * continuation lines of the held entries.
  *
  * Invariants:
- * - The entries of a partition leave in the order of their offsets, because readers resume at the offset of
- *   the last entry.
- * - Each line of a log leaves exactly once: as an entry, as a part of an entry, or as a dead letter. Only GC
- *   logs are skipped.
+ * - The entries of a partition are returned in offset order, because readers resume at the offset of the last
+ *   entry.
+ * - Each line of a log is returned exactly once: as an entry, as a part of an entry, or as a dead letter.
+ *   Only GC logs are skipped.
  * - At most `maxHeldBytes` are held after `takeDue`, and no line is held for longer than `maxHoldMs`.
  */
 import type { ReceivedRecord } from '@vivarium/kafka-client'

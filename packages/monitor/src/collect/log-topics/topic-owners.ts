@@ -25,7 +25,7 @@ export type Ownership =
    */
   | { neighbours: readonly ShippedLog[] }
 
-/** Decides whose log a shipper's record belongs to. Pure. */
+/** Determines which monitored log a shipper's record belongs to. Pure. */
 export function ownershipOf(
   logs: readonly ShippedLog[],
   { hosts, sources }: Pick<ShippedText, 'hosts' | 'sources'>,

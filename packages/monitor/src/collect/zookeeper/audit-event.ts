@@ -8,8 +8,8 @@ export function isAuditEntry(record: LogRecord): boolean {
 }
 
 /**
- * Replaces the password hashes in the ACL of such an entry by `x`, as `getAcl` does for those who may not see
- * them.
+ * Replaces the password hashes in an audit entry's ACL with `x`, as `getAcl` does for clients that may not
+ * see the hashes.
  */
 export function withoutHashes(record: LogRecord): LogRecord {
   const message = record.message.replace(/(?<=\tacl=)[^\t]*/, acl =>

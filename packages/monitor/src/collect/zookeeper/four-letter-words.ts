@@ -41,9 +41,9 @@ export function parseResponses({
 }
 
 /**
- * The metrics of a `mntr` response, without `zk_`. Omitted: summaries that never had a sample, their medians
- * and minima, and the sets per namespace. The remaining fifth of the response is all that charts and rules
- * use.
+ * Parses the metrics in a `mntr` response, and strips their `zk_` prefix. Omits per-namespace metrics,
+ * summaries that have no samples, and the medians and minima of summaries. What remains is about a fifth of
+ * the response, and covers everything that charts and rules use.
  */
 export function readMntr(text: string): Record<string, number> {
   const all = new Map<string, number>()

@@ -42,8 +42,8 @@ export class ServerScraper {
   }
 
   /**
-   * Unless `isDue`, scrapes only if the role has changed. Otherwise the record repeats the last values, and
-   * `isScraped` is false.
+   * Samples the server. A full scrape runs only if `isDue` is set or the server's role has changed. Otherwise
+   * the record repeats the previous values, and `isScraped` is false.
    */
   async sample(isDue: boolean): Promise<{ record: MetricsRecord; isScraped: boolean }> {
     const probed = isDue ? null : await this.#probe()
@@ -56,7 +56,7 @@ export class ServerScraper {
     return { record, isScraped: true }
   }
 
-  /** null if only a scrape can tell. */
+  /** Probes the server with `srvr`. Returns null if a full scrape is needed instead. */
   async #probe(): Promise<MetricsRecord | null> {
     const { clock } = this.#world
     // A server that does not allow `srvr` reports an error in each record.
