@@ -93,7 +93,7 @@ export class RegistryNode {
   }
 
   /**
-   * Starts taking part in leader elections. `identity` is the address at which the others reach this
+   * Starts taking part in leader elections. `identity` is the address at which other instances reach this
    * instance.
    */
   join(identity: Identity): void {
@@ -138,8 +138,8 @@ export class RegistryNode {
   }
 
   /**
-   * Decides on a change against the state with all earlier changes applied, and writes it. Only the leader
-   * may call it. Rejects with a RegistryError.
+   * Calls `decide` once all earlier changes have been applied to the state, and writes the change that it
+   * returns. Only the leader may write. Rejects with a RegistryError.
    */
   write<T>(decide: (env: SchemaEnv) => Change<T>): Promise<WriteResult<T>> {
     const done = this.#last.then(() => this.#write(decide))

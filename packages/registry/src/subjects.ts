@@ -19,7 +19,10 @@ export function nameOf({ context, subject }: QualifiedSubject): string {
   return context === defaultContext ? subject : `:${context}:${subject}`
 }
 
-/** Returns a subject to which a schema refers. Without a context, it is in that of the schema. */
+/**
+ * Resolves a subject name in a reference. A name without a context belongs to the context of the referring
+ * schema.
+ */
 export function referredFrom(name: string, referred: string): string {
   const { context, subject } = qualifiedSubjectOf(referred)
   return context === defaultContext
@@ -41,5 +44,5 @@ export function isValidOwner(name: string): boolean {
   )
 }
 
-/** Settings of this context apply to all others that have none. */
+/** The settings of this context apply to every context that has no settings of its own. */
 export const globalContext = '.__GLOBAL'

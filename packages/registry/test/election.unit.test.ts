@@ -14,7 +14,7 @@ const member = (host: string, more: Partial<Identity> = {}) => {
   return { memberId: `id of ${host}`, identity }
 }
 
-test('the leader stays; without one, the eligible instance with the lowest address is elected', () => {
+test('the current leader is re-elected, and without a leader the eligible instance with the lowest address wins', () => {
   assert.equal(elect([member('b'), member('a')]).master, 'id of a')
   assert.equal(elect([member('b', { leader: true }), member('a')]).master, 'id of b')
   assert.equal(elect([member('b'), member('a', { master_eligibility: false })]).master, 'id of b')

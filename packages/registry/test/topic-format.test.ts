@@ -27,7 +27,7 @@ const written: readonly (readonly [key: string, value: string | null])[] = [
   ['{"keytype":"FUTURE","magic":9}', '{"unknown":true}'],
 ]
 
-test('a topic of Confluent’s registry opens, and new records have its format', async () => {
+test('a topic written by Confluent’s registry can be read, and new records use the same format', async () => {
   await using cluster = await startCluster()
   await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   await new Admin(client).createTopics([

@@ -118,7 +118,7 @@ async function change(c: Context, options: AppOptions & { own: Hono }): Promise<
       const response = await (writer === 'self' ? own.fetch(again()) : sendTo(writer))
       if (performance.now() >= deadlineMs || !(await shouldRetry(method, response))) return response
     } catch (error) {
-      // A deletion that has succeeded would fail the second time.
+      // Do not retry a DELETE that may have reached the leader: if it succeeded, the retry would fail.
       const mayRetry = method !== 'DELETE' || error instanceof UnreachableError
       if (!mayRetry || performance.now() >= deadlineMs) throw errors.forwarding((error as Error).message)
     }
@@ -126,7 +126,7 @@ async function change(c: Context, options: AppOptions & { own: Hono }): Promise<
   }
 }
 
-/** Whether the leader failed to perform a request that the next leader may be able to. */
+/** Whether the leader's error is temporary, so that the next leader may be able to perform the request. */
 async function shouldRetry(method: string, response: Response): Promise<boolean> {
   if (response.status < 500) return false
   const { error_code: code } = (await response.clone().json()) as { error_code?: number }

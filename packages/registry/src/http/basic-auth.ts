@@ -109,8 +109,8 @@ export class BasicAuth {
 }
 
 /**
- * Returns the topic whose schemas a request changes; empty if it concerns something else; null if it changes
- * nothing.
+ * Returns the topic whose schemas a request changes. Returns an empty string if the request changes something
+ * else, and null if it changes nothing.
  */
 function changedBy(c: Context): string | null {
   const { method, path } = c.req

@@ -8,8 +8,8 @@ import { contentOf, versionOf, viewOf } from './responses.ts'
 import { canonicalPath } from './rewrite.ts'
 
 /**
- * Serves serializer requests synchronously and without HTTP, for programs in the same thread. `path` may have
- * a query.
+ * Answers a serializer's request synchronously and without HTTP, for programs that run in the registry's
+ * thread. `path` may include a query string.
  */
 export function answerDirectly(
   node: RegistryNode,

@@ -18,12 +18,12 @@ export interface Forwarding {
 }
 
 /**
- * Marks requests that come from another instance, as Confluent's registry does. These are not forwarded
- * again.
+ * The header that marks a request as forwarded by another instance, as in Confluent's registry. A marked
+ * request is not forwarded again.
  */
 export const forwardHeader = 'x-forward'
 
-/** The other instance was not reached, so that the request had no effect. */
+/** The other instance could not be reached, so the request had no effect. */
 export class UnreachableError extends Error {
   override name = 'UnreachableError'
 }

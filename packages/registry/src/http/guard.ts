@@ -3,8 +3,9 @@ import type { Context, MiddlewareHandler } from 'hono'
 import { RegistryError } from '../errors.ts'
 
 /**
- * Rejects cross-site requests from browsers (CSRF). Other clients are not affected. `isLocal`: the registry
- * serves only this machine, so a browser that uses another host name is a victim of DNS rebinding.
+ * Rejects cross-site requests from browsers (CSRF). Other clients are not affected. If `isLocal` is set, the
+ * registry serves only this machine, so it also rejects browser requests for a non-loopback host name, which
+ * indicate DNS rebinding.
  */
 export function guard(isLocal: boolean): MiddlewareHandler {
   return async (c, next) => {

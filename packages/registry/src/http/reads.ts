@@ -186,7 +186,10 @@ function page<T>(c: Context, list: readonly T[], shown: (item: T) => unknown = i
   return answer(c, paged(c, list).map(shown))
 }
 
-/** Whether a response includes deleted versions, or only those. */
+/**
+ * Returns a filter for the versions in a response: live versions, deleted versions, or both, as the request
+ * asks.
+ */
 function visibleTo(c: Context): (schema: { readonly deleted: boolean }) => boolean {
   const [withDeleted, onlyDeleted] = [flag(c, 'deleted'), flag(c, 'deletedOnly')]
   return ({ deleted }) => (onlyDeleted ? deleted : withDeleted || !deleted)

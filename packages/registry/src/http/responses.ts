@@ -26,8 +26,8 @@ export interface View {
   /** Whether references name their context. */
   readonly qualifiesReferences: boolean
   /**
-   * Older clients fail on fields that they do not know, so as in Confluent Cloud, newer ones ask for them
-   * with a header.
+   * Whether to include the newer response fields. Older clients fail on unknown fields, so, as in Confluent
+   * Cloud, a client must opt in with a header.
    */
   readonly hasAllFields: boolean
 }
@@ -66,8 +66,8 @@ export function versionOf(env: SchemaEnv, stored: StoredSchema, view: View) {
 }
 
 /**
- * The response to a registration. A client that has sent a descriptor gets one back, because Python's client
- * caches the response and cannot parse text.
+ * Builds the response to a registration. If the client sent a Protobuf descriptor, the response contains a
+ * descriptor too, because Python's client caches the response and cannot parse `.proto` text.
  */
 export function registered(env: SchemaEnv, stored: StoredSchema, given: GivenSchema, view: View): object {
   if (!view.hasAllFields) return { id: stored.id }

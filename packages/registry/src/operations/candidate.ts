@@ -10,7 +10,7 @@ import { parseStored, type SchemaEnv, sizeOfStored } from './schema-env.ts'
 export interface GivenSchema extends SchemaContent {
   /** Only for schemas imported from another registry, in IMPORT mode. */
   readonly id?: number | undefined
-  /** `latest`: the schema must become the newest version, even if an older one has it. */
+  /** `latest` makes the schema the newest version, even if an older version has the same schema. */
   readonly version?: number | 'latest' | undefined
   /** Whether semantically equal schemas count as the same. */
   readonly normalize?: boolean | undefined
@@ -31,7 +31,7 @@ export function candidateOf(
   subject: string,
   given: GivenSchema,
 ): Candidate {
-  // Without a text, a client changes only the metadata or rules of the newest version.
+  // If a client sends no schema text, it changes only the metadata or rules of the newest version.
   const source = given.schema.trim() === '' ? state.latest(subject) : given
   if (source === null) throw errors.invalidSchema('it is empty')
   const references = (source.references ?? []).map(reference => {
@@ -40,7 +40,8 @@ export function candidateOf(
       throw errors.invalidSchema(
         `the reference ${reference.name} points to version ${reference.version} of ${reference.subject}, which does not exist`,
       )
-    // Version -1 is pinned now, so that the schema keeps its meaning when the other subject changes.
+    // Resolve version -1 (latest) now, so that the schema keeps its meaning when the referenced subject gets
+    // a new version.
     return { ...reference, version: used.version }
   })
   const schema = parsed.parse(subject, { ...source, references })
@@ -61,7 +62,7 @@ export function candidateOf(
 }
 
 /**
- * Adds the metadata and rules that a new version inherits from the previous one and from the subject's
+ * Adds the metadata and rules that a new version inherits from the previous version and from the subject's
  * configuration.
  */
 export function withInherited({ state, defaultLevel }: SchemaEnv, candidate: Candidate): Candidate {

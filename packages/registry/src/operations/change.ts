@@ -1,6 +1,6 @@
 import type { SchemaRecord } from '../store/records.ts'
 
-/** The result of a decision: records to write, and the response for the client once they are written. */
+/** The result of an operation: the records to write, and the response to send once they are written. */
 export interface Change<T> {
   readonly records: readonly SchemaRecord[]
   readonly answer: T

@@ -5,8 +5,8 @@ import { nameOf, qualifiedSubjectOf } from '../subjects.ts'
 import type { Change } from './change.ts'
 
 /**
- * Deletes a subject. After a soft delete its schemas can still be read by id; a permanent one removes their
- * records. Returns the versions.
+ * Deletes a subject, and returns the deleted versions. After a soft delete, the subject's schemas can still
+ * be read by id; a permanent delete removes their records.
  */
 export function deleteSubject(state: SchemaState, subject: string, isPermanent: boolean): Change<number[]> {
   const all = state.versions(subject)

@@ -42,8 +42,8 @@ export function findSchema(
 }
 
 /**
- * Finds a version with an id. Each context has its own ids, so `subject` names the subject or the context
- * that the id is from.
+ * Finds a stored version by schema id. Each context has its own ids, so `subject` names the subject or
+ * context in which to look the id up.
  */
 export function findId(state: SchemaState, id: number, subject = ''): StoredSchema {
   const { context, subject: name } = qualifiedSubjectOf(subject)

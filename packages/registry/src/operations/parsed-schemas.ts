@@ -20,8 +20,8 @@ export class ParsedSchemas {
   }
 
   /**
-   * Throws a RegistryError if the schema cannot even be compared. `subject` is the one for which it is
-   * written.
+   * Parses a schema that is meant for `subject`. Throws a RegistryError if the schema is too invalid even for
+   * a compatibility check.
    */
   parse(subject: string, { schema: text, schemaType = 'AVRO', references = [] }: SchemaContent): Schema {
     const used = this.#textsOf(subject, references)

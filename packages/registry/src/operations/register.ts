@@ -17,8 +17,8 @@ import { checkWritable } from './delete.ts'
 import type { SchemaEnv } from './schema-env.ts'
 
 /**
- * Decides on a new version of a subject. Registering a schema that the subject already has changes nothing,
- * and succeeds even in read-only mode.
+ * Returns the change that registers a new version of a subject. Registering a schema that the subject already
+ * has changes nothing, and succeeds even in read-only mode.
  */
 export function register(env: SchemaEnv, subject: string, given: GivenSchema): Change<StoredSchema> {
   const { state } = env

@@ -17,8 +17,8 @@ export interface SchemaEnv {
 const sizes = new WeakMap<StoredSchema, number | null>()
 
 /**
- * Returns the size of a stored version. It outlives the cache, so that a subject with many large versions is
- * not parsed repeatedly.
+ * Returns the size of a stored version. Sizes are remembered even after the parsed schema has left the cache,
+ * so that a subject with many large versions is not parsed repeatedly.
  */
 export function sizeOfStored(env: SchemaEnv, stored: StoredSchema): number | null {
   if (!sizes.has(stored)) {
@@ -29,7 +29,8 @@ export function sizeOfStored(env: SchemaEnv, stored: StoredSchema): number | nul
 }
 
 /**
- * Parses a stored version. Returns the error if that fails, because one version must not block its subject.
+ * Parses a stored version. On failure, returns the error instead of throwing it, because one invalid version
+ * must not make its whole subject unusable.
  */
 export function parseStored({ parsed }: SchemaEnv, stored: StoredSchema): Schema | RegistryError {
   try {

@@ -24,7 +24,10 @@ export function changeConfig(
   return { records: [recordOf('CONFIG', subject, config)], answer: config }
 }
 
-/** Removes the configuration of a subject, so that its context's applies. Returns the removed one. */
+/**
+ * Removes a subject's configuration, so that the configuration of its context applies. Returns the removed
+ * configuration.
+ */
 export function removeConfig(
   state: SchemaState,
   subject: string | null,
@@ -41,8 +44,9 @@ export function removeConfig(
 }
 
 /**
- * Changes the mode. IMPORT takes schemas with the ids of another registry, so it needs a subject or context
- * without schemas, unless `isForced`. Soft-deleted ones are deleted permanently.
+ * Changes the mode of a subject or context. IMPORT mode accepts schemas with ids from another registry.
+ * Unless `isForced` is set, entering it therefore fails if schemas exist, and permanently deletes any
+ * soft-deleted schemas.
  */
 export function changeMode(
   state: SchemaState,

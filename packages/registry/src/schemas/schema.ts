@@ -28,7 +28,8 @@ export interface ParsedSchema {
   /** Returns the text in another format that clients can ask for. An unknown format means `text`. */
   formatted(format: string): string
   /**
-   * Finds the reasons why this schema cannot read data that was written with an older one of the same type.
+   * Finds the reasons why this schema cannot read data that was written with `writer`, an older schema of the
+   * same type.
    */
   whyUnreadable(writer: ParsedSchema): readonly Incompatibility[]
 }
@@ -36,8 +37,8 @@ export interface ParsedSchema {
 /** A parsed schema with the details that only the registry needs. */
 export interface Schema extends ParsedSchema {
   /**
-   * Why it cannot be registered, although it can be compared: an invalid default, an undefined type. Stored
-   * schemas may have defects.
+   * Errors that prevent registration but not a compatibility check, such as an invalid default or an
+   * undefined type. Schemas that are already stored may have such errors.
    */
   readonly defects: readonly string[]
   /** A number that is cheap to compute, and equal for semantically equal schemas. */
@@ -45,8 +46,8 @@ export interface Schema extends ParsedSchema {
   /** The text to store for a client that asks for normalization. */
   readonly normalizedForClient: string
   /**
-   * Whether another schema of the same type differs only in layout. Unlike for `meaning`, the order of fields
-   * counts.
+   * Whether another schema of the same type differs only in formatting. The order of fields matters here,
+   * whereas `meaning` ignores it.
    */
   isIdentical(other: Schema): boolean
   /** Whether a top-level type has a field of this name. */

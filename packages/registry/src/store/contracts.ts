@@ -69,8 +69,8 @@ export function withVersion<T extends Contract>(contract: T, version: number): T
 }
 
 /**
- * Returns a contract in canonical form, regardless of its order and of the defaults that its client has
- * spelled out.
+ * Returns a data contract (metadata and rule set) in canonical form, which depends neither on the order of
+ * its keys nor on whether the client has spelled out default values.
  */
 export function canonicalContract({ metadata, ruleSet }: Contract): Contract {
   const sorted = (list: unknown) => [...new Set(listIn(list))].sort()
@@ -98,8 +98,8 @@ export function canonicalContract({ metadata, ruleSet }: Contract): Contract {
 }
 
 /**
- * Whether a client's contract is that of a stored version. A `confluent:version` that only one of them names
- * does not count.
+ * Whether a client's data contract equals the contract of a stored version. If only one of the two has the
+ * property `confluent:version`, the other is assumed to have the stored version's number.
  */
 export function isSameContract(given: Contract, stored: Contract & { readonly version: number }): boolean {
   const { version } = stored

@@ -5,9 +5,9 @@ import type { StoredSchema } from './records.ts'
 type Hashed = Pick<StoredSchema, 'schema' | 'references' | 'metadata' | 'ruleSet' | 'md5'>
 
 /**
- * Returns the id that serializers can put into a record's header. It is the MD5 of the schema's parts in the
- * order of Confluent's registry, so records keep their meaning when the schemas move from one registry to the
- * other.
+ * Returns the schema GUID, which serializers can put into a record's header. It is the MD5 of the schema's
+ * parts, in the same order as in Confluent's registry, so that records stay readable when schemas are
+ * migrated between the two registries.
  */
 export function guidOf(stored: Hashed): string {
   const [given] = /^[\da-f]{32}$/.exec(String(stored.md5).replaceAll('-', '').toLowerCase()) ?? []

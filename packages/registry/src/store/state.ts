@@ -10,7 +10,7 @@ export type SchemaContent = Pick<
   'schema' | 'schemaType' | 'references' | 'metadata' | 'ruleSet'
 >
 
-/** The schemas of one context. Each has its own ids. */
+/** The schemas of one context. Each context has its own schema ids. */
 interface Context {
   /** The versions that have an id, the newest last. */
   readonly byId: Map<number, StoredSchema[]>
@@ -106,7 +106,9 @@ export class SchemaState {
     return [...this.#subjects.keys()].sort()
   }
 
-  /** The subject itself, or all subjects of a context. The whole registry has no name. */
+  /**
+   * Returns the named subject, or all subjects of the named context. An empty name means the whole registry.
+   */
   subjectsWithin(name: string): readonly string[] {
     const { context, subject } = qualifiedSubjectOf(name)
     if (subject !== '') return this.#subjects.has(name) ? [name] : []

@@ -43,8 +43,8 @@ export function urlOf({ scheme, host, port }: Identity): string {
 }
 
 /**
- * Elects the leader: the previous one, else the instance with the lowest address. Pure, because any member
- * may have to decide.
+ * Elects the leader: the previous leader if it is still a member, otherwise the eligible instance with the
+ * lowest address. The function is pure, because any member of the group may have to run it.
  */
 export function elect(members: readonly { memberId: string; identity: Identity }[]): Outcome {
   const urls = new Set(members.map(({ identity }) => urlOf(identity)))
@@ -76,8 +76,8 @@ export interface ElectionEvents {
 }
 
 /**
- * Elects the leader (the one instance that writes) in a consumer group, with the protocol of Confluent's
- * registry.
+ * Elects the leader, which is the only instance that writes. The election runs in a consumer group, and uses
+ * the same protocol as Confluent's registry.
  */
 export class Election {
   readonly #cluster: Cluster
@@ -178,8 +178,8 @@ export class Election {
         const answer = await this.#ask(heartbeat, once, this.#membership())
         if (!this.#isPartOf(answer.errorCode)) return
       } catch (error) {
-        // While the group is unreachable, the leader stays in office. If the others have elected a new one,
-        // the brokers fence this one.
+        // While the group coordinator is unreachable, the leader keeps its role. That is safe: if the other
+        // instances have elected a new leader, the brokers fence this instance's writes.
         if (!(error instanceof KafkaError && error.isRetriable)) throw error
       }
     }

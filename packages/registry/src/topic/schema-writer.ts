@@ -7,17 +7,18 @@ const partition = 0
 const transactionTimeoutMs = 60_000
 
 /**
- * Another instance is the leader now, or it is unknown whether the last records were written. Call `claim` to
- * recover.
+ * Thrown if another instance has become the leader, or if it is unknown whether the last records were
+ * written. Call `claim` to recover.
  */
 export class ClaimLostError extends Error {
   override name = 'ClaimLostError'
 }
 
 /**
- * Writes to the registry's topic. Each claim bumps the epoch of the same producer. As soon as its first
- * record is written, the brokers fence all earlier claims. So no two instances can assign the same id, even
- * if one of them does not know yet that it has been replaced.
+ * Writes to the schemas topic. A new leader calls `claim`, which bumps the epoch of a producer id that all
+ * instances share. As soon as the first record with the new epoch is written, the brokers fence all earlier
+ * leaders. So two instances can never assign the same schema id, even if one of them does not know yet that
+ * it has been replaced.
  */
 export class SchemaWriter {
   readonly #cluster: Cluster

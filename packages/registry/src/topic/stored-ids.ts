@@ -21,7 +21,7 @@ export async function readStoredIds(cluster: Cluster, topic = '_schemas'): Promi
       const record = decodeRecord(key, value)
       if (record === null) continue
       state.apply(record)
-      // Includes those that were later deleted permanently.
+      // Count the id even if the schema was later deleted permanently.
       if (record.key.keytype === 'SCHEMA')
         highest = Math.max(highest, (record.value as StoredSchema | null)?.id ?? 0)
     }

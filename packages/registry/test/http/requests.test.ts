@@ -29,7 +29,7 @@ test('a schema has a guid, which is the same in every context', async () => {
   assert.deepEqual(await get('/contexts/?contextPrefix=.c'), ['.copy'])
 })
 
-test('a client that registers a descriptor gets one back', async () => {
+test('a client that registers a Protobuf descriptor gets a descriptor in the response', async () => {
   const schema = parseSchema('PROTOBUF', 'message M {}').formatted('serialized')
   for (const attempt of ['new', 'known'])
     assert.equal(

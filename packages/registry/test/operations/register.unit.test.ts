@@ -22,7 +22,7 @@ test('every change of a .proto file is a new version, and a change of layout is 
   assert.equal(registry.register('s', proto(`// A comment\n${texts[0]}`)).version, 1)
 })
 
-test('a newer import is a new version, or rejected if it breaks readers', () => {
+test('referencing a newer version of an import creates a new version, or is rejected if it breaks readers', () => {
   const registry = new Memory()
   registry.configure('customer', { compatibilityLevel: 'NONE' })
   for (const type of ['int32', 'int64', 'string'])
@@ -75,7 +75,7 @@ test('later versions inherit metadata and rules, within the defaults and overrid
   )
 })
 
-test('a client that names the version gets it into the metadata, and can return to an older schema', () => {
+test('a version number that the client specifies is stored in the metadata, and lets the client return to an older schema', () => {
   const registry = new Memory()
   registry.register('s', record())
   registry.register('s', record(optional('a')))
@@ -114,7 +114,7 @@ test('validateFields enforces reserved names', () => {
   assert.throws(() => registry.register('s', { ...record(), metadata: {} }), /a is no longer reserved/)
 })
 
-test('a stored schema never blocks its subject, and a skipped check is reported', () => {
+test('an invalid stored schema never blocks its subject, and a skipped compatibility check is reported', () => {
   const registry = new Memory()
   const value = { subject: 's', version: 1, id: 1, ...proto('not a file'), deleted: false }
   registry.state.apply({ key: { keytype: 'SCHEMA', subject: 's', version: 1 }, value })
@@ -132,7 +132,7 @@ test('a stored schema never blocks its subject, and a skipped check is reported'
   assert.equal(registry.register('j', remote('second')).version, 2)
 })
 
-test('an import cannot give an id another meaning', () => {
+test('an import cannot assign an existing id to a different schema', () => {
   const registry = new Memory()
   registry.apply(changeMode(registry.state, null, 'IMPORT', false))
   registry.register('a', { ...record(), id: 5 })

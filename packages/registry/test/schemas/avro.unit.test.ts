@@ -29,7 +29,7 @@ test('a default must be a value of its type', () => {
   }
 })
 
-test('an invalid default does not make up for a missing field', () => {
+test('a reader field with an invalid default is incompatible with data that lacks the field', () => {
   const reader = parseLeniently('AVRO', withField('string', 'null'), new Map())
   const [found] = reader.whyUnreadable(parseSchema('AVRO', '{"type":"record","name":"R","fields":[]}'))
   assert.equal(found?.type, 'READER_FIELD_MISSING_DEFAULT_VALUE')
@@ -42,7 +42,7 @@ test('normalizing orders custom attributes', () => {
   )
 })
 
-test('types that are used many times do not multiply the reasons', () => {
+test('a type that is used many times does not multiply the reported incompatibilities', () => {
   const nested = (leaf: string, depth = 60): unknown => {
     if (depth === 0) return { type: 'record', name: 'R0', fields: [{ name: 'a', type: leaf }] }
     return {

@@ -14,7 +14,7 @@ const verdict = (writer: object | string, reader: object | string) =>
 const $schema = 'https://json-schema.org/draft/2020-12/schema'
 const [string, integer] = [{ type: 'string' }, { type: 'integer' }]
 
-test('keywords beside $ref count since draft 2019-09', () => {
+test('keywords next to $ref are taken into account from draft 2019-09 on', () => {
   const event = (total: object, draft = $schema) => ({
     $schema: draft,
     $ref: '#/$defs/event',

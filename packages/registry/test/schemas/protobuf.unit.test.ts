@@ -82,7 +82,7 @@ test('a file of an edition keeps its features', () => {
   ])
 })
 
-test('files as editors save them parse', () => {
+test('.proto files are parsed however an editor has saved them', () => {
   assert.equal(parse(`\uFEFF${everything.replaceAll('\n', '  \r\n')}`).meaning, everything)
 })
 
@@ -108,7 +108,7 @@ function eventFromProtoc(): string {
   return base64(file)
 }
 
-test('messages keep the indexes that the records of their writer have', () => {
+test('a stored schema keeps the message indexes that the writer’s records use', () => {
   assert.deepEqual(nestedNames(event), ['Paid', 'Refunded', 'TagsEntry'], 'text is counted as Java counts it')
   const stored = parseLeniently('PROTOBUF', eventFromProtoc(), new Map())
   for (const text of [stored.text, stored.meaning, stored.normalizedForClient])

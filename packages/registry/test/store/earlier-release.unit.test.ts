@@ -14,13 +14,13 @@ function opened(): Memory {
   return registry
 }
 
-test('the topic of an earlier release gives the same responses', async () => {
+test('a schemas topic written by an earlier release gives the same responses', async () => {
   const app = reads(opened())
   for (const [path, answer] of Object.entries(fixture.answers))
     assert.deepEqual(await (await app.request(path)).json(), answer, path)
 })
 
-test('its producers get their ids again', () => {
+test('schemas stored by an earlier release keep their ids when producers register them again', () => {
   const registry = opened()
   for (const subject of registry.state.subjects)
     for (const { id, schema, schemaType = 'AVRO', references = [] } of registry.state.activeVersions(subject))
@@ -32,7 +32,7 @@ test('its producers get their ids again', () => {
   assert.equal(registry.register('parcels-value', { ...parcel, schema: descriptor }).version, 1)
 })
 
-test('its subjects take new versions, even those whose schema is rejected today', () => {
+test('subjects stored by an earlier release accept new versions, even if their stored schema would be rejected today', () => {
   const registry = opened()
   const note = JSON.parse(registry.state.latest('notes-value')!.schema)
   assert.equal(

@@ -15,6 +15,6 @@ test('a guid is the MD5 of schema, references, metadata and rules, with their de
   assert.match(guid, /^\w{8}(-\w{4}){3}-\w{12}$/)
 })
 
-test("the hash that Confluent's registry has stored wins", () => {
+test("a hash stored by Confluent's registry takes precedence over the computed guid", () => {
   assert.equal(guidOf({ schema: '"int"', md5: 'AB'.repeat(16) }), 'abababab-abab-abab-abab-abababababab')
 })

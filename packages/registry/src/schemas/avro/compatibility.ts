@@ -21,7 +21,8 @@ export function avroIncompatibilities(reader: AvroType, writer: AvroType): Incom
 
 class Comparison {
   /**
-   * Pairs of named types that are being compared, or have been. A recursive type leads back to the same pair.
+   * The results for pairs of named types whose comparison is finished or in progress. A recursive type leads
+   * back to the same pair, so this map also stops the recursion.
    */
   readonly #known = new Map<NamedType, Map<NamedType, Incompatibility[]>>()
 
@@ -34,7 +35,7 @@ class Comparison {
     this.#known.set(reader, pairs)
     const before = pairs.get(writer)
     if (before !== undefined) return before
-    // While the pair is compared, it counts as compatible within itself.
+    // While this pair is being compared, assume that recursive occurrences of it are compatible.
     pairs.set(writer, [])
     const found = this.#decide(reader, writer, path).slice(0, maxReasons)
     pairs.set(writer, found)

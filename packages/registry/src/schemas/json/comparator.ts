@@ -3,7 +3,8 @@ import type { Incompatibility } from '../schema.ts'
 import { anything, type Subschema } from './subschema.ts'
 
 /**
- * The reasons why a reader's schema may reject a value that the writer's allows. Empty: it accepts them all.
+ * The reasons why the reader's schema may reject a value that the writer's schema allows. Empty if the reader
+ * accepts every such value.
  */
 export type Reasons = readonly Incompatibility[]
 export const fine: Reasons = []
@@ -16,8 +17,8 @@ export function reason(type: string, path: string, problem: string): Reasons {
 export interface Comparator {
   readonly budget: WorkBudget
   /**
-   * Whether to assume that writers use only the properties that they declare, and that readers ignore the
-   * others.
+   * Whether to assume that writers use only the properties that they declare, and that readers ignore
+   * undeclared properties.
    */
   readonly isLenient: boolean
   compare(writer: Subschema, reader: Subschema, path: string): Reasons
@@ -35,8 +36,9 @@ export class WorkBudget {
   }
 
   /**
-   * A value that satisfies several schemas satisfies the reader's if any one of them implies it. Otherwise,
-   * returns the reasons for the first.
+   * Returns no reasons if `check` passes for any candidate, and otherwise the reasons for the first
+   * candidate. One is enough: a value satisfies all candidates, so any of them can prove that it satisfies
+   * the reader's schema.
    */
   anyOf<T>(candidates: readonly T[], check: (candidate: T) => Reasons): Reasons {
     let first: Reasons | undefined
@@ -50,8 +52,9 @@ export class WorkBudget {
   }
 
   /**
-   * Returns the schemas that apply to a property. If RE2 does not support a pattern, `bound` says which way
-   * to err: return `all` that may apply, or only those that are `certain`.
+   * Returns the schemas that apply to a property. If RE2 does not support a `patternProperties` pattern, its
+   * match is unknown. `bound` then selects either `all` schemas that may apply, or only the schemas that are
+   * `certain` to apply.
    */
   schemasFor(object: Subschema, name: string, bound: 'all' | 'certain'): Subschema[] {
     const declared = object.map('properties').get(name)

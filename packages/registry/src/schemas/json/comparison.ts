@@ -18,9 +18,9 @@ import { numberReasons, stringReasons, textReasons } from './scalar-rules.ts'
 import { anything, type Subschema } from './subschema.ts'
 
 /**
- * Finds the reasons why a reader's schema may reject values that the writer's allows. Each constraint of the
- * reader must follow from those of the writer; whatever cannot be proved is incompatible. The rules have the
- * names that Confluent's registry gives them.
+ * Finds the reasons why the reader's schema may reject values that the writer's schema allows. Each of the
+ * reader's constraints must follow from the writer's constraints; anything that cannot be proved counts as
+ * incompatible. The rules are named as in Confluent's registry.
  */
 export function jsonIncompatibilities(reader: Subschema, writer: Subschema, isLenient: boolean): Reasons {
   try {
@@ -75,7 +75,7 @@ class Comparison implements Comparator {
   #all(writer: Conjunction, reader: Subschema, path: string): Reasons {
     if (writer.types.size === 0) return fine
     const { constraints } = conjunctionOf(reader)
-    // Constraints mostly keep their order, so an unchanged one is near the last.
+    // Constraints mostly keep their order, so look for an unchanged constraint just after the previous match.
     let next = 0
     const found = constraints.flatMap(constraint => {
       const nearby = writer.constraints.slice(next, next + 8)
@@ -108,7 +108,7 @@ class Comparison implements Comparator {
       case 'enum':
         return enumReasons(writer, reader.values, path)
       case 'not':
-        // A reader that excludes less accepts more.
+        // `not` reverses the comparison: the less the reader's schema excludes, the more it accepts.
         return old.some(oldSchema => accepts(now.one('not'), oldSchema.one('not'))) ||
           areDisjoint(writer, conjunctionOf(now.one('not')!), this.budget)
           ? fine
@@ -159,8 +159,8 @@ class Comparison implements Comparator {
   }
 
   /**
-   * Each case of the writer needs a branch of the reader that accepts it. For `oneOf`, no other branch may do
-   * so.
+   * Checks that each of the writer's alternatives is accepted by one of the reader's branches. If the reader
+   * uses `oneOf`, no second branch may accept it.
    */
   #alternatives(writer: Conjunction, reader: Alternatives, path: string): Reasons {
     const own = writer.constraints.filter(isAlternatives)
@@ -174,7 +174,8 @@ class Comparison implements Comparator {
 
   #branches(writer: Conjunction, split: Alternatives, reader: Alternatives, path: string): Reasons {
     const partners = this.#equalBranches(split.branches, reader.branches)
-    // A value of the writer's `oneOf` matches none of its other branches, so only changed ones can overlap.
+    // A value of the writer's `oneOf` matches none of the writer's other branches, so it can also match only
+    // those reader branches that have changed.
     const taken = new Set(split.kind === 'oneOf' ? partners : [])
     const rivals = reader.branches
       .keys()
@@ -199,8 +200,8 @@ class Comparison implements Comparator {
   }
 
   /**
-   * For each old branch, the index of an equal new one. Branches mostly keep their order, so each search
-   * begins after the last match.
+   * Returns, for each old branch, the index of an equal new branch. Branches mostly keep their order, so each
+   * search begins after the previous match.
    */
   #equalBranches(before: readonly Subschema[], after: readonly Subschema[]): (number | undefined)[] {
     const taken = new Set<number>()
@@ -260,7 +261,10 @@ class Comparison implements Comparator {
   }
 }
 
-/** How far to search for an unchanged branch. One that has moved further is compared like a changed one. */
+/**
+ * How far to search for an unchanged branch. A branch that has moved further is compared as if it had
+ * changed.
+ */
 const maxShift = 200
 
 /** Yields up to `count` indexes below `length`, starting at `first` and wrapping around. */
@@ -297,8 +301,8 @@ function enumReasons(
 }
 
 /**
- * An unknown keyword may have widened the writer's schema, as OpenAPI's `nullable` does, so its removal
- * counts as well.
+ * Reports unknown keywords that the writer has and the reader lacks. Such a keyword may have allowed
+ * additional values, as OpenAPI's `nullable` does, so removing it counts as incompatible.
  */
 function removedKeywords(writer: Conjunction, reader: readonly Constraint[], path: string): Reasons {
   if (reader.length === 0 || reader.some(isAlternatives)) return fine

@@ -20,7 +20,9 @@ const metaSchema = /^https?:\/\/json-schema\.org\/(draft|schema)/
 class Compiler {
   readonly #root: unknown
   readonly #documents: Documents
-  /** Grows while it is read, so that long chains of references need no recursion. */
+  /**
+   * The work list. Schemas are added during iteration, so that long chains of references need no recursion.
+   */
   readonly #schemas = new Map<JsonObject, Subschema>()
   readonly #defects = new Set<string>()
 
@@ -116,10 +118,7 @@ class Compiler {
     }
   }
 
-  /**
-   * Rejects references that lead back to themselves without describing anything. A validator would loop
-   * forever.
-   */
+  /** Rejects a chain of `$ref`s that leads back to itself, because a validator would loop forever on it. */
   #checkCycles(): void {
     const reachedFrom = new Map<Subschema, Subschema>()
     for (const [node, start] of this.#schemas) {

@@ -120,8 +120,8 @@ function typeOf(value: unknown): ValueType {
 }
 
 /**
- * Restates `unevaluated…` as a rule for the additional properties or items, if the evaluated ones are the
- * same for all values.
+ * Converts `unevaluatedProperties` or `unevaluatedItems` into a constraint on additional properties or items.
+ * This is possible only if the set of evaluated properties or items does not depend on the value.
  */
 function unevaluated(schema: Subschema, keyword: string): Constraint[] {
   const [rest, named] =

@@ -67,7 +67,10 @@ export function objectReasons(
   ]
 }
 
-/** Compares the schemas of one property or item, of which one may be the rule for all undeclared ones. */
+/**
+ * Compares the reader's and the writer's schema for one property or item. Either may be the fallback schema
+ * for undeclared properties or items.
+ */
 function memberReasons(
   comparator: Comparator,
   old: Subschema,

@@ -30,7 +30,7 @@ function haveDisjointEnums(a: Conjunction, b: Conjunction): boolean {
   return small.keys().every(value => !large.has(value))
 }
 
-/** Whether one of them requires a property for which they allow no common value. */
+/** Whether one of the two schemas requires a property for which the schemas allow no common value. */
 function haveDiscriminator(a: Conjunction, b: Conjunction, budget: WorkBudget, depth: number): boolean {
   const [first, second] = [typedSchemas(a), typedSchemas(b)]
   return [...requiredOf([...first, ...second])].some(name => {

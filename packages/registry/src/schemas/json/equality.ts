@@ -10,8 +10,8 @@ interface Pair {
 }
 
 /**
- * Decides whether two schemas have the same keywords at every depth. Each pair is visited once, and cycles
- * need no recursion.
+ * Decides whether two schemas have the same keywords at every depth. Each pair of subschemas is visited once,
+ * without recursion, so cyclic schemas are safe.
  */
 export class Equality {
   readonly #pairs = new Map<Subschema, Map<Subschema, Pair>>()

@@ -1,6 +1,6 @@
 /**
- * A schema without its annotations, with references resolved, and in the terms of draft 2020-12 whichever
- * draft it was written in. Schemas can refer to themselves, so subschemas form a graph.
+ * A normalized JSON schema: annotations are removed, references are resolved, and keywords of older drafts
+ * are translated to draft 2020-12. Schemas can refer to themselves, so subschemas form a graph.
  */
 export class Subschema {
   /** The keywords whose values are not schemas. */
@@ -18,8 +18,8 @@ export class Subschema {
   }
 
   /**
-   * The schema that this one stands for, if it has nothing but a `$ref`. Many references share a target,
-   * which is then compared only once.
+   * The target of this schema's `$ref` if the schema contains nothing else, and otherwise the schema itself.
+   * This way, a target that many references share is compared only once.
    */
   get target(): Subschema {
     let at: Subschema = this

@@ -13,7 +13,10 @@ import {
 } from './descriptors.ts'
 import type { Linked } from './linker.ts'
 
-/** Types whose values have the same encoding. A reader may replace one with another in the same row. */
+/**
+ * Each row lists types with the same wire encoding. A reader may use any type in the same row as the writer's
+ * type.
+ */
 const sameEncoding = [
   [Type.INT32, Type.INT64, Type.UINT32, Type.UINT64, Type.BOOL, Type.ENUM],
   [Type.SINT32, Type.SINT64],
@@ -76,8 +79,8 @@ class Comparison {
   readonly #reader: Side
   readonly #found: Incompatibility[] = []
   /**
-   * Full names of messages to compare. The map grows while it is read, so that chains of messages need no
-   * recursion.
+   * The work list of message pairs to compare, by full name. Pairs are added during iteration, so that long
+   * chains of messages need no recursion.
    */
   readonly #pairs = new Map<string, readonly [writer: string, reader: string]>()
 
@@ -95,7 +98,7 @@ class Comparison {
         `the package changed from ${before.package || 'none'} to ${after.package || 'none'}`,
       )
     this.#declared(before.messageType, scopeOf(before), scopeOf(after))
-    // A file without messages stands for the file that it imports publicly.
+    // If a file has no messages, compare the files that it imports publicly instead.
     if (before.messageType.length === 0)
       for (const at of before.publicDependency) {
         const file = this.#writer.linked.imports.get(before.dependency[at]!)
@@ -169,7 +172,7 @@ class Comparison {
   }
 
   /**
-   * Finds oneofs that join fields that could be set together before, and oneofs that lose some of their
+   * Reports a oneof that now combines fields that could previously be set together, and a oneof that has lost
    * fields.
    */
   #oneofs(writer: Indexed, reader: Indexed, path: string): void {

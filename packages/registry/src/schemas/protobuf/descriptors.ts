@@ -50,7 +50,7 @@ export function isMapEntry(message: DescriptorProto): boolean {
   return message.options?.mapEntry === true
 }
 
-/** The index of a field's oneof, not counting those that stand for `optional` in proto3. */
+/** Returns the index of a field's oneof. Ignores the synthetic oneofs that represent `optional` in proto3. */
 export function oneofIndexOf(field: FieldDescriptorProto): number | undefined {
   return Object.hasOwn(field, 'oneofIndex') && !field.proto3Optional ? field.oneofIndex : undefined
 }

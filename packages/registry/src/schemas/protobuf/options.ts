@@ -66,8 +66,8 @@ export class Options {
   }
 
   /**
-   * Returns each option as `name = value`, in a fixed order. Throws an UnknownOptionError if one has only a
-   * number.
+   * Returns each option as `name = value`, in a fixed order. Throws an UnknownOptionError if an option is
+   * known only by its field number.
    */
   texts({ $typeName, options }: OptionOwner, scope: string): string[] {
     if (options === undefined) return []

@@ -25,9 +25,9 @@ export interface Unlinked {
 }
 
 /**
- * Parses a `.proto` file. Unlike protoc, this puts the messages that map fields and groups imply after the
- * declared ones: Confluent's readers count only declared messages when they resolve the message indexes of a
- * record.
+ * Parses a `.proto` file. Map fields and groups imply generated messages. Unlike protoc, this parser puts
+ * those messages after the declared messages, because Confluent's deserializers count only declared messages
+ * when they resolve a record's message indexes.
  */
 export function parseFile(text: string): Unlinked {
   return new Parser(text).parse()

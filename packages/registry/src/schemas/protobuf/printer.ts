@@ -25,8 +25,9 @@ export const keptEntryComment = '// Declared, so that the messages after it keep
 
 export interface PrintStyle {
   /**
-   * `oneofs last` is the order in which Confluent's registry stores fields; `sorted` orders them by number,
-   * and imports by name. Messages always keep their order, because records refer to them by index.
+   * The order of fields. `oneofs last` is the order in which Confluent's registry stores them; `sorted`
+   * orders fields by number, and imports by name. Messages always keep their order, because records refer to
+   * them by index.
    */
   readonly order?: 'oneofs last' | 'sorted'
   /** Writes every map as `map<…>`, even if that shifts the indexes of the messages after its entry type. */
@@ -46,12 +47,15 @@ export function printFile(linked: Linked, style: PrintStyle = {}): string | null
   }
 }
 
-/** A declared message follows the message of a group, so text would shift its index. */
+/**
+ * Thrown if a declared message comes after a group's message, because printing the file would shift that
+ * message's index.
+ */
 class MisplacedGroupError extends Error {}
 
 /**
- * The scope in which fields are written: its full name, and the messages that are written as part of their
- * field.
+ * The scope in which fields are printed: its full name, and the messages that are printed inline as a map
+ * field or group.
  */
 interface Scope {
   readonly name: string
@@ -103,8 +107,8 @@ class Printer {
   }
 
   /**
-   * The parser puts implied messages last, so only those at the end can be left to their fields without
-   * shifting an index.
+   * Decides which messages to print inline as a map field or group. The parser puts such implied messages
+   * last, so only messages at the end of the list can be inlined without changing a message index.
    */
   #scope(name: string, messages: readonly Message[], fields: readonly Field[]): Scope {
     const users = Map.groupBy(fields, ({ typeName }) => typeName)

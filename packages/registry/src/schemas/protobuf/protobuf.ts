@@ -49,8 +49,9 @@ export class ProtobufSchema implements Schema {
   }
 
   /**
-   * With `normalize.schemas`, Java's serializer sends text that declares the entry types of maps, but does
-   * not count them in the message indexes of its records. Other clients send descriptors, and count them.
+   * The normalized text for a client. With `normalize.schemas`, Java's serializer sends text that declares
+   * the entry types of maps, but does not count these types in its records' message indexes. Other clients
+   * send descriptors, and do count the entry types.
    */
   get normalizedForClient(): string {
     if (this.text.includes(keptEntryComment)) return this.meaning
@@ -87,8 +88,8 @@ function named(file: File, name: string): File {
 }
 
 /**
- * A descriptor can hold what the language forbids, such as a name with a space. Such text must never be
- * stored.
+ * Verifies the text that was printed from a descriptor. A descriptor can contain things that the `.proto`
+ * language forbids, such as a name with a space, and such text must never be stored.
  */
 function checked(text: string): string {
   try {

@@ -43,8 +43,8 @@ export class Symbols {
   }
 
   /**
-   * Returns the full name of a message or enum. As in protoc, the innermost scope that has the first part of
-   * the name decides.
+   * Resolves a message or enum name to its full name. As in protoc, the search stops at the innermost scope
+   * that defines the first component of the name.
    */
   resolveType(name: string, scope: string): string | undefined {
     const isType = (fullName: string) => this.messages.has(fullName) || this.enums.has(fullName)
