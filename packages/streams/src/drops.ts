@@ -10,14 +10,17 @@ export function droppedNote(reason: DropReason): string {
 
 type Position = Pick<RecordInfo, 'topic' | 'partition' | 'offset'>
 
-/** A record further in the future than this causes a warning. A wrong time zone stays below it. */
+/**
+ * A record further in the future than this causes a warning. The error from a wrong time zone is smaller than
+ * this.
+ */
 export const suspiciousAheadMs = 86_400_000
 
 const limitFutureTimes = "set the option maxTimestampAhead, such as '1h', to drop such records"
 
 /**
- * Explains why a record is dropped. `newest` is the record that set the stream time; null if that was before
- * the task's start.
+ * Returns a warning that explains why a record is dropped. `newest` is the position of the record that set
+ * the stream time; null if the stream time was set before this task started.
  */
 export function dropWarning(
   reason: DropReason,

@@ -67,8 +67,8 @@ interface TopicReader {
   readonly source: SourceTopics
   readonly handler: Handler
   /**
-   * Whether its records may be dropped because of their timestamp. A table's may not: restoring it from its
-   * topic would bring them back.
+   * Whether this topic's records may be dropped because of their timestamps. Records of a table's topic are
+   * never dropped, because restoring the table from that topic would bring them back.
    */
   readonly isLimited: boolean
 }
@@ -148,7 +148,7 @@ export class Task implements TaskContext {
     this.#nodes = new Set(nodes)
     this.#committedNotes = notes
     this.#build(nodes)
-    // Notes that are not read would be missing from the next commit.
+    // Load every drop counter now, because a note that is never read would be missing from the next commit.
     for (const reason of dropReasons) this.note(droppedNote(reason))
   }
 

@@ -5,8 +5,8 @@ import type { StoreSpec } from './state/store-spec.ts'
 import type { TaskContext } from './task-context.ts'
 
 /**
- * Takes one record. In a table, `old` is the value that `value` replaces, if a later step needs it; null
- * means no value.
+ * Processes one record. For a table, `old` is the value that `value` replaces, and is provided only if a
+ * downstream step needs it. null means that there is no value.
  */
 export type Handler = (key: unknown, value: unknown, old: unknown) => void
 
@@ -17,8 +17,8 @@ export interface Row {
 }
 
 /**
- * The rows of a table, for steps that join with it: the current rows, or those as of a given time if the
- * table is versioned.
+ * Looks up a table's row, for steps that join with the table. Returns the current row or, if the table is
+ * versioned, the row as of `atMs`.
  */
 export type View = (key: unknown, atMs?: number) => Row | null
 
@@ -127,8 +127,8 @@ function storesOf(nodes: readonly Node[]): StoreSpec[] {
 }
 
 /**
- * Rejects a store that two steps share by accident, and a topic that two sources read in different formats,
- * because both would cause wrong results.
+ * Rejects two different stores with the same name, and a topic that two sources read, because both would
+ * cause wrong results.
  */
 function checkNames(nodes: readonly Node[]): void {
   const owners = new Map<string, { spec: StoreSpec; node: Node }>()
@@ -151,8 +151,8 @@ function checkNames(nodes: readonly Node[]): void {
 }
 
 /**
- * Splits the steps into sub-topologies. Steps belong together if they are connected, other than through a
- * topic, or share a store.
+ * Splits the steps into sub-topologies. Two steps are in the same sub-topology if they share a store, or are
+ * connected without a topic in between.
  */
 function split(nodes: readonly Node[]): SubTopology[] {
   const groupOf = new Map<Node, Set<Node>>()

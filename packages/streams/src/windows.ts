@@ -6,8 +6,8 @@ export interface WindowOptions {
   /** `update`: a result for every record; `close`: one per window, when it closes. */
   emit?: 'update' | 'close'
   /**
-   * With `emit: 'close'`: windows also close when a partition has been quiet for this long. Off by default,
-   * because it makes the treatment of late records depend on the clock.
+   * With `emit: 'close'`, windows also close when a partition has had no input for this long. Off by default,
+   * because the wall clock then affects which records count as late.
    */
   idle?: Duration
   /** Retention: how long windows can be queried after their end; at least as long as they are open. */

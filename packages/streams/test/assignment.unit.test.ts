@@ -35,7 +35,7 @@ test('stateless tasks move immediately', () => {
   assert.equal(assigned.get('b')!.active.length, 3)
 })
 
-test('the instance with a standby replica takes over when another one is gone', () => {
+test('an instance with a standby replica takes over the task of an instance that has left', () => {
   const ready = ['0_4', '0_5']
   const assigned = assignTasks(
     ['0_4', '0_5'],
@@ -58,7 +58,7 @@ test('standby replicas go to other racks, as long as there are any', () => {
   assert.equal(assigned.get('a')!.standby.length + assigned.get('b')!.standby.length, 2)
 })
 
-test('instances that come and go end with an even share each, and no task waits while somebody is ready for it', () => {
+test('after instances join and leave, tasks end up evenly spread, and no task waits while an instance is ready for it', () => {
   const names = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { minLength: 1 })
   fc.assert(
     fc.property(fc.array(names, { minLength: 1, maxLength: 4 }), fc.nat(1), (groups, standbys) => {

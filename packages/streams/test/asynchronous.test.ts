@@ -101,7 +101,7 @@ test('a call times out if it does not complete, and its signal aborts', async ()
   )
 })
 
-test('windows after an asynchronous step count what they would count without it', async () => {
+test('an asynchronous step does not change the counts of the windows after it', async () => {
   const count = (isAsynchronous: boolean) => {
     const shop = app('counting')
     const all = shop.stream(words)

@@ -88,7 +88,7 @@ async function countsOf(): Promise<Map<string, number[]>> {
   return found
 }
 
-test('with exactly once, others abort the transaction of an instance that has crashed, and it can come back', async () => {
+test('with exactly-once, other instances abort the transaction of a crashed instance, and that instance can rejoin', async () => {
   const network = new BreakingNetwork()
   const options: StartOptions = {
     bootstrapServers: servers.bootstrap,

@@ -38,7 +38,7 @@ const steps: Record<string, Due> = {
 }
 
 for (const [name, due] of Object.entries(steps))
-  test(`${name}: the results after one that fails are forwarded`, () => {
+  test(`${name}: after one result fails, the following results are still forwarded`, () => {
     const site = app('site')
     const seen: string[] = []
     due(site.stream(clicks), site.stream(orders)).peek((_, key) => {

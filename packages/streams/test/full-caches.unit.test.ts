@@ -45,7 +45,7 @@ const names = [
 ]
 
 for (const name of names)
-  test(`${name} writes the same when its cache is always full`, () => {
+  test(`${name} writes the same output when its cache is always full`, () => {
     for (let seed = 1; seed <= 20; seed++) {
       const input = randomInput(seed, name)
       const expected = resultsOf(name, input, Infinity)

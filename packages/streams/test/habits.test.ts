@@ -47,7 +47,7 @@ test('an asynchronous predicate is rejected, because it would let every record p
     assert.throws(() => driverOf(step).send(visits, '/start', 'ann'), /a predicate must be synchronous/)
 })
 
-test('a record is done only when an asynchronous peek is, and fails with it', async () => {
+test('a record is finished only when its asynchronous peek has finished, and fails if the peek fails', async () => {
   const stored: string[] = []
   const driver = driverOf(stream =>
     stream.peek(async visitor => {

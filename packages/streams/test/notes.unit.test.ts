@@ -17,12 +17,12 @@ test('the notes of 140 windowed steps fit into the metadata of one offset', () =
   assert.equal(read.get('another step time'), undefined)
 })
 
-test('few notes are written in full, as earlier releases read them', () => {
+test('a small set of notes is written as JSON, which earlier releases can read', () => {
   assert.equal(notesText([['spend time', 5]]), '{"spend time":5}')
   assert.equal(readNotes('{"spend time":5,"spend closed":-1}').get('spend time'), 5)
 })
 
-test('a task without notes, and one that takes over from Kafka Streams, begins without them', () => {
+test('a task starts without notes if it has committed none, or if it takes over from Kafka Streams', () => {
   assert.equal(notesText([['spend time', -1]]), '')
   for (const text of [undefined, '', 'AgAAAYzc0w8A'])
     assert.equal(readNotes(text).get('spend time'), undefined)

@@ -147,7 +147,7 @@ test('suppressed updates are emitted as one, and downstream aggregates retract w
   ])
 })
 
-test('streams of different types add to one result', () => {
+test('cogrouped streams of different types contribute to one aggregate', () => {
   const shop = app('shop')
   shop
     .stream(orders)

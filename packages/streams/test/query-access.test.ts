@@ -53,7 +53,7 @@ test('by default, no other web page can read a response, even if its name resolv
   assert.equal((await fetch(`http://${running.address}/tables/%E0`)).status, 400)
 })
 
-test('allowedOrigins opens it to those pages alone', async () => {
+test('allowedOrigins lets only the listed web pages read responses', async () => {
   await using running = await start('open', { allowedOrigins: ['https://shop.example/'], token: 'secret' })
   for (const [origin, allowed] of [
     ['https://shop.example', 'https://shop.example'],
@@ -67,7 +67,7 @@ test('allowedOrigins opens it to those pages alone', async () => {
   }
 })
 
-test('with a token and TLS, instances and programs that have both read the tables, and nobody else', async () => {
+test('with a token and TLS, only instances and programs that have both can read the tables', async () => {
   const times = { from: new Date(Date.now() - 86_400_000), until: new Date(Date.now() + 86_400_000) }
   const authority = makeCertificate({ name: 'authority', ...times })
   const { key, certificate: cert } = makeCertificate({

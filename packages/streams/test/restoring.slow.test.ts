@@ -91,7 +91,7 @@ test('an application keeps running when its temporary files are cleaned up', asy
   assert.equal(await words.count('tea'), 'tea 3')
 })
 
-test('a folder that cannot hold state is named, with the fix', async t => {
+test('the error for an unusable state folder names the folder and the fix', async t => {
   const folder = join((await newFolder(t)).folder, 'a-file')
   await writeFile(folder, '')
   await assert.rejects(

@@ -24,7 +24,7 @@ function store(engine: Engine, count: string): void {
 
 const countIn = (engine: Engine) => engine.get('counts', 'tea')?.toString()
 
-test('an identity passes to a successor, but neither to a live neighbour nor to a copy of the folder', t => {
+test('an instance identity passes to a successor, but not to another running instance or to a copy of the folder', t => {
   const { parent, folder } = setUp(t)
   const record = { id: 'a', memberId: 'member', producers: [] }
   const { identity } = new StateOnDisk(folder)

@@ -26,7 +26,7 @@ test('threads get their OAuth tokens from the function of the main thread', asyn
   await until(() => running.status.running.length === 2)
 })
 
-test('an option that cannot reach the threads is named', async () => {
+test('the error for an option that cannot be passed to worker threads names the option', async () => {
   const tls = { checkServerIdentity: () => undefined }
   await assert.rejects(
     threaded.shop.start({ bootstrapServers: '127.0.0.1:1', tls, workers }),

@@ -58,8 +58,8 @@ export class Caller {
         const verdict = await breaker!.hold(attempt!, error)
         if (verdict === 'probe') continue
         if (verdict === 'failed' || ++pauses > maxPauses) throw error
-        // If the service was barely down, another failure is the record's fault. After a real outage, the
-        // service may be down again.
+        // If the service recovered almost immediately, blame the record for the next failure. After a real
+        // outage, the next failure may mean that the service is down again.
         isRecordAtFault = verdict === 'recovered'
         if (!isRecordAtFault) retries = 0
       }

@@ -9,8 +9,8 @@ import { type CallLimits, maxCallsPerKey } from './limits.ts'
 const maxProbeRecords = 1_000
 
 /**
- * The record that a call is for; it stays valid while other records are processed. `signal` aborts when the
- * result is no longer needed.
+ * Metadata of the record that an asynchronous call is processing. Unlike a plain `RecordInfo`, it stays valid
+ * while other records are processed. `signal` aborts when the call's result is no longer needed.
  */
 export interface CalledRecord extends RecordInfo {
   readonly signal: AbortSignal
@@ -29,8 +29,9 @@ interface Call {
 }
 
 /**
- * The calls of one asynchronous step. Calls with the same key run sequentially, others concurrently, and
- * results are forwarded in record order, so downstream steps see what they would after a synchronous step.
+ * Manages the calls of one asynchronous step. Calls for the same key run sequentially, and calls for
+ * different keys run concurrently. Results are forwarded in record order, so downstream steps see the same
+ * sequence as after a synchronous step.
  */
 export class Calls {
   readonly #limits: CallLimits

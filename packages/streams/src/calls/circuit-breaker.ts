@@ -2,8 +2,11 @@ import { backoff, type Timer } from '@vivarium/platform'
 import type { BreakerLimits } from './limits.ts'
 
 /**
- * How a call's wait ends. `recovered`: the service is up. `recovered-late`: it is up again after an outage.
- * `probe`: retry the call as a probe. `failed`: its record counts as failed.
+ * The circuit breaker's decision about a failed call that it has held back:
+ * - `recovered`: the service is up.
+ * - `recovered-late`: the service is up again after an outage.
+ * - `probe`: retry the call to probe the service.
+ * - `failed`: treat the call's record as failed.
  */
 export type Verdict = 'recovered' | 'recovered-late' | 'probe' | 'failed'
 
@@ -18,7 +21,7 @@ export interface BreakerHost {
 
 /** One attempt of a call. */
 export interface Attempt {
-  /** Number of pauses that had begun before it. */
+  /** The number of pauses that had begun before this attempt. */
   readonly pauses: number
   /** Whether it began during a pause. */
   readonly isProbe: boolean
@@ -31,10 +34,10 @@ const probeBackoff = { initialMs: 100, maxMs: 1_000 }
 const outageMs = 1_000
 
 /**
- * Distinguishes an outage from bad records. A call that has exhausted its retries does not fail, but waits
- * here, and the step pauses. Further records serve as probes, twice as many in each round, so that the probes
- * get past a run of bad records. When there are no further records, the waiting calls take turns. The first
- * success ends the pause.
+ * Distinguishes a service outage from bad records. A call that has exhausted its retries does not fail.
+ * Instead, the breaker holds the call and pauses the step. The calls for subsequent records then probe the
+ * service. Their number doubles in each round, so that the probes get past a run of bad records. If there are
+ * no more records, the held calls take turns as probes. The first successful call ends the pause.
  */
 export class CircuitBreaker {
   readonly limits: BreakerLimits
@@ -88,8 +91,8 @@ export class CircuitBreaker {
   /** Holds a failed call until the breaker has a verdict. */
   hold({ isProbe }: Attempt, error: unknown): Promise<Verdict> {
     if (this.#hasGivenUp) return Promise.resolve('failed')
-    // A probe that outlasts its pause shares its verdict. Otherwise, probes of bad records would keep causing
-    // new pauses.
+    // If a probe fails after its pause has ended, give it that pause's verdict. Otherwise, probes with bad
+    // records would keep starting new pauses.
     if (isProbe && this.#pause === null) return Promise.resolve(this.#lastVerdict)
     const { promise, resolve } = Promise.withResolvers<Verdict>()
     this.#held.add(resolve)

@@ -12,20 +12,20 @@ export interface CallOptions {
   /** Timeout of one attempt: 5s by default. */
   timeout?: Duration
   /**
-   * Waits out an outage: while all calls fail, the task pauses and probes instead of failing its records. Off
-   * by default.
+   * Enables a circuit breaker for outages: while all calls fail, the task pauses and probes the service
+   * instead of failing its records. Off by default.
    */
   circuitBreaker?:
     | boolean
     | {
         /**
-         * After this long, the waiting records fail, and so do further ones until a call succeeds: 5m by
-         * default.
+         * The maximum length of a pause, 5m by default. After that, the waiting records fail, and later
+         * records fail too until a call succeeds.
          */
         maxPause?: Duration
         /**
          * Whether an error may indicate an outage. Other errors fail their record without a pause. By
-         * default, any error may.
+         * default, every error counts as a possible outage.
          */
         isOutage?: (error: unknown) => boolean
       }

@@ -7,8 +7,8 @@ import type { Identity, IdentityRecord } from '../runtime/identity.ts'
 import { writingTo } from './folder-error.ts'
 
 /**
- * Acquires the first identity in a folder that no live instance holds. Instances and threads that share the
- * folder get one each.
+ * Locks and returns the first instance identity in `folder` that no running instance holds. Each instance or
+ * thread that shares the folder thus gets its own identity.
  */
 export function takeIdentity(folder: string): Identity {
   for (let slot = 0; ; slot++) {

@@ -14,7 +14,8 @@ const binary = { keyEncoding: 'binary', encoding: 'binary' } as const
 const batchBytes = 1024 * 1024
 
 /**
- * Whether the environment is complete. It was written without fsync, so a power failure may have damaged it.
+ * Whether the LMDB environment can be trusted. It was written without fsync, so a power failure may have
+ * damaged it.
  */
 export function isIntact(folder: string): boolean {
   const [bootIdFile, marker] = ['/proc/sys/kernel/random/boot_id', join(folder, 'written-since')]
@@ -65,7 +66,8 @@ async function copyEntries(name: string, rows: Iterable<Row>, engine: Engine): P
 }
 
 /**
- * The key begins with the store's name and a space; the value begins with the length of the id, and the id.
+ * Decodes an entry with a long id. Its key begins with the store's name and a space; its value begins with
+ * the length of the id, followed by the id.
  */
 function longEntry(key: Id, value: Buffer): [store: string, id: Id, stored: Buffer] {
   const idEnd = 4 + value.readUInt32BE(0)

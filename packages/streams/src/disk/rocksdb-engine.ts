@@ -25,7 +25,7 @@ RocksDatabase.config({
   // Flush the largest memtable of any database. RocksDB's default policy would repeatedly flush the database
   // that is being written, while idle databases keep their memory.
   writeBufferManagerFlushPolicy: 'largestAcrossDBs',
-  // No transactions are used. The default allocates 2.5 MB of locks for each database.
+  // No transactions are used, so avoid the default, which allocates 2.5 MB of locks for each database.
   occValidation: 'serial',
 })
 
@@ -42,8 +42,8 @@ const options = {
 /**
  * State on disk, in one RocksDB database for each task.
  *
- * Writes go through the write-ahead log without fsync, so after a crash or a power failure the database holds
- * a prefix of them. That is enough, without transactions: an entry is written only after it is committed to
+ * Writes go through the write-ahead log without fsync, so a crash or a power failure may lose the most recent
+ * writes. This is safe even without RocksDB transactions: an entry is written only after it is committed to
  * its changelog, and a checkpoint (`Mark`) only after its entries. Restoring from the checkpoint therefore
  * overwrites whatever part of a commit has survived.
  */
@@ -51,15 +51,16 @@ export class RocksDbEngine implements Engine {
   readonly #folder: string
   readonly #db: RocksDatabase
   /**
-   * The same database, written without its write-ahead log, which would double the writes of a long restore.
+   * A second handle to the same database, which bypasses the write-ahead log. The log would double the writes
+   * of a long restore.
    */
   readonly #unlogged: RocksDatabase
   /** Stores with unlogged writes since the last flush. */
   readonly #unflushed = new Set<string>()
   readonly #onClosed: () => void
   /**
-   * Per store, a lower bound on its ids. Range scans start there, because RocksDB skips tombstones one by
-   * one.
+   * A lower bound on the ids in each store. Range scans start at this bound, because RocksDB would otherwise
+   * step over the tombstones of deleted ids one by one.
    */
   readonly #floors = new Map<string, Id>()
 
@@ -110,7 +111,8 @@ export class RocksDbEngine implements Engine {
   }
 
   /**
-   * A checkpoint in the write-ahead log must not survive a crash without the entries that bypassed the log.
+   * Flushes the entries that bypassed the write-ahead log. Otherwise, a crash could lose these entries but
+   * keep a later checkpoint that covers them.
    */
   #flushUnlogged(): void {
     this.#db.flushSync()
@@ -163,7 +165,8 @@ export class RocksDbEngine implements Engine {
   async close(): Promise<void> {
     try {
       this.#unlogged.close()
-      // Closing flushes, too, but blocks the event loop meanwhile. It also reports a flush that has failed.
+      // Flush asynchronously first, because the flush in `close` blocks the event loop. Errors can be ignored
+      // here, because `close` reports a failed flush.
       await Promise.allSettled([this.#db.flush()])
       if (existsSync(join(this.#folder, 'CURRENT'))) return writingTo(this.#folder, () => this.#db.close())
       // A temporary-file cleaner has deleted the database. The next owner restores the state.

@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto'
 import type { Id } from '../state/ids.ts'
 
 /**
- * The binding has 4,096 bytes for both bounds of a range, and a store's name has up to 200. Longer ids are
- * stored by hash.
+ * Ids longer than this are stored by hash. The RocksDB binding allows 4,096 bytes in total for the two bounds
+ * of a range, and each bound includes a store name of up to 200 bytes.
  */
 export const maxPlainId = 1_800
 
@@ -29,7 +29,7 @@ export function keyOf(store: string, id: Id): string {
   return `${store}\0${id.slice(0, maxPlainId)}${hash}`
 }
 
-/** A hashed key does not contain the whole id, so its value begins with it. */
+/** A hashed key does not contain the whole id, so the id is stored at the start of the value. */
 export function packValue(id: Id, value: Buffer): Buffer {
   if (id.length <= maxPlainId) return value
   const head = Buffer.allocUnsafe(4 + id.length)
@@ -60,8 +60,8 @@ function successor(prefix: string): string {
 }
 
 /**
- * Decodes the rows of one store, and sorts long ids with a common prefix, which are stored in the order of
- * their hashes.
+ * Decodes the rows of one store in id order. Long ids with a common prefix are stored in the order of their
+ * hashes, so they are sorted here.
  */
 export function* entriesOf(
   store: string,

@@ -23,8 +23,8 @@ const lockRetryMs = 20
 const wholly = { recursive: true, force: true }
 
 /**
- * State in a folder that all instances on a machine may share, so that a task moves between them without a
- * restore.
+ * Keeps task state in a folder. All instances on a machine may share the folder, so that a task can move
+ * between them without restoring its state.
  */
 export class StateOnDisk implements StateFolders {
   readonly processId: string
@@ -65,8 +65,8 @@ export class StateOnDisk implements StateFolders {
   }
 
   /**
-   * Locks the newest generation of a task's state. A hung owner keeps its lock, so its successor starts a new
-   * generation.
+   * Locks the newest generation (a numbered subfolder) of a task's state. If a hung process does not release
+   * the lock in time, starts a new, empty generation instead.
    */
   async #lock(task: string, warn: Warn): Promise<{ folder: string; lock: number }> {
     const parent = join(this.#folder, 'rocksdb', task)

@@ -57,8 +57,8 @@ export class Builder {
   }
 
   /**
-   * Reserves a name. Stores and internal topics are named after their step and outlive the process, so the
-   * user must give each a unique name.
+   * Reserves a step name. Stores and internal topics are named after their step and outlive the process, so
+   * the user must give each step a unique name.
    */
   claim(name: string): string {
     checkName(name)
@@ -119,8 +119,8 @@ export function valueFormat({ value }: Flow): Format<unknown> {
 }
 
 /**
- * The formats in which an application reads a topic, and in which it stores and repartitions what it has
- * read.
+ * Returns the formats that an application uses for a source topic's keys and values: to read the topic, and
+ * to write the same data to stores and repartition topics.
  */
 export function sourceFormats<K, V>(
   { key, value }: Pick<Topic<K, V>, 'key' | 'value'>,

@@ -26,8 +26,8 @@ export interface CogroupedSessions<K, R> {
 }
 
 /**
- * Streams that contribute to one aggregate per key. They share one store, whereas joined aggregates need one
- * each.
+ * Several streams that contribute to one aggregate per key. They share a single store, whereas joining
+ * separate aggregates would need a store per stream.
  */
 export class Cogrouped<K, R> {
   readonly #inputs: readonly Input<K, R>[]

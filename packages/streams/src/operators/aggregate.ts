@@ -67,8 +67,8 @@ export function aggregate(spec: StoreSpec, how: Folding): Operator {
 }
 
 /**
- * One result per key, over the current rows of a table: when a row changes, the old value is subtracted
- * before the new one is added.
+ * Aggregates a table's current rows into one result per key. When a row changes, its old value is subtracted
+ * before its new value is added.
  */
 export function aggregateTable(spec: StoreSpec, how: Folding): Operator {
   return {

@@ -9,8 +9,10 @@ export interface Change {
 }
 
 /**
- * Changes as Kafka Streams writes them: the new value and 1; the old value and 0; or the length of the new
- * value, both, and 2 (KIP-904).
+ * The serde for table changes, in Kafka Streams' format (KIP-904). The last byte says what precedes it:
+ * - 0: only the old value.
+ * - 1: only the new value.
+ * - 2: the length of the new value, the new value, and the old value.
  */
 export function changeFormat(value: Format<unknown>): Format<Change> & Format<unknown> {
   const format: Format<Change> = {
@@ -51,8 +53,8 @@ function zigzag(length: number): Buffer {
 }
 
 /**
- * Rekeys rows. If a row's new key stays the same, this sends one change; otherwise it first deletes the row
- * under the old key.
+ * Gives table rows new keys. If an update leaves a row's new key unchanged, a single change is forwarded.
+ * Otherwise the row is first deleted under its previous key, and then added under the new key.
  */
 export function rekey(select: Callback, key: Format<unknown>): Operator {
   return {

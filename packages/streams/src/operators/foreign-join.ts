@@ -5,9 +5,9 @@ import { timestamped } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator, Row } from '../topology.ts'
 
-// A foreign-key join sends two messages. Each left row subscribes to its foreign key, in the partition of the
-// right table that has this key. Every change of the right row is sent to all its subscribers. A response
-// identifies the left value that it belongs to, so stale responses are ignored.
+// A foreign-key join exchanges two kinds of message. Each left row sends a subscription to the partition of
+// the right table that has its foreign key. Each change of a right row sends a response to all its
+// subscribers. A response identifies the left value that it answers, so that stale responses can be ignored.
 
 export interface ForeignJoin {
   readonly kind: 'inner' | 'left'
@@ -23,8 +23,11 @@ export interface ForeignJoin {
 }
 
 /**
- * `answer`: subscribe, and answer if the right row exists. `always`: answer even if it does not. `leave`:
- * unsubscribe. `clear`: unsubscribe, and answer that the result is deleted.
+ * The instructions that a subscription message can carry:
+ * - `answer`: subscribe, and respond if the right row exists.
+ * - `always`: subscribe, and respond even if the right row does not exist.
+ * - `leave`: unsubscribe.
+ * - `clear`: unsubscribe, and respond that the join result is deleted.
  */
 const instructions = ['answer', 'always', 'leave', 'clear'] as const
 type Instruction = (typeof instructions)[number]

@@ -78,8 +78,8 @@ class Versions {
   }
 
   /**
-   * Returns the value that was replaced, or a marker for a record that is older than the row or than the
-   * whole history.
+   * Stores a version, and returns the value that it replaces. Returns `outdated` instead if the record is
+   * older than the current row, and `'expired'` if it is older than the history retention.
    */
   put(id: Id, value: unknown, timestampMs: number): unknown {
     const time = this.#time
@@ -95,7 +95,7 @@ class Versions {
       return outdated
     }
     if (old !== null && row.timestampMs < timestampMs) this.#add(id, row.timestampMs, timestampMs, old)
-    // Keeps the time of the deletion, which is stored nowhere else.
+    // Record the deletion in the history, because its timestamp is stored nowhere else.
     else if (value === null) this.#add(id, timestampMs, timestampMs, null)
     this.#rows.set(bucket, id, row, value, timestampMs)
     return old

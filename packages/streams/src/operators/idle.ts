@@ -1,8 +1,9 @@
 import type { TaskContext } from '../task-context.ts'
 
 /**
- * Advances stream time with the wall clock, by calling `advance`, once the input has stopped for `idleMs`.
- * The caller must call the returned function for each record. With null, time never advances by itself.
+ * Advances stream time with the wall clock, by calling `advance`, once no input has arrived for `idleMs`. The
+ * caller must call the returned function for each record. If `idleMs` is null, stream time advances only with
+ * records.
  */
 export function advanceWhenIdle(
   task: TaskContext,

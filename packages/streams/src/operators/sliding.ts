@@ -6,12 +6,12 @@ import { type Folding, foldingIn } from './aggregate.ts'
 import { KeyedWindows, windowView } from './keyed-windows.ts'
 
 /**
- * One result per key and set of records that lie at most `sizeMs` apart (KIP-450). A record at t ends a
- * window, [t − size, t], and another window, [t + 1, t + 1 + size], begins just after it, which exists if it
- * contains records.
+ * Aggregates over sliding windows (KIP-450): one result per key for each set of records that are at most
+ * `sizeMs` apart. A record at time t defines two windows: a left window [t − size, t], and a right window
+ * [t + 1, t + 1 + size], which exists only if it contains records.
  *
- * Because of these two, the latest window that starts before a new one contains exactly the earlier records
- * that belong to the new one, or none of them.
+ * A new window can therefore be initialised from the latest window that starts before it: that window
+ * contains either exactly the earlier records that belong in the new window, or none of them.
  */
 export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Folding): Operator {
   const { sizeMs, graceMs } = windows

@@ -87,8 +87,8 @@ export function merge(inputCount: number): Operator {
 }
 
 /**
- * Finds the first matching predicate and forwards its index in the old-value argument, which streams do not
- * otherwise use.
+ * Finds the first matching predicate, and forwards its index in the handler's `old` argument. Only tables use
+ * that argument otherwise.
  */
 export function choose(tests: readonly Callback[]): Operator {
   return {
@@ -117,8 +117,8 @@ export function chosen(index: number): Operator {
 }
 
 /**
- * Overrides for the timestamp, headers and partition of written records, which otherwise follow from the key
- * and the input record.
+ * Overrides for the timestamp, headers and partition of written records. By default, the timestamp and
+ * headers come from the input record, and the key determines the partition.
  */
 export interface SinkOptions<K, V> {
   /** The record's timestamp, in milliseconds since the epoch. */

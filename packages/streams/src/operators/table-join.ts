@@ -6,8 +6,9 @@ import { forwardAt } from './table.ts'
 type Combine = (left: unknown, right: unknown, key: unknown) => unknown
 
 /**
- * Joins each record of a stream with a row of a table. For a versioned table, it takes the row as of the
- * record's timestamp. Inputs: the stream, then the table, whose changes produce no results.
+ * Joins each record of a stream with a row of a table. For a versioned table, it uses the row as of the
+ * record's timestamp. The first input is the stream and the second is the table; table updates produce no
+ * results.
  */
 export function joinTable(kind: 'inner' | 'left', combine: Combine): Operator {
   return {

@@ -23,8 +23,8 @@ export function forwardAt(
 }
 
 /**
- * Forwards a result that is due, such as that of a closed window. If that fails, the other results and the
- * current record are still processed.
+ * Forwards a result that has become due, such as the result of a closed window. If forwarding throws, the
+ * error is reported to the task, so that the other due results and the current record are still processed.
  */
 export function forwardDue(
   task: TaskContext,

@@ -9,8 +9,9 @@ export function addressOf(host: string, port: number): string {
 }
 
 /**
- * The address at which other machines most likely reach this one: the source address of its route to the
- * brokers or, if the brokers run on this machine, the address of its first network interface.
+ * Returns the address at which other machines are most likely to reach this machine. That is the source
+ * address of the route to the brokers or, if the brokers run locally, the address of the first network
+ * interface.
  */
 export async function ownAddress(brokerHost: string, allowsIpv6: boolean): Promise<string> {
   const [routed] = await Promise.allSettled([sourceAddressFor(brokerHost, allowsIpv6)])

@@ -35,8 +35,8 @@ export async function describeApplication(cluster: Cluster, id: string): Promise
 }
 
 /**
- * Like `describeApplication`, plus the input topics of each sub-topology, including those that its patterns
- * match.
+ * Like `describeApplication`, but also returns the input topics of each sub-topology, including topics
+ * matched by a pattern.
  */
 export async function describeGroupOf(
   cluster: Cluster,

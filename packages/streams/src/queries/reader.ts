@@ -81,8 +81,8 @@ function entryOf(key: Id, window: StoredEntry['window'], stored: Buffer): Stored
 /** Reads a table of a task in the same thread. */
 export interface TableReader<K, V> {
   /**
-   * Returns the current value. In a windowed table, this is the value of the newest window, or of the one
-   * that contains `atMs`.
+   * Returns a key's current value. For a windowed table, returns the value of the newest window, or of the
+   * window that contains `atMs`.
    */
   get(key: PlainKey<K>, options?: { atMs?: number }): V | null
   /** All entries, or those of one key, which can have several in windowed tables. */

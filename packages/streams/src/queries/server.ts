@@ -20,7 +20,7 @@ const maxEntries = 10_000
 /**
  * Serves interactive queries over HTTP. Users and other programs request `/tables/NAME` or `/tables/NAME/KEY`
  * and get JSON, no matter which instance has the key. Instances request `/tasks/TASK/NAME` from each other.
- * Also `/status`, `/topology` and `/metrics`.
+ * The server also provides `/status`, `/topology` and `/metrics`.
  */
 export class QueryServer {
   readonly #instance: Instance

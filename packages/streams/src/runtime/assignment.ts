@@ -25,9 +25,9 @@ type Assignee = Worker & TaskAssignment
 const maxWarmups = 2
 
 /**
- * Assigns tasks evenly and stickily: each stays where it is, or where its state is, if possible. A stateful
- * task moves only to a worker that has caught up with it, if there is one (KIP-441). Pure: the same input
- * gives the same assignment.
+ * Assigns tasks evenly and stickily: if possible, a task stays on its current worker, or goes to a worker
+ * that has its state. A stateful task moves only to a worker that has caught up with its changelogs, if there
+ * is such a worker (KIP-441). Pure: the same input gives the same assignment.
  */
 export function assignTasks(
   tasks: readonly string[],
@@ -50,7 +50,7 @@ export function assignTasks(
   const hasRoom = (worker: Assignee) =>
     worker.active.length < least || (worker.active.length === least && extra > 0)
 
-  // When a worker must give up tasks, it first gives up those for which others are ready.
+  // A worker that must give up tasks first gives up the tasks for which another worker has caught-up state.
   const isReadyElsewhere = (task: string, { processId }: Worker) =>
     ordered.some(other => other.processId !== processId && other.ready.includes(task))
   for (const list of ['owned', 'held'] as const)
@@ -71,7 +71,7 @@ export function assignTasks(
   )
 }
 
-/** Leaves tasks with workers that are ready for them, while their future owners warm up. */
+/** Keeps each task on a worker that has caught-up state, until the task's future owner has warmed up. */
 function waitForState(tasks: readonly string[], workers: readonly Assignee[]): void {
   let warmups = 0
   for (const task of tasks) {
@@ -88,8 +88,8 @@ function waitForState(tasks: readonly string[], workers: readonly Assignee[]): v
 }
 
 /**
- * Puts standby replicas in other processes: preferably in other racks, then where the state already exists,
- * then where there are the fewest.
+ * Assigns a task's standby replicas, each to a process that has no copy of the task yet. Prefers workers in
+ * other racks, then workers that already have the task's state, then workers with the fewest standbys.
  */
 function addStandbys(task: string, workers: readonly Assignee[], count: number): void {
   const holders = workers.filter(worker => worker.active.includes(task) || worker.warmup.includes(task))

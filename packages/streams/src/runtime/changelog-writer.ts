@@ -32,13 +32,14 @@ export class ChangelogWriter {
     this.#headers = epoch === null ? undefined : epochHeaders(epoch)
     this.#mark = mark
     this.#end = end
-    // Compaction keeps the last record of a key, so a stale value must be followed by the correct one.
+    // Rewrite the entries whose last changelog record is stale, because compaction would otherwise keep that
+    // stale record.
     for (const id of outdated) store.put(id, store.get(id))
   }
 
   /**
-   * Adds the changes of one kind since the last commit. `deletedAtMs` is the timestamp for tombstones, which
-   * have none of their own.
+   * Produces the store's changes of one `kind` since the last commit. Deletions have no timestamp of their
+   * own, so their tombstones get `deletedAtMs`.
    */
   write(producer: Producer, kind: ChangeKind, deletedAtMs: number): void {
     const { spec, pending } = this.#store
@@ -52,8 +53,8 @@ export class ChangelogWriter {
   }
 
   /**
-   * Call it when the changes are committed. Returns the new checkpoint of the store; null if it had no
-   * changes.
+   * Must be called once the changes are committed. Returns the store's new checkpoint, or null if the store
+   * had no changes.
    */
   committed(producer: Producer, atMs: number): Mark | null {
     if (this.#written === 0) return null

@@ -1,18 +1,18 @@
-// Without transactions, brokers still accept writes from a zombie instance that has lost its task, and those
-// may arrive after its successor's. So each owner of a task tags its changelog records with an epoch, and
-// readers skip records that follow a higher one.
+// Without transactions, brokers still accept writes from a zombie instance that has lost its task, and these
+// writes may arrive after the new owner's writes. So each owner of a task tags its changelog records with an
+// epoch, and readers skip a record if they have already seen a higher epoch.
 //
-// An owner commits its epoch with the task's offsets before it uses it. The coordinator rejects commits from
-// former members, so no previous owner can write with a higher epoch than the current one.
+// An owner commits its epoch with the task's offsets before using the epoch. The coordinator rejects commits
+// from former members, so no previous owner can write with a higher epoch than the current owner.
 import type { Header } from '@vivarium/kafka-client'
 
 /**
- * The note (offset metadata) in which a task commits its epoch. The notes of steps have a space in their
- * names.
+ * The name of the note (an entry in the offset metadata) in which a task commits its epoch. It cannot collide
+ * with the notes of processing steps, whose names contain a space.
  */
 export const epochNote = 'epoch'
 
-/** Short, because each record has it. */
+/** The header name is short, because every changelog record carries it. */
 const headerName = 'e'
 const epochBytes = 5
 

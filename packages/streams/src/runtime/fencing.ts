@@ -1,9 +1,9 @@
 import { type Cluster, TransactionalProducer } from '@vivarium/kafka-client'
 
 /**
- * Aborts the transactions that departed members have left open. The assignment does not wait for this,
- * because the new owners of their tasks wait for the offsets anyway. If it fails, the brokers abort the
- * transactions after their timeout.
+ * Aborts the transactions that departed members have left open. The assignment does not wait for the abort,
+ * because the new task owners wait for stable offsets anyway. If the abort fails, the brokers abort the
+ * transactions when they time out.
  */
 export function fence(
   cluster: Cluster,

@@ -26,7 +26,8 @@ export async function skipEarlierRecords(
           groupId,
         })
       } catch (error) {
-        // Another instance has joined the group, and so has committed them.
+        // UNKNOWN_MEMBER_ID means that another instance has joined the group, so it has already committed
+        // these offsets.
         if (!(error instanceof ServerError) || error.code !== errorCodes.UNKNOWN_MEMBER_ID) throw error
       }
     }

@@ -11,9 +11,9 @@ export interface IdentityRecord {
 }
 
 /**
- * The identity of an instance, which one live instance holds at a time. After a crash, the next holder takes
- * over its predecessor's transactional id, which aborts the open transaction, and its member id, so that the
- * group does not wait for the session timeout.
+ * The persistent identity of an instance. Only one running instance holds it at a time. After a crash, the
+ * next holder reuses two ids of its predecessor: the transactional id, which aborts the open transaction, and
+ * the member id, so that the group does not wait for the session timeout.
  */
 export interface Identity {
   /** The record of a predecessor that did not shut down gracefully; otherwise null. */
@@ -27,8 +27,8 @@ export interface Identity {
 export const transientIdentity: Identity = { inherited: null, save: () => {}, release: () => {} }
 
 /**
- * The id of a static member, which is the same on any disk. Hashed, so that no two pairs of names give the
- * same id.
+ * Returns the id of a static member. It depends only on the two names, not on anything stored on disk. It is
+ * a hash, so that different pairs of names give different ids.
  */
 export function staticId(applicationId: string, instanceId: string): string {
   return createHash('sha256').update(`${applicationId} ${instanceId}`).digest('hex').slice(0, 32)

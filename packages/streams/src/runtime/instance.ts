@@ -51,8 +51,8 @@ const maxBatchSize = 32
 const maxTurnMs = 10
 const purgeEveryMs = 30_000
 /**
- * Time after which brokers abort an open transaction, as in Kafka Streams. After a crash, other instances
- * wait that long for its offsets, unless they can abort it themselves.
+ * The time after which brokers abort an open transaction, as in Kafka Streams. After an instance crashes,
+ * other instances wait this long for its offsets, unless they can abort its transaction themselves.
  */
 const transactionTimeoutMs = 10_000
 
@@ -60,8 +60,9 @@ const transactionTimeoutMs = 10_000
 const maxTransactionMs = 900_000
 
 /**
- * One member of an application's group: takes tasks, feeds them records, and commits their results. Only one
- * of these happens at a time; network responses never interrupt a task.
+ * One member of an application's consumer group. It accepts task assignments, feeds records to the tasks, and
+ * commits their results. Only one of these activities runs at a time; network responses never interrupt a
+ * task.
  */
 export class Instance {
   readonly topology: Topology
@@ -97,8 +98,8 @@ export class Instance {
   /** Whether tasks had more work at the end of the last turn. */
   #isBusy = false
   /**
-   * Grows while records are processed quickly. With slow records, a round of all tasks could exceed the
-   * session or transaction timeout.
+   * The number of records that each task processes per round. It grows while rounds are quick. With slow
+   * records, a large batch could make a round exceed the session or transaction timeout.
    */
   #batchSize = 1
 
@@ -205,8 +206,8 @@ export class Instance {
   }
 
   /**
-   * Shuts down gracefully: commits finished work and leaves the group. Every call waits for that, even after
-   * a failure.
+   * Shuts down gracefully: commits finished work and leaves the group. Repeated calls all wait for the
+   * shutdown to finish, even after a failure.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close()
@@ -224,7 +225,8 @@ export class Instance {
       this.warn(
         'the instance is closing without a final commit, so its most recent records will be processed again',
       )
-    // The group now fences this transactional id, and would also fence a successor that used it.
+    // Clear the saved identity. The group will fence this transactional id, and would also fence a successor
+    // that reused it.
     else this.#folders.identity.save(null)
     await this.#release()
     this.#done.resolve()
@@ -269,8 +271,8 @@ export class Instance {
   async #run(): Promise<void> {
     while (!this.#isClosing) {
       const fetched = await this.#reader.poll(this.#isBusy ? 0 : Math.min(100, this.#commitEveryMs))
-      // The code below may not await anything between two assignments, so `poll` must yield here, or broker
-      // responses would never be read.
+      // Clear the flag, so that the next `poll` waits unless a task has work. During a rebalance, the code
+      // below may never wait for I/O, and without a waiting `poll`, broker responses would never be read.
       this.#isBusy = false
       // A task that restarts before this runs fetches from its last commit, and must not get these records.
       const recipients = [...this.tasks.running.values()]
@@ -331,8 +333,8 @@ export class Instance {
   }
 
   /**
-   * Commits all tasks except those whose circuit breaker is open. `isLast`: they may migrate to other
-   * instances next.
+   * Commits all tasks except those whose circuit breaker is open. `isLast` means that the tasks may move to
+   * other instances after this commit.
    */
   async #commit(isLast = false): Promise<void> {
     if (this.#membership === null) return
@@ -343,8 +345,8 @@ export class Instance {
     const startedMs = this.#clock.monotonicMs()
     await this.#output.commit(tasks, this.#membership)
     for (const task of tasks) if (task.hasForeignWrites) this.tasks.restart(task.id)
-    // Tasks that waited for the commit may have records in their queues, for which no fetch would wake the
-    // loop.
+    // Make the next poll return at once. Tasks that waited for the commit may already have queued records,
+    // and no fetch response would wake the loop for those.
     this.#isBusy = true
     this.commits++
     this.#committedAtMs = this.#clock.monotonicMs()
@@ -368,7 +370,7 @@ export class Instance {
     try {
       if (offsets.length > 0) await new Admin(this.cluster).deleteRecords(offsets)
     } catch (error) {
-      // The records only use space until the next attempt.
+      // A failed purge is harmless: the records only take up space until the next attempt.
       this.#emit({ type: 'retrying', error: error as Error })
     }
   }
@@ -423,7 +425,7 @@ export class Instance {
       lost: () =>
         this.#exclusively(async () => {
           this.#membership = null
-          // The member id of a predecessor has expired, and nothing is lost.
+          // If there is no assignment yet, only a predecessor's member id has expired, and no work is lost.
           if (this.work === noWork) return
           const error = new Error('this instance was removed from its consumer group')
           this.#emit({ type: 'retrying', error })
@@ -434,8 +436,8 @@ export class Instance {
   }
 
   /**
-   * Includes the current matches of patterns, because brokers expire the offsets of topics that no member
-   * subscribes to.
+   * Returns the topics to subscribe to. They include the topics that currently match a pattern, because
+   * brokers expire the offsets of topics to which no member subscribes.
    */
   async #subscribedTopics(): Promise<string[]> {
     const { topology } = this
@@ -448,8 +450,8 @@ export class Instance {
   }
 
   /**
-   * Starts a rebalance if a task waits for a warm-up replica that has caught up. During a rebalance, the next
-   * assignment decides.
+   * Triggers a rebalance if one of this instance's warm-up replicas has caught up, so that its task can move
+   * here. Does nothing during a rebalance, because a new assignment is about to arrive.
    */
   #rebalanceForReadyTasks(): void {
     if (this.#membership !== null && this.tasks.ready.some(id => this.work.warmup.includes(id)))
@@ -478,7 +480,8 @@ export class Instance {
   /** Checks the query addresses in the group's assignment against this instance's own. */
   #checkOwners(): void {
     const { active, owners } = this.work
-    // A static member that restarts gets its former assignment, with its former address.
+    // Rejoin if the assignment has a stale address. A restarted static member gets its previous assignment,
+    // which contains its previous address.
     if (active.some(task => owners[task] !== this.address)) this.#member.rejoin()
     else if (this.isAddressAmbiguous) this.warn(sameAddressProblem(this.address!))
   }

@@ -53,8 +53,8 @@ export async function prepareTopics(
 }
 
 /**
- * Creates the dead letter queue (a topic) if it is missing; without it, the first bad record would block all
- * others.
+ * Creates the dead letter topic if it is missing. Without that topic, the first bad record would block all
+ * later records.
  */
 export async function prepareDeadLetters(
   cluster: Cluster,

@@ -5,13 +5,13 @@ export type Role = 'active' | 'standby'
 export class Lease {
   readonly role: Role
   /**
-   * Whether an assignment has come since restoring began. Another instance may have processed the task in
-   * between.
+   * Whether a new assignment has arrived since the restore began. If so, another instance may have processed
+   * the task in the meantime.
    */
   isStale = false
   /**
-   * Whether the state here has caught up, in this lease or the previous one. From then on it lags only a
-   * little.
+   * Whether the local state has caught up with the changelogs, during this lease or the previous lease. After
+   * that, the state lags only a little.
    */
   hasCaughtUp: boolean
   isOver = false

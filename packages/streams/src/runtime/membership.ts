@@ -20,7 +20,8 @@ export interface MemberMetadata {
   /** Missing for members of earlier releases. */
   readonly rack?: string | null
   /**
-   * The transactional id of its producer; null without exactly once. Missing for members of earlier releases.
+   * The transactional id of the member's producer; null without exactly-once. Missing if the member runs an
+   * earlier release.
    */
   readonly transactionalId?: string | null
   /** Transactional ids of all members in the last assignment that it knows. */
@@ -53,8 +54,8 @@ export interface Work {
    */
   readonly matches?: readonly (readonly string[])[]
   /**
-   * Input topics of each sub-topology, with those matches. Missing if a member of an earlier release made the
-   * assignment.
+   * The input topics of each sub-topology, including the topics in `matches`. Missing if the assignment was
+   * made by a member that runs an earlier release.
    */
   readonly inputs?: readonly (readonly string[])[]
 }
@@ -171,7 +172,8 @@ export function decodeWork({ userData }: Assignment): Work {
 }
 
 /**
- * Returns the partitions that Kafka's tools show for a member. Topics with fewer partitions may lack some.
+ * Returns a task's input partitions, which Kafka's tools show as the member's assignment. Some may not exist,
+ * if one input topic has fewer partitions than the others.
  */
 function partitionsOf(topology: Topology, task: string): TopicPartition[] {
   const topics = topology.subTopologies[subOf(task)]!.sources.flatMap(({ source }) => source!.topics)

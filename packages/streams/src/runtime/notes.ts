@@ -9,8 +9,8 @@ export type Notes = Pick<ReadonlyMap<string, number>, 'get'>
 const shortNotes = /^\d+( [\w-]{7}=[0-9a-z]+)+$/
 
 /**
- * Writes notes as an offset's metadata: in full if they fit, because earlier releases read only that form,
- * otherwise shortened.
+ * Encodes a task's notes (named numbers) as offset metadata. Uses JSON if it fits, because earlier releases
+ * read only JSON, and otherwise a compact form.
  */
 export function notesText(notes: Iterable<readonly [name: string, value: number]>): string {
   const known = [...notes].filter(([, value]) => value >= 0)

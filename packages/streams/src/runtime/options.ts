@@ -11,8 +11,9 @@ export interface StartOptions extends ClusterOptions {
    */
   guarantee?: 'at-least-once' | 'exactly-once'
   /**
-   * Folder for local state and the instance's identity, or `memory`. By default, a folder for temporary
-   * files. An instance that restarts with the same folder takes over from its predecessor immediately.
+   * The folder for local state and the instance's identity, or `memory`. The default is a folder in the
+   * system's temporary directory. An instance that restarts with the same folder takes over from its
+   * predecessor immediately.
    */
   state?: 'memory' | { folder: string }
   /**
@@ -37,8 +38,9 @@ export interface StartOptions extends ClusterOptions {
   /** Time after which other instances take over the tasks of a crashed one: 45s by default. */
   sessionTimeout?: Duration
   /**
-   * Enables static membership (`group.instance.id`). An instance that restarts within the session timeout
-   * then gets its tasks back immediately, but the others also wait that long after it shuts down (KIP-345).
+   * Enables static membership (`group.instance.id`, KIP-345). An instance that restarts within the session
+   * timeout then gets its tasks back immediately. In return, after an instance shuts down, its tasks are not
+   * reassigned until the session timeout has passed.
    */
   instanceId?: string
   /** Replication factor of the topics that the application creates; by default, the brokers' setting. */
@@ -52,8 +54,8 @@ export interface StartOptions extends ClusterOptions {
   queries?: QueryOptions
   /**
    * Distributes the work over `count` threads. `module` is the URL of the module whose default export is the
-   * application: `import.meta.url` in the module that defines it. A function for `onError` must be an export
-   * of it, too.
+   * application; inside that module, pass `import.meta.url`. If `onError` is a function, the same module must
+   * export it.
    */
   workers?: { count: number; module: string }
   /** Called with events. Without it, warnings go to `logger`. */
@@ -63,8 +65,8 @@ export interface StartOptions extends ClusterOptions {
 /** Access to the query servers of an application. */
 export interface QueryClientOptions {
   /**
-   * A secret that every request must carry, as `Authorization: Bearer TOKEN`. All instances have the same
-   * one.
+   * A secret that every request must carry, as `Authorization: Bearer TOKEN`. All instances must use the same
+   * token.
    */
   token?: string
   /** `ca` verifies the certificates of the instances; by default, Node's trusted certificates do. */
@@ -124,8 +126,9 @@ const ownOptions: Record<Exclude<keyof StartOptions, keyof ClusterOptions>, true
 }
 
 /**
- * `deadLetters` names a dead letter queue: a topic that receives the original records, with the error in
- * headers. `start` creates it if it is missing, unless a function returns it.
+ * `deadLetters` names a dead letter topic, which receives the original records with the error in their
+ * headers. `start` creates the topic if it is missing, except when the name is returned by an `onError`
+ * function.
  */
 export type ErrorAction = 'stop' | 'skip' | { deadLetters: string }
 

@@ -15,8 +15,8 @@ import type { Outbox, RunningTask, Send } from './running-task.ts'
 const maxBufferedBytes = 32 * 1024 * 1024
 
 /**
- * Writes the results of tasks, and commits them together with state and offsets. Tasks cannot wait for
- * partition counts, so records for a new topic are assigned to partitions later.
+ * Writes the results of tasks, and commits them together with state and offsets. Tasks are synchronous and
+ * cannot wait for metadata, so records for a new topic are buffered until its partition count is known.
  */
 export class Output {
   readonly #cluster: Cluster
@@ -67,8 +67,9 @@ export class Output {
   }
 
   /**
-   * Returns a buffer for the results of a task that may miss commits. If written immediately, they would be
-   * committed with the other tasks, but without their own offsets.
+   * Returns a buffer for the results of a task that may skip a commit. If such results were produced
+   * immediately, they would be committed along with the other tasks, but without their own task's input
+   * offsets.
    */
   outbox(): Outbox {
     const records: Parameters<Send>[] = []
@@ -85,11 +86,12 @@ export class Output {
   }
 
   /**
-   * Sends the records that waited for a partition count, and applies backpressure if too many are
-   * unacknowledged.
+   * Sends the records that were waiting for their topic's partition count, and applies backpressure if too
+   * many records are unacknowledged.
    */
   async settle(): Promise<void> {
-    // Topics can grow. Records of a key must go to the same partition as those of other programs.
+    // Refresh the partition counts. A topic can gain partitions, and a key must map to the same partition
+    // here as in other producers.
     for (const name of this.#counts.keys()) {
       // The client refreshes the metadata in the background, so it is usually current.
       const count = this.#cluster.isCurrent(name) ? this.#cluster.known(name)!.partitions.length : 0
@@ -119,8 +121,9 @@ export class Output {
   }
 
   /**
-   * A crash between two steps must only repeat work. So results are written before the state that records
-   * them as emitted, and a merged session before the deletion of its parts.
+   * Commits without a transaction, in an order in which a crash between two steps can only repeat work.
+   * Results are written before the state that marks them as emitted, and a merged session is written before
+   * its parts are deleted.
    */
   async #commitInSteps(tasks: readonly RunningTask[], member: Membership): Promise<void> {
     const claims = tasks.flatMap(({ claim }) => claim)
@@ -142,8 +145,8 @@ export class Output {
       await this.#producer.abort()
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      // The outcome of the transaction is unknown, or another instance has aborted it. The next producer with
-      // the same id resolves this.
+      // The transaction's outcome is unknown, or another instance has aborted it. Starting a new producer
+      // with the same transactional id resolves the transaction.
       this.#producer.stop()
       this.#producer = this.#newProducer()
       await this.start()

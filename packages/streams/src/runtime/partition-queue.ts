@@ -18,7 +18,8 @@ export class PartitionQueue {
   /** The latest end offset that the brokers have reported. */
   knownEnd: KnownEnd | null = null
   /**
-   * An earlier end offset, which the task will reach even if steady input keeps the latest one out of reach.
+   * An earlier log end offset that the task is catching up to. Under steady input, the task may never reach
+   * the latest end offset, but it will reach this one.
    */
   #goal: KnownEnd | null = null
   #readUntilMs = 0

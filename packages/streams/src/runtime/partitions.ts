@@ -7,8 +7,8 @@ export class TopologyError extends Error {
 }
 
 /**
- * Returns the number of partitions of each topic; internal topics derive theirs from the others. Throws
- * TopologyError.
+ * Returns the partition count of each topic. The counts of internal topics are derived from those of the
+ * existing topics. Throws a TopologyError.
  */
 export function planPartitions(
   topology: Topology,
@@ -25,7 +25,7 @@ export function planPartitions(
       counts.set(name, count)
     }
   const meeting = copartitionedTopics(topology)
-  // Each round determines at least one topic on which others depend.
+  // Partition counts depend on each other. Each round resolves at least one more topic.
   for (let round = 0; round <= own.size; round++) {
     for (const [name, wanted] of own) {
       const partners = meeting.filter(topics => topics.includes(name)).flat()

@@ -5,8 +5,8 @@ import type { RecordError } from '../record-error.ts'
 export const retryDelayMs = 100
 
 /**
- * Errors of a member that was fenced or whose transaction timed out. It rejoins the group and begins a new
- * transaction.
+ * Error codes that mean that this member was fenced, or that its transaction timed out. The member then
+ * rejoins the group and begins a new transaction.
  */
 const replaced: ReadonlySet<number> = new Set([
   errorCodes.ILLEGAL_GENERATION,

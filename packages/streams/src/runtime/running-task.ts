@@ -34,7 +34,10 @@ export interface TaskServices {
   sampleKey(topic: string, key: Uint8Array): void
 }
 
-/** The keys of this many records are sampled at the start of a task, and then one in this many. */
+/**
+ * A task samples the keys of its first `sampledKeys` records, and after that one key in every `sampledKeys`
+ * records.
+ */
 const sampledKeys = 256
 
 /** A task with its buffered records and its committed offsets. */
@@ -46,13 +49,13 @@ export class RunningTask {
   readonly engine: Engine
   readonly queues: readonly PartitionQueue[]
   /**
-   * The task's epoch with the offsets at which it began. They must be committed before it writes to a
-   * changelog.
+   * The task's starting offsets, with its epoch in their metadata. They must be committed before the task
+   * writes to a changelog.
    */
   claim: readonly PartitionOffset[] = []
   /**
-   * Whether the task has missed a commit, because its circuit breaker was open. It then accepts records only
-   * as probes, so that it can catch up.
+   * Whether the task has skipped a commit because its circuit breaker was open. Until it has committed again,
+   * the task takes new records only to probe the service.
    */
   isOverdue = false
   readonly #host: TaskHost
@@ -114,8 +117,8 @@ export class RunningTask {
   }
 
   /**
-   * Whether a previous owner has written to a changelog. The task must then restart, to read those records
-   * and correct them.
+   * Whether a previous owner of the task has written to a changelog since the task started. The task must
+   * then restart, so that it reads those records and corrects them.
    */
   get hasForeignWrites(): boolean {
     return this.#changelogs.values().some(({ hasForeignWrites }) => hasForeignWrites)

@@ -42,14 +42,18 @@ interface Reading extends TopicPartition {
   records: number
 }
 
-/** A standby replica with at most this lag counts as caught up: reading them takes less than a second. */
+/**
+ * A standby replica counts as caught up if it lags by at most this many records, which take less than a
+ * second to read.
+ */
 const acceptableLag = 10_000
 /** Compaction removes tombstones after this time, unless `delete.retention.ms` says otherwise. */
 const tombstoneRetentionMs = 86_400_000
 
 /**
- * Restores state from changelogs, in parallel with the processing of other tasks: complete stores that a task
- * needs before it can start, and standby replicas. Continues from the end of the local state.
+ * Restores state from changelogs while other tasks keep processing. It restores both the stores that an
+ * active task needs before it can start, and standby replicas. Reading continues from the end of the local
+ * state.
  */
 export class StateReader {
   readonly #cluster: Cluster
@@ -84,9 +88,10 @@ export class StateReader {
   }
 
   /**
-   * Brings a task's stores up to date, unless the lease ends first. `inputs`: committed offsets of the task's
-   * input topics; tables that are read from these topics are restored up to there. Returns a description of
-   * the other stores, by name, and the number of records restored.
+   * Brings a task's stores up to date, unless the lease ends first. `inputs` has the committed offsets of the
+   * task's input topics; a table that is read directly from an input topic is restored up to that offset.
+   * Returns the number of records restored, and a summary of each store that has its own changelog, by store
+   * name.
    */
   async restore(
     stores: readonly StoreSpec[],
@@ -114,8 +119,8 @@ export class StateReader {
   }
 
   /**
-   * Keeps a standby replica up to date until the lease ends. Calls `onCaughtUp` as soon as it could replace
-   * the active task.
+   * Keeps a standby replica up to date until the lease ends. Calls `onCaughtUp` as soon as the replica is
+   * recent enough to take over as the active task.
    */
   async follow(
     stores: readonly StoreSpec[],
@@ -140,9 +145,9 @@ export class StateReader {
   }
 
   /**
-   * Returns the end offsets of the changelogs. Clears each store that does not come from its changelog,
-   * because the cluster is a different one or the topic was recreated, and each that may have missed
-   * tombstones.
+   * Returns the end offsets of the changelogs, and clears the stores that cannot be resumed. A store is
+   * cleared if it was built from a different cluster or from a changelog topic that has since been recreated,
+   * or if it is so old that it may have missed tombstones.
    */
   async #prepare(
     stores: readonly StoreSpec[],
@@ -161,7 +166,8 @@ export class StateReader {
       const origin = `${this.#cluster.clusterId} ${topics[i]!.topicId}`
       // Earlier releases stored no origin, and brokers before Kafka 2.8 have no topic ids.
       const isAhead = offset > (ownEnds.get(changelog) ?? Number.POSITIVE_INFINITY)
-      // The last offset may be that of a transaction marker. Compaction leaves it alone in any case.
+      // Ignore the last offset, which may be a transaction marker. Compaction never removes the last record
+      // anyway.
       const isBehind = offset < (ends.get(changelog) ?? 0) - 1
       const stored = engine.originOf(changelog)
       const isForeign = isAhead || (stored ?? origin) !== origin
@@ -176,9 +182,9 @@ export class StateReader {
   }
 
   /**
-   * These end offsets are past any open transactions, so that restoring waits until they complete. The last
-   * owner's commit may not have reached the changelog yet, and committed records may follow the transaction
-   * of an instance that has crashed.
+   * Returns the changelogs' end offsets. These lie past any open transactions, so that restoring waits until
+   * the transactions complete. This matters because the previous owner's commit marker may not have reached
+   * the changelog yet, and because committed records may follow the open transaction of a crashed instance.
    */
   async #endsOf(stores: readonly StoreSpec[], partition: number): Promise<Map<string, number>> {
     const own = stores.filter(spec => !spec.isSourceTopic).map(spec => ({ topic: spec.changelog, partition }))
@@ -187,7 +193,8 @@ export class StateReader {
   }
 
   /**
-   * Stops restoring these stores. What has been read stays, so that a task that comes back continues there.
+   * Stops restoring these stores. The state restored so far is kept, so that restoring can resume if the task
+   * is assigned here again.
    */
   #stop(stores: readonly StoreSpec[], partition: number): void {
     for (const { changelog } of stores) {
@@ -293,7 +300,10 @@ function newReading(spec: StoreSpec, partition: number, engine: Engine, end: num
   }
 }
 
-/** Records the epoch of a record. Returns whether a later owner of the task has written before it. */
+/**
+ * Notes a record's epoch. Returns true if the record is stale, because a later owner of the task has already
+ * written to the changelog.
+ */
 function isOutdated(reading: Reading, id: Id, { headers, offset }: RecordCursor): boolean {
   const epoch = epochIn(headers) ?? reading.epoch
   if (epoch < reading.epoch) {

@@ -30,9 +30,9 @@ export interface TaskSetContext {
 }
 
 /**
- * The tasks of one instance: those that it processes, those whose state is being restored, and standby
- * replicas. The leases on a task never overlap: each opens the state only after the previous one has closed
- * it.
+ * The tasks of one instance: running tasks, tasks whose state is being restored, and standby replicas. A
+ * lease represents this instance's hold on a task in one role. Leases on the same task never overlap: a lease
+ * opens the state only after the previous lease has closed it.
  */
 export class TaskSet {
   readonly running = new Map<string, RunningTask>()
@@ -54,8 +54,9 @@ export class TaskSet {
   }
 
   /**
-   * Tasks that this instance processes, or could immediately. A task that is still reading the last records
-   * of its changelog counts, too: otherwise the group would move it back to the instance that it came from.
+   * The tasks that this instance is processing, or could start processing immediately. This includes a task
+   * that is still reading the last records of its changelog; otherwise the group would move that task back to
+   * its previous instance.
    */
   get ready(): string[] {
     return [...this.#leases].flatMap(([id, { hasCaughtUp }]) => (hasCaughtUp ? [id] : []))
@@ -66,7 +67,7 @@ export class TaskSet {
   }
 
   /**
-   * Applies an assignment. Tasks that stay continue immediately; new ones start when their state is complete.
+   * Applies an assignment. Retained tasks continue immediately; new tasks start once their state is restored.
    */
   async assign(active: readonly string[], standby: readonly string[]): Promise<void> {
     const roles = new Map<string, Role>()

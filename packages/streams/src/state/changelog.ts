@@ -3,9 +3,9 @@ import { bytesOf, type Id, idOf, timeId, timeOf } from './ids.ts'
 import { bucketSizeMs } from './series.ts'
 import type { StoreSpec } from './store-spec.ts'
 
-// Changelogs have Kafka Streams' formats: the value is unchanged, and its time is the record's timestamp.
-// Keys of windows are followed by the start and a sequence number, those of sessions by the end and the
-// start. `runtime/epochs.ts` describes their header.
+// Changelogs use Kafka Streams' formats: the value is written unchanged, and its timestamp becomes the
+// record's timestamp. A window key is followed by the window's start and a sequence number; a session key is
+// followed by the session's end and start. `runtime/epochs.ts` describes the header of changelog records.
 
 /** The key that an entry has in its changelog. */
 export function changelogKey({ kind }: StoreSpec, id: Id): Buffer {

@@ -28,8 +28,8 @@ export interface Commit {
 }
 
 /**
- * The origin of a store that is being cleared. It matches no topic, so that clearing starts over if a crash
- * interrupts it.
+ * The origin (source cluster and topic) recorded for a store while it is being cleared. It matches no real
+ * topic, so clearing starts over if a crash interrupts it.
  */
 export const clearedOrigin = 'cleared'
 
@@ -44,8 +44,8 @@ export interface Engine {
   /** Entries from `from` up to `to`, exclusive. */
   range(store: string, from: Id, to: Id): Iterable<readonly [Id, Buffer]>
   /**
-   * Writes changes that are in their changelogs. After a crash, some may be there without their checkpoints,
-   * and are read again.
+   * Writes changes that are already committed to their changelogs. After a crash, some changes may be stored
+   * without their checkpoint; they are then simply restored again.
    */
   commit(commit: Commit): void
   /** All numbers are 0 for a changelog of which the state contains nothing. */

@@ -34,8 +34,8 @@ export function keyOf(format: Format<unknown>, id: Id): unknown {
 }
 
 /**
- * Rows with the time of their last change, kept as objects between commits: a row that changes a thousand
- * times is written once.
+ * A table's rows with the time of their last change. Rows are cached as objects between commits, so a row
+ * that changes a thousand times is written only once.
  */
 export class Rows {
   readonly #store: StateStore
@@ -134,7 +134,8 @@ export class Rows {
       return timestamped(this.#value.serialize(value), timestampMs)
     } catch (cause) {
       const problem = `a value of '${this.#store.spec.name}' cannot be stored: ${(cause as Error).message}`
-      // Other errors keep their class, which says whether they are retriable.
+      // Wrap only type and range errors. Other errors keep their class, which says whether they are
+      // retriable.
       throw cause instanceof TypeError || cause instanceof RangeError
         ? new TypeError(problem, { cause })
         : cause

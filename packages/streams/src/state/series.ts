@@ -22,8 +22,8 @@ interface Series {
 const shortestBucketMs = 60_000
 
 /**
- * Items of each key in the order of their time, cached as objects. The state stores them in buckets of time,
- * so that expired items can be deleted together.
+ * Stores a time-ordered series of items per key, and caches the items as objects. The underlying store groups
+ * items into time buckets, so that expired items can be deleted together.
  */
 export class SeriesStore {
   readonly #store: StateStore
@@ -63,8 +63,9 @@ export class SeriesStore {
   }
 
   /**
-   * Returns the items that a step still waits for, at the start of a task. As long as `isAwaited` is true for
-   * an item, the store returns the same object for it, so that the step sees its changes.
+   * Returns the items that a step is still waiting on, as selected by `isAwaited`. Call it when the task
+   * starts. While `isAwaited` is true for an item, the store keeps returning the same object for it, so that
+   * the step sees changes to the item.
    */
   hold(streamTimeMs: number, isAwaited: (item: Item) => boolean): { id: Id; item: Item }[] {
     this.#isAwaited = isAwaited
@@ -155,8 +156,8 @@ export class SeriesStore {
   }
 
   /**
-   * Reads the items of a key from each bucket of time. Skips longer keys with the same prefix, which are
-   * stored in between.
+   * Reads a key's items from every time bucket. Skips the entries of longer keys with the same prefix, which
+   * are interleaved with this key's entries.
    */
   #load(key: Id): Item[] {
     const items: Item[] = []
@@ -184,8 +185,8 @@ export class SeriesStore {
 }
 
 /**
- * Buckets cover half the retention time, so that expired entries take at most half as much space as the
- * others.
+ * Each bucket covers half the retention time, so that expired entries take at most half as much space as
+ * unexpired entries.
  */
 export function bucketSizeMs(retentionMs: number): number {
   return Math.max(Math.floor(retentionMs / 2), shortestBucketMs)

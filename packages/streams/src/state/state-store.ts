@@ -29,8 +29,8 @@ export class StateStore {
   }
 
   /**
-   * Whether the objects that are cached for this store take too much memory, judging by the size of its
-   * entries.
+   * Whether `count` cached objects would exceed the cache limit. Their memory is estimated from the size of
+   * this store's entries.
    */
   exceedsCache(count: number): boolean {
     return count * (cachedEntryBytes + this.#entryBytes) > this.#cache.maxCacheBytes
@@ -77,8 +77,8 @@ export class StateStore {
   }
 
   /**
-   * The different time prefixes (eight characters) of all ids, for stores that keep entries in buckets of
-   * time.
+   * Returns the distinct time prefixes (the first eight characters) of all ids, for stores that group their
+   * entries into time buckets.
    */
   buckets(): Id[] {
     const found: Id[] = []

@@ -220,7 +220,7 @@ test('an instance that pauses keeps its tasks and resumes where it stopped', asy
   await reading.return?.(undefined)
 })
 
-test('an application that uses the id of another one is told what differs, and the other one keeps running', async () => {
+test('an application that reuses the id of a different application gets an error that names the difference, and the other application keeps running', async () => {
   await admin.createTopics([{ name: 'lines', partitions: 1 }])
   const options: StartOptions = { bootstrapServers: servers.bootstrap, state: 'memory' }
   const lines = app('twins')
@@ -297,7 +297,7 @@ test('an instance with a backlog gives tasks to one that joins', async () => {
   )
 })
 
-test('with exactly once every count is written once, or brokers without transactions are named', async () => {
+test('with exactly-once, every count is written once, or an error says that the brokers do not support transactions', async () => {
   const options: StartOptions = {
     bootstrapServers: servers.bootstrap,
     state: 'memory',

@@ -203,7 +203,7 @@ test('all windows of a key are in the partition of the key', async () => {
     assert.deepEqual([...partitions], [partitionOf(Buffer.from(customer), 5)], customer)
 })
 
-test('a result goes to the partition that it chooses', async () => {
+test('a result is written to the partition that the application chooses for it', async () => {
   await admin.createTopics([
     { name: 'plain', partitions: 1 },
     { name: 'chosen', partitions: 3 },

@@ -47,7 +47,7 @@ async function lateWrite() {
   return { ...scene, successor, arrive }
 }
 
-test('restoring skips what an instance wrote after its successor, and corrects the changelog', async () => {
+test('restoring skips a late changelog write from a previous owner, and corrects the changelog', async () => {
   const { world, successor, arrive, run, resultOf, compacted } = await lateWrite()
   await arrive()
   await successor.stop()
@@ -58,7 +58,7 @@ test('restoring skips what an instance wrote after its successor, and corrects t
   assert.equal(await resultOf('tea'), 'tea 5')
 })
 
-test('the successor corrects such a write with its next one, before compaction can keep it', async () => {
+test('the new owner corrects a previous owner’s late write with its next write, before compaction can keep the stale value', async () => {
   const { world, arrive, resultOf, compacted } = await lateWrite()
   await arrive()
   assert.equal(await resultOf('jam'), 'jam 1')
@@ -66,7 +66,7 @@ test('the successor corrects such a write with its next one, before compaction c
   assert.deepEqual(await compacted(), { tea: 4, jam: 1 })
 })
 
-test('a standby skips such a write, and corrects it when it takes over after a restart', async () => {
+test('a standby skips a previous owner’s late write, and corrects it when it takes over after a restart', async () => {
   const { world, successor, arrive, run, resultOf, compacted } = await lateWrite()
   await successor.stop()
   const options = { standbys: 1 }
@@ -119,7 +119,7 @@ test('a task does not wait for records of one input that expired before it read 
   assert.equal(await resultOf('jam'), 'jam')
 })
 
-test('a suppressed result is written after a crash that only its state has survived', async () => {
+test('a suppressed result is still written after a crash in which its state was saved but the result was lost', async () => {
   const out = topic('out', { value: text })
   const { world, site, admin, run, send, recordsOf } = await setUp(application =>
     application.table(words).suppress('calm', '1s').toStream().to(out),

@@ -74,7 +74,7 @@ for (const [guarantee, outageMs] of [
     assert.match(warnings[1]!, /resumed after \d+ s/)
   })
 
-test('a lone record waits out an outage, too', async () => {
+test('the circuit breaker also waits out an outage if there is only one record', async () => {
   const { world, service, write, untilDone, results } = await calling({ circuitBreaker: true })
   service.isDown = () => true
   await write(['good'])
@@ -102,7 +102,7 @@ for (const [kind, options, isBad, withinMs] of [
     assert.deepEqual(await stage.committed(), values.filter(isGood))
   })
 
-test('nothing but bad records costs one maxPause, and the next outage is waited out again', async () => {
+test('an input of only bad records causes a single pause of maxPause, and a later outage is waited out again', async () => {
   const stage = await calling({ circuitBreaker: { maxPause: '10s' } })
   await stage.write(valuesOf(2_000, () => true))
   await stage.untilDone(2_000, 20_000)

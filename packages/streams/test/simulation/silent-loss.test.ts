@@ -42,7 +42,7 @@ async function joining(table: Placement, stream: Placement, isRepartitioned = fa
   return { ...stage, instance, disk }
 }
 
-test('a join with a table that librdkafka has written warns once, also when the table is restored', async () => {
+test('a join warns once if librdkafka has partitioned the table’s topic, even if the table is restored', async () => {
   const { results, warnings, instance, run, disk, send, world } = await joining('librdkafka', 'java')
   assert.ok(results.length < 20)
   assert.equal(warnings.length, 1)
@@ -57,7 +57,7 @@ test('a join with a table that librdkafka has written warns once, also when the 
   assert.deepEqual(warnings, [warnings[0], warnings[0]])
 })
 
-test('a stream with a custom partitioner warns, too', async () => {
+test('a join warns if the stream’s topic was written with a custom partitioner', async () => {
   const { warnings } = await joining('java', 'custom')
   assert.match(warnings.join(), /^the keys of topic 'words' .* a different partitioner/)
 })
@@ -73,7 +73,7 @@ for (const [table, stream, isRepartitioned] of [
     assert.deepEqual([results.length, warnings], [60, []])
   })
 
-test('a table that queries would miss warns', async () => {
+test('with queries enabled, a warning is given if a table’s partitioner would make queries miss keys', async () => {
   const { run, send, world, warnings } = await setUp(application => application.table(others), partitions)
   await send(...recordsOf(others.name, 'librdkafka'))
   await run(first, { queries: {} })
