@@ -18,8 +18,8 @@ export interface ScannedBatch extends OffsetRange {
 }
 
 /**
- * Validates the checksums and the order of batches that should continue a log at `offset`, and returns the
- * batches before the first defect.
+ * Validates the checksums and the order of the batches in `bytes`, which should continue a log at `offset`.
+ * Returns the batches before the first defect.
  *
  * The order is checked separately because a batch's checksum does not cover its offset. At the start of a
  * log, the first batch may begin before `offset`, because DeleteRecords can move the log start offset into

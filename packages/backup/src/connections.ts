@@ -25,8 +25,8 @@ export interface Connections {
 }
 
 /**
- * How long to wait for the backup lock. This exceeds the ZooKeeper session timeout, so that the lock of a
- * killed process is released in time.
+ * How long to wait for the backup lock. The wait is longer than the ZooKeeper session timeout, so that a lock
+ * held by a killed process is released before the wait ends.
  */
 const lockTimeoutMs = 30_000
 
@@ -53,7 +53,7 @@ export function createAdminZnode({ zk, chroot }: Connections, path: string, data
 export interface ClusterLock extends AsyncDisposable {
   /** Rejects if the lock has been lost because the ZooKeeper session expired. */
   check(): Promise<void>
-  /** Reads the clock of ZooKeeper's leader, which stamps every write. */
+  /** Returns the current time on ZooKeeper's leader, whose clock sets the timestamp of every write. */
   ensembleTimeMs(): Promise<number>
 }
 

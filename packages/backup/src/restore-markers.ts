@@ -4,9 +4,9 @@
  *     /admin/restores/topic:NAME    the intent, written before the topic is created or closed
  *     /admin/restores/TOPIC_ID      the claim, which replaces the intent once the topic is closed and empty
  *
- * Both hold the id of the backup and the id of the topic in that backup. A repeated restore reads them to
- * continue with the same backup. A backup reads them to leave out half-restored topics, and to keep the
- * backup that the restore needs.
+ * Both znodes hold the id of the backup and the id of the topic in that backup. A resumed restore reads the
+ * znodes in order to continue with the same backup. A new backup reads the znodes in order to leave out
+ * half-restored topics, and to avoid pruning the backup that is being restored.
  */
 import { type Connections, createAdminZnode } from './connections.ts'
 import { chunksOf, inParallel, smallTransfers } from './parallel.ts'
@@ -88,7 +88,10 @@ export async function writeRestoreMarker(
   await zk.retry(() => zk.setData(path, data))
 }
 
-/** Removes markers in as few transactions as possible, so that a restore ends for all its topics at once. */
+/**
+ * Removes restore markers in as few ZooKeeper transactions as possible, so that all topics of a restore count
+ * as finished at the same time.
+ */
 export async function removeRestoreMarkers(
   { zk, chroot }: Connections,
   names: readonly string[],

@@ -39,7 +39,7 @@ test('one verification names all damaged objects, and its advice restores the in
   assert.match(target.warnings.join(), /ACLs.* are not restored/)
 })
 
-test('if the repository’s marker file is missing or damaged, verify and backup fail and print the content that it needs', async () => {
+test('if the repository’s marker file is missing or damaged, verify and backup fail and print what the file must contain', async () => {
   const site = await filled()
   const { objects } = site.store
   await site.backUp()

@@ -78,7 +78,7 @@ test('a resumed restore completes an ACL-protected subtree, and removes its temp
   assert.deepEqual((await target.run(target.zk.getAcl('/app'))).acl, [readOnly])
 })
 
-test('a topic that a client fills between the plan and the restore is not reconfigured', async () => {
+test('a restore does not reconfigure a topic that a client has written to since the restore was planned', async () => {
   const source = await stage({ brokers: 1 })
   await create(source, { 'retention.ms': '1' })
   await source.backUp()

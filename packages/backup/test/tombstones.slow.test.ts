@@ -49,7 +49,7 @@ for (const [way, setRetention] of Object.entries(waysToLowerRetention))
     assert.ok(!source.store.objects.values().some(bytes => bytes.includes('secret')))
   })
 
-test('a key stays deleted if its topic was compacted only between two backups', async () => {
+test('a key stays deleted if its topic had compaction enabled only between two backups', async () => {
   const source = await withSecret({ 'cleanup.policy': 'delete' })
   await source.backUp()
   await configure(source, { 'cleanup.policy': 'compact', 'delete.retention.ms': '100' })

@@ -23,7 +23,9 @@ const segment = z.object({
   /** Leader epoch of the last batch. */
   leaderEpoch: z.int(),
   maxTimestampMs: z.number(),
-  /** Whether compaction had removed records from this range when it was copied. */
+  /**
+   * Whether compaction had already removed records from the segment's offset range when the backup copied it.
+   */
   hasGaps: z.boolean().optional(),
   generation: generation.optional(),
 })

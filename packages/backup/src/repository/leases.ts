@@ -1,9 +1,10 @@
 /**
  * Leases keep a backup from being pruned while someone reads it.
  *
- * A reader may be connected to another cluster or to none, so the lock in ZooKeeper cannot protect it. The
- * reader writes the object `lease.BACKUP.HOLDER.EXPIRY` instead. The expiry is part of the name, so one
- * listing tells the pruner everything, and a reader that was killed does not hold its backup indefinitely.
+ * A reader may be connected to another cluster or to none, so the lock in ZooKeeper cannot protect the backup
+ * that is being read. The reader writes the object `lease.BACKUP.HOLDER.EXPIRY` instead. A lease expires, so
+ * a reader that was killed does not protect its backup indefinitely. The expiry time is part of the name, so
+ * the pruner needs only one listing to learn which backups are protected.
  *
  * A reader writes its lease and then reads the manifest. The pruner removes a manifest and then lists the
  * leases again. If the two race, at least one of them therefore notices: either the reader finds no manifest
@@ -97,7 +98,8 @@ export async function withLeasedBackup<T>(
 }
 
 /**
- * Reads a manifest. If a pruner has removed it, and has put it back on seeing the lease, it is read again.
+ * Reads the manifest of a leased backup. A concurrent pruner may remove the manifest, see the lease, and put
+ * the manifest back. A failed read is therefore retried once if the manifest exists afterwards.
  */
 async function readLeased(repository: Repository, id: string): Promise<Backup> {
   try {

@@ -18,8 +18,8 @@ export const objectFolders = ['generations/', 'segments/', 'znodes/']
 export const firstGeneration = '0'
 
 /**
- * Longer topic names are shortened in object names, because file systems limit a name to 255 bytes. This is
- * safe because the topic id identifies the topic.
+ * In object names, a topic name is shortened to this many characters, because file systems limit a name to
+ * 255 bytes. This is safe because the topic id identifies the topic.
  */
 const maxTopicCharacters = 60
 

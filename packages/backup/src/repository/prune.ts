@@ -6,8 +6,9 @@
  * exactly if neither neighbour of that backup needs it. Pruning one backup reads at most three manifests,
  * however many backups there are.
  *
- * The manifest is removed before the objects, so an interruption leaves only unused objects behind. The
- * sweep finds those, and also the objects of version 1, for which the rule above does not hold.
+ * The manifest is removed before the objects, so an interruption leaves only unused objects behind. `sweep`
+ * removes those objects later. It also removes the unused objects of format version 1, in which the backups
+ * that need an object may not be consecutive.
  */
 import { BackupError } from '../backup-error.ts'
 import { chunksOf, inParallel, smallTransfers } from '../parallel.ts'
@@ -34,7 +35,8 @@ export interface Pruning extends RepositoryAccess {
 const removalsPerLockCheck = 256
 
 /**
- * Returns the ids that a rule expires. `earlierIds` lists all backups except the newest, which never expires.
+ * Returns the ids of the backups that have expired according to `isExpired`. `earlierIds` lists all backups
+ * except the newest, which never expires.
  */
 export function expiredAmong(earlierIds: readonly string[], isExpired: PruningRule): string[] {
   return earlierIds.filter((id, index) =>
@@ -80,8 +82,8 @@ export async function prune(
 }
 
 /**
- * Removes expired leases, and the objects that pruned backups have left behind. Objects that were written
- * after the oldest remaining backup in format version 2 are never removed here.
+ * Removes expired leases, and the objects that pruned backups have left behind. An object is never removed
+ * here if it was written after the oldest remaining backup that has format version 2.
  */
 export async function sweep(pruning: Pruning, objects: ReadonlySet<string>): Promise<void> {
   const { repository, clock } = pruning
@@ -123,8 +125,8 @@ async function isLeased({ repository, reporter, clock }: Pruning, id: string): P
 }
 
 /**
- * Runs `read`. If it finds a damaged backup, warns and returns null, because damage to an old backup must not
- * make every new backup fail.
+ * Runs `read`. If `read` finds a damaged backup, this function warns and returns null instead of rejecting,
+ * because damage to an old backup must not make every new backup fail.
  */
 function unlessDamaged<T>({ reporter }: Pruning, read: () => Promise<T>): Promise<T | null> {
   return read().catch(error => {

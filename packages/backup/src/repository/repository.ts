@@ -26,8 +26,8 @@ import {
 } from './object-names.ts'
 
 /**
- * The version of the repository's marker file, whose format has not changed. Earlier releases detect a newer
- * repository format from the manifests instead.
+ * The version of the repository's marker file. It stays at 1 when the repository format changes, because
+ * earlier releases detect a newer format from the version in the manifests.
  */
 const markerVersion = 1
 const maxJsonBytes = 500_000_000
@@ -44,7 +44,9 @@ function markerOf(clusterId: string): string {
   return JSON.stringify({ format: 'vivarium-backup', version: markerVersion, clusterId })
 }
 
-/** The backups of one cluster in an object store. They share the objects that have not changed. */
+/**
+ * The backups of one cluster in an object store. Consecutive backups share the objects that have not changed.
+ */
 export class Repository {
   readonly address: string
   readonly store: ObjectStore

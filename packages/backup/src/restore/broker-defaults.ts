@@ -1,9 +1,10 @@
 /**
- * Keeps the cluster-wide defaults of a backup from deleting records that the restore does not own.
+ * Prevents a backup's cluster-wide retention defaults from deleting records in topics that are not being
+ * restored.
  *
  * A default applies to every topic of the target cluster. If the old cluster kept records for an hour,
  * restoring that default would empty the topics that the target already has. The restored topics do not need
- * the default, because a restore gives each of them the retention that it had.
+ * the default, because each of them gets its original retention in its own configuration.
  */
 import { defaultEntity } from '@vivarium/broker/internal'
 import { paths, readConfig, writeConfig } from '@vivarium/broker/metadata'

@@ -13,21 +13,25 @@ import { ifMissing } from '../znodes/paths.ts'
 const patternTypes = { Literal: 3, Prefixed: 4 }
 const matchAny = 1
 /**
- * How long to wait for the brokers to load new ACLs, if this user lacks the permission to verify that with
- * DescribeAcls.
+ * A fixed wait for the brokers to load new ACLs. It applies if this user may not call DescribeAcls, and so
+ * cannot check whether the ACLs are loaded.
  */
 const aclPropagationMs = 2_000
 
 /**
  * Writes users, quotas, configurations and ACLs into the target cluster's znodes, and notifies the brokers.
  *
- * With `zookeeper.set.acl`, brokers protect a znode with the ACL of its creator. The operator of a restore is
- * usually someone else, such as ZooKeeper's super user, and that ACL would lock the brokers out. New znodes
- * therefore copy the ACL of a znode that the target's brokers have created.
+ * With `zookeeper.set.acl`, brokers create znodes that only the creator's identity may change. A restore
+ * usually runs under a different identity, such as ZooKeeper's super user, so creating znodes in the same way
+ * would lock the brokers out. New znodes therefore copy the ACL of a znode that the target's brokers have
+ * created.
  */
 export class EntityWriter {
   readonly #connections: Connections
-  /** The ACL for new znodes, by the path of each parent that is known to exist. */
+  /**
+   * The ACL to give new znodes, keyed by the path of their parent. A parent that is listed here is known to
+   * exist.
+   */
   readonly #aclsByParent = new Map<string, readonly Acl[]>()
 
   constructor(connections: Connections) {

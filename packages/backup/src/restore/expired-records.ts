@@ -2,9 +2,9 @@
  * Notices when retention has deleted restored records before their restore is complete.
  *
  * Retention counts from the records' timestamps, so brokers may delete the records of an old backup within
- * minutes. An operator who reads the warning about this will interrupt the restore, and repeat it with a
- * longer retention. A repetition only appends to the logs, however, and cannot bring back the records that
- * were deleted in between.
+ * minutes. An operator who is warned of this will interrupt the restore, and resume it with a longer
+ * retention. However, a resumed restore only appends to the logs, and cannot bring back the records that have
+ * already been deleted.
  */
 import { Admin, type Cluster } from '@vivarium/kafka-client'
 import type { Connections } from '../connections.ts'
@@ -17,7 +17,8 @@ interface RestoredTopic {
 
 /**
  * Checks the `--topic-config` overrides with which an interrupted restore is resumed. Returns an error
- * message if they change the retention after it has already deleted restored records, and otherwise null.
+ * message if the overrides change the retention settings too late, when retention has already deleted
+ * restored records. Otherwise returns null.
  */
 export async function conflictOfOverrides(
   { cluster, reporter }: Connections,

@@ -47,7 +47,7 @@ export async function restorePartition(
 
 /**
  * Moves the batches' producer ids into a reserved range, in place. Otherwise a live producer could have the
- * same id, and its first batches would be dropped as duplicates.
+ * same id as a restored batch, and that producer's first batches would be dropped as duplicates.
  */
 function retireProducers(batches: Buffer): Buffer {
   for (const batch = new BatchCursor(batches); batch.next(); ) {

@@ -1,5 +1,6 @@
 /**
- * Executes a restore plan. Every step can be repeated, so after an interruption the same command continues.
+ * Executes a restore plan. Every step can be repeated, so running the same command again resumes an
+ * interrupted restore.
  *
  *     1. Record the intent for every topic (restore-markers.ts).
  *     2. Add users, quotas and configurations.
@@ -72,8 +73,9 @@ async function execute(
   const recordIntent = (plan: TopicPlan) =>
     writeRestoreMarker(connections, intentOf(plan.target.name), originOf(backup, plan))
   await inParallel(topics, recordIntent, smallTransfers)
-  // Check that we still hold the lock. A backup reads the restore markers only at its start, so a backup that
-  // started before they were written would save half-restored topics.
+  // Check that we still hold the lock. If the lock was lost, a backup may have started before the restore
+  // markers were written. A backup reads the markers only at its start, so it would save half-restored
+  // topics.
   await lock.check()
   await entities.restoreConfigs(configs)
 

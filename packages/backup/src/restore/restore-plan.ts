@@ -33,8 +33,8 @@ import { conflictOfOverrides } from './expired-records.ts'
 
 export interface RestoreOptions {
   /**
-   * The backup to restore. Defaults to the backup that an unfinished restore of the same topics was using, or
-   * otherwise to the newest backup.
+   * The backup to restore. If this is unset, an unfinished restore of the same topics continues with the
+   * backup that it was using, and any other restore uses the newest backup.
    */
   backupId?: string | null
   /**
@@ -59,7 +59,10 @@ export interface RestoreOptions {
 export interface TopicPlan {
   source: SavedTopic
   target: Required<Omit<NewTopic, 'replicas'>>
-  /** `fill`: the topic exists, but never had a record. `resume`: a restore of the topic was interrupted. */
+  /**
+   * How to restore the topic: `create` if it does not exist, `fill` if it exists but has never had a record,
+   * and `resume` if an earlier restore of it was interrupted.
+   */
   action: 'create' | 'fill' | 'resume'
   positions: Positions
 }
@@ -160,7 +163,8 @@ async function readZnodes(
 
 /**
  * Reads the committed offsets and the share-group state by verifying and replaying the backed-up
- * `__consumer_offsets` and `__share_group_state`. Skips either topic, with a warning, if it is excluded.
+ * `__consumer_offsets` and `__share_group_state`. If one of these topics is excluded from the restore, it is
+ * skipped with a warning.
  */
 async function readWantedPositions(
   connections: Connections,
@@ -181,7 +185,10 @@ async function readWantedPositions(
   return readPositions(repository, { topics })
 }
 
-/** Returns the applications' topics in the target cluster that the restore does not write to. */
+/**
+ * Returns the topics of the target cluster that are not being restored, except internal and monitoring
+ * topics.
+ */
 function otherTopicsOf({ topics }: TargetState, plans: readonly TopicPlan[]): string[] {
   const restored = new Set(plans.map(({ target }) => target.name))
   const isSystemTopic = (name: string) =>

@@ -43,8 +43,9 @@ export class ClusterCopy {
   }
 
   /**
-   * Takes a cut (a consistent set of end offsets) and copies all partitions up to it. If a partition lost
-   * records in the meantime and needs another round, `overtaken` is the name of that partition.
+   * Takes a cut (a consistent set of end offsets) and copies all partitions up to those offsets. If retention
+   * or compaction removes records before they are copied, another round is needed, and `overtaken` names an
+   * affected partition.
    */
   async copyRound(selection: Selection): Promise<{ cut: Cut; overtaken: string | null }> {
     const { cluster, reporter } = this.#connections

@@ -1,14 +1,14 @@
 /**
  * Takes a cut: an end offset for every partition, such that the records before these offsets are consistent.
  *
- * - Each transaction has all its commit markers before the cut, or none. For this, the coordinators hold back
- *   new commits while the end offsets are read. The pause has a timeout, so that a backup that dies does no
- *   harm.
- * - No committed offset lies beyond the records, and no record lacks its schema. For this, the end offsets
- *   are read in stages: first `__consumer_offsets` and `__share_group_state`, then the ordinary topics, and
- *   last the schema registry's `_schemas`. A schema is written before its records, and a record before the
- *   commit of its offset, so each stage includes everything that the previous stage refers to.
- * - No answer comes from a deposed leader or coordinator. For this, the leader epochs are compared with
+ * - Each transaction has all its commit markers before the cut, or none. To ensure this, the transaction
+ *   coordinators hold back new commits while the end offsets are read. The pause has a timeout, so that a
+ *   backup that crashes cannot block commits.
+ * - No committed offset lies beyond the records, and no record lacks its schema. To ensure this, the end
+ *   offsets are read in stages: first `__consumer_offsets` and `__share_group_state`, then the ordinary
+ *   topics, and last the schema registry's `_schemas`. A schema is written before its records, and a record
+ *   before the commit of its offset, so each stage includes everything that the previous stage refers to.
+ * - No answer comes from a deposed leader or coordinator. To ensure this, the leader epochs are compared with
  *   ZooKeeper afterwards.
  *
  * If the pause times out, or a leader or a topic changes, the cut is taken again.

@@ -1,5 +1,5 @@
-// Applies a pruning rule, after a backup or alone. This file decides which backups may go, and prune.ts
-// removes them.
+// Applies a pruning rule, either after a backup or as a separate operation. This file decides which backups
+// may be removed, and prune.ts removes them.
 import { Admin } from '@vivarium/kafka-client'
 import { BackupError } from '../backup-error.ts'
 import {
@@ -53,7 +53,8 @@ export async function selectExpired(
 ): Promise<string[]> {
   const expired = new Set(expiredAmong(ids.slice(0, -1), isExpired))
   if (expired.size === 0) return []
-  // Compare the local clock with ZooKeeper's. If it has jumped ahead, all backups would seem to have expired.
+  // Compare the local clock with ZooKeeper's. If the local clock has jumped ahead, all backups would seem to
+  // have expired.
   const nowMs = cluster.clock.wallMs()
   const ensembleMs = await lock.ensembleTimeMs()
   if (nowMs - ensembleMs > maxClockLeadMs) {

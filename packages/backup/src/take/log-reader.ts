@@ -1,10 +1,11 @@
 /**
  * Reads one partition for a backup, and accepts only batches that are intact.
  *
- * Brokers send batches without checking them, so a backup can meet damage before the scrubber does. A bad
- * checksum is easy to see. A flipped bit in an offset is not: the checksum does not cover the offset, and the
- * result may look like a gap that compaction has left. A broker also answers with no records both for a range
- * that it knows to be damaged and for a range that compaction has emptied.
+ * Brokers send batches without checking them, so a backup can read damaged data before the broker's scrubber
+ * finds the damage. A bad checksum is easy to detect. A flipped bit in an offset is harder to detect: the
+ * checksum does not cover the offset, and the result may look like a gap that compaction has left. An empty
+ * response is ambiguous too: the broker may know that the range is damaged, or compaction may have removed
+ * all records in the range.
  *
  *     response                              action
  *     valid batches without a gap           accept them

@@ -1,5 +1,6 @@
 /**
- * The copy of one partition: consecutive segments, which each backup extends up to its cut.
+ * The backup's copy of one partition. The copy is a list of consecutive segments. Each backup extends the
+ * list up to that backup's cut (its consistent set of end offsets).
  *
  * Brokers keep compacting while the copy is made. A gap in the newly read records is dangerous in two ways.
  *
@@ -42,8 +43,8 @@ import { SegmentDraft } from './segment-draft.ts'
 import { mayHaveExpired, type RetentionAtCut } from './tombstones.ts'
 
 /**
- * How much larger than the stored segment its offset range may be when it is read again. The range can grow
- * if it is now read from a replica that has compacted less.
+ * The number of bytes by which a stored segment may grow when its offset range is read again. A segment can
+ * grow if the second read goes to a replica that has compacted less.
  */
 const maxGrowthBytes = 2 * segmentBytes
 
@@ -53,7 +54,7 @@ export interface Round {
   /** Size of the partition on a broker's disk; null if no broker has reported it. */
   readonly localBytes: number | null
   readonly worker: number
-  /** Limits the number of partitions that hold more than one response in memory. */
+  /** Limits how many partition copies may buffer more than one fetch response in memory at the same time. */
   readonly largeCopies: Semaphore
   onBytes(count: number): void
 }
@@ -90,8 +91,9 @@ export class PartitionCopy {
   #retention: RetentionAtCut | null = null
   /**
    * Set when the copy finds offsets that compaction has removed. If an expired tombstone was among them, the
-   * backup may still hold a deleted key. Cleared once that is ruled out. `since` is a value of `#retention`
-   * from before the removed records were written, or null if there is none.
+   * backup may still hold a deleted key. Reset to null once the backup is known to hold no such key. `since`
+   * is the value that `#retention` had before the removed records were written, or null if that value is
+   * unknown.
    */
   #openGap: { since: RetentionAtCut | null } | null = null
 
@@ -169,8 +171,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Reuses the segments that an interrupted backup run has stored, as far as they continue this partition's
-   * segment list.
+   * Reuses the segments that an interrupted backup run has stored. A segment is reused only if it continues
+   * this partition's segment list without a gap.
    */
   async #adoptLeftovers(pass: Pass): Promise<void> {
     for (const segment of this.#generation.takeLeftovers(this.#source)) {
@@ -232,8 +234,8 @@ export class PartitionCopy {
   }
 
   /**
-   * Compares the stored segments with the log, and drops the records that compaction has removed since.
-   * Returns true if nothing had to change and all reads came from one replica.
+   * Compares the stored segments with the log, and drops from the segments any records that compaction has
+   * since removed from the log. Returns true if nothing had to change and all reads came from one replica.
    */
   async #reconcile(pass: Pass): Promise<boolean> {
     const segments = await this.chain.readAll()

@@ -14,9 +14,10 @@ const maxUnpagedSegments = 16
 const maxSegmentsPerPage = 256
 
 /**
- * The list of a partition's backed-up segments. Every backup adds a segment to each active partition, so a
- * flat list in the manifest would make each backup slower than the previous backup. Older segments are
- * therefore listed in separate objects, called pages, which later backups refer to without reading them.
+ * The list of a partition's backed-up segments. Every backup adds one segment for each partition that has new
+ * records, so a flat list in the manifest would make each backup slower than the previous backup. Older
+ * segments are therefore listed in separate objects, called pages, which later backups refer to without
+ * reading them.
  *
  * Invariant: the newest segment is never in a page.
  */

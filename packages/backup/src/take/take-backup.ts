@@ -41,8 +41,8 @@ const maxZnodesAgeMs = 60_000
  */
 const objectCheckIntervalMs = 23 * 3_600_000
 /**
- * A repository with at most this many segments, in total or per partition, is cheap to list, so every backup
- * checks its objects.
+ * A repository is cheap to list if it is within either limit: `segments` in total, or an average of
+ * `segmentsPerPartition`. In such a repository, every backup checks that the reused objects still exist.
  */
 const cheapListing = { segments: 200, segmentsPerPartition: 4 }
 
@@ -96,8 +96,9 @@ export async function takeBackup(
   // and would not find them.
   await removeObjects(pruning, generation.unusedBy(backup))
   await lock.check()
-  // Check that no other backup has appeared, such as a delayed manifest from a killed run. Pruning is correct
-  // only if each backup builds on its immediate predecessor.
+  // Check that no other backup has appeared since this run started. For example, the manifest of a killed run
+  // may have reached the store late. Pruning is correct only if each backup builds on its immediate
+  // predecessor.
   if ((await repository.ids()).at(-1) !== previous?.id)
     throw new BackupError(
       `Another backup has appeared in ${repository.address} meanwhile. Fix: back up again`,
@@ -200,8 +201,9 @@ function checkClock(previous: Backup | null, nowMs: number): void {
 }
 
 /**
- * Listing all objects is the only step whose cost grows with the repository, so a large repository is listed
- * once a day.
+ * Whether this backup must check that the objects it reuses still exist. The check lists all objects, and is
+ * the only step whose cost grows with the repository. A large repository is therefore checked only once a
+ * day.
  */
 function isObjectCheckDue(previous: Backup, nowMs: number): boolean {
   if (nowMs - previous.objectsCheckedMs >= objectCheckIntervalMs) return true

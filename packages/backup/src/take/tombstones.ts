@@ -1,11 +1,12 @@
 /**
  * Decides whether a tombstone that was written after one cut can have expired before a later cut.
  *
- * Brokers keep a tombstone or a transaction marker for at least `delete.retention.ms`. The value at the two
- * cuts proves nothing by itself, because operators lower it for a while in order to erase personal data. Each
- * cut therefore also records a version of everything that determines the value: the zxid of the topic's
- * configuration, and for a default also the zxids of the brokers' dynamic configurations and of their last
- * restart. If the version is the same at both cuts, the value has held for the whole time between them.
+ * Brokers keep a tombstone or a transaction marker for at least `delete.retention.ms`. Knowing this setting
+ * at the two cuts is not enough, because operators sometimes lower it temporarily in order to erase personal
+ * data. Each cut therefore also records a version of everything that determines the setting. The version
+ * contains the zxid of the topic's configuration. If the topic uses the brokers' default, the version also
+ * contains the zxids of the brokers' dynamic configurations and of their last restart. If the version is the
+ * same at both cuts, the setting has not changed in between.
  */
 import { paths } from '@vivarium/broker/metadata'
 import type { Cluster } from '@vivarium/kafka-client'

@@ -137,7 +137,9 @@ async function compareZnodes(connections: Connections, backup: Backup): Promise<
 }
 
 /**
- * A restore encodes an entity again and gives it the ACL of the new brokers, so only its content is compared.
+ * Compares the znode of a user, quota, configuration or Kafka ACL by its parsed content only. The raw bytes
+ * and the znode's own ACL may differ, because a restore encodes the content again and uses the ACL of the new
+ * brokers.
  */
 function entityDifference(saved: SavedZnode, live: SavedZnode): Difference {
   const contentOf = (znode: SavedZnode) => contentOfEntity(saved.path, dataOf(znode))

@@ -2,11 +2,13 @@
  * Compares the records of a backup with a running cluster: the cluster that was backed up, or a restored
  * cluster.
  *
- * A cluster moves on after a backup, so most differences are only changes: records are appended, and
- * retention and compaction remove others. Two findings cannot be explained that way, and count as mismatches:
+ * A cluster keeps changing after a backup, so most differences are harmless: producers append records, and
+ * retention and compaction remove records. Two findings cannot be explained that way, and count as
+ * mismatches:
  *
- * - The cluster has a record before the cut that the backup lacks, or that differs from the saved record.
- * - The cluster's log ends before the cut.
+ * - The cluster has a record below the backup's end offset, and the backup lacks that record or has a
+ *   different record.
+ * - The cluster's log ends before the backup's end offset.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { Admin, type TopicInfo } from '@vivarium/kafka-client'
@@ -62,10 +64,10 @@ export function compareWithCluster(connections: Connections, backup: Backup): Pr
         continue
       }
       const result = await compareTopic(connections, { saved, live, onBytes })
-      // The live topic may be unrelated to the backed-up topic of the same name. In the original cluster, a
-      // different topic id suggests that. In another cluster, the monitor may have created the topic by
-      // itself. In both cases the topic may also be a restored copy, so report it as recreated only if its
-      // records do not match.
+      // The live topic may be unrelated to the backed-up topic of the same name. This is possible in the
+      // original cluster if the topic id differs. It is possible in another cluster for a monitoring topic,
+      // which the monitor creates by itself. In both cases the topic may also be a restored copy, so report
+      // it as recreated only if its records do not match.
       const mayBeUnrelated =
         cluster.clusterId === backup.clusterId ? live.topicId !== saved.topicId : monitoringTopics.test(topic)
       const matchesBackup = result.equalRecords > 0 && result.mismatches.length === 0

@@ -11,13 +11,13 @@ export class DamageReport {
   readonly #topics = new Set<string>()
   #hasZnodes = false
 
-  /** Records damage to an object of a topic. Throws any other error again. */
+  /** Records `error` if it reports a damaged object of the topic. Rethrows any other error. */
   addForTopic(topic: string, error: unknown): void {
     this.#add(error)
     this.#topics.add(topic)
   }
 
-  /** Records damage to the object that holds the znodes. Throws any other error again. */
+  /** Records `error` if it reports damage to the object that holds the znodes. Rethrows any other error. */
   addForZnodes(error: unknown): void {
     this.#add(error)
     this.#hasZnodes = true

@@ -1,10 +1,9 @@
 /**
- * Proves that a backup can be restored, without a cluster.
+ * Verifies that a backup can be restored. The verification needs no cluster.
  *
- * A digest shows only that an object is what the backup wrote. The verification therefore also does
- * everything with the data that a restore does: it checks each batch as a broker would before appending it,
- * replays the groups' positions, and parses the users, quotas and ACLs. A restore calls the same functions
- * before it writes.
+ * A digest shows only that an object is what the backup wrote. The verification therefore also processes the
+ * data as a restore does: it checks each batch as a broker would before appending it, replays the groups'
+ * positions, and parses the users, quotas and ACLs. A restore calls the same functions before it writes.
  */
 import { ZnodeError } from '@vivarium/broker/internal'
 import { pathProblem } from '@vivarium/zookeeper-protocol'
@@ -28,7 +27,10 @@ import { DamageReport } from './damage-report.ts'
 
 type Reading = Pick<RepositoryAccess, 'repository' | 'reporter'>
 
-/** Verifies a backup, or the newest backup. Rejects with the names of the damaged objects. */
+/**
+ * Verifies the backup `backupId`, or the newest backup if `backupId` is null. If there is damage, rejects
+ * with the names of the damaged objects.
+ */
 export function verifyBackup(access: RepositoryAccess, backupId: string | null): Promise<Backup> {
   return withLeasedBackup(access, backupId, async backup => {
     const damage = new DamageReport()

@@ -2,8 +2,8 @@
  * Restores the znodes of applications, which may lie anywhere in the ensemble.
  *
  * Other Kafka clusters may share the ensemble. Their znodes are in the backup too, but recreating them would
- * bring back a neighbour's deleted topics and revoked ACLs. A chroot is left alone if it held another cluster
- * at the time of the backup, or if it holds another cluster now.
+ * bring back topics and ACLs that those clusters have deleted since. A chroot is left alone if it held
+ * another cluster at the time of the backup, or if it holds another cluster now.
  */
 import { paths } from '@vivarium/broker/metadata'
 import { parentOf } from '@vivarium/zookeeper-protocol'

@@ -37,7 +37,8 @@ export function entitiesAmong(
 }
 
 /**
- * Merges a backed-up configuration or ACL znode into the znode's current data. Throws if either is malformed.
+ * Merges a backed-up configuration or ACL znode into the znode's current data. Throws if the backed-up data
+ * or the current data is malformed.
  */
 export function mergeEntity(znode: SavedZnode, present: Buffer | null, reporter: Reporter): EntityUpdate {
   return kindOf(znode.path, '') === 'acl' ? mergeAcls(znode, present) : mergeConfig(znode, present, reporter)

@@ -41,8 +41,8 @@ export async function createZnodes(
   const paths = new Set(all.map(({ path }) => path))
   const create = (znode: SavedZnode) =>
     zk.retry(async () => {
-      // Create a missing parent that is not part of the restore, such as Kafka's `/config`, separately, so
-      // that it does not get this child's ACL.
+      // The parent may be a missing znode that is not part of the restore, such as Kafka's `/config`. Create
+      // such a parent in a separate call, so that it does not get this child's ACL.
       const parent = parentOf(znode.path)!
       if (!paths.has(parent) && (await zk.exists(parent)) === null) await zk.createRecursive(parent)
       await zk.createRecursive(
@@ -58,8 +58,8 @@ export async function createZnodes(
 
   const removeIdentity = ({ path }: SavedZnode) =>
     zk.retry(async () => {
-      // If this client may not read the ACL, the ACL cannot contain the temporary identity, so there is
-      // nothing to remove.
+      // The temporary identity grants this client all permissions. If the client may not read the ACL, the
+      // ACL therefore does not contain that identity, and there is nothing to remove.
       const found = await zk.getAcl(path).catch(ifDenied)
       if (found?.acl.some(entry => entry.id.id === id))
         await zk.setAcl(

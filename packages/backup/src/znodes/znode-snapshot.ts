@@ -62,7 +62,7 @@ export class SnapshotClient extends ZooKeeper {
    * Reads the persistent znodes as of one zxid, while other clients write. A recursive watch reports the
    * znodes that have changed since they were read. The znodes that change all the time are read in one
    * multiRead, whose zxid becomes the zxid of the snapshot. The remaining changed znodes are read afterwards,
-   * and their data is valid unless the watch reports another change.
+   * and each result belongs to the snapshot unless the watch reports that its znode has changed again.
    */
   snapshot(
     root: string,
