@@ -22,8 +22,8 @@ import { type Clock, type Log, sleep, type Timer } from '@vivarium/platform'
 import { isBug } from '@vivarium/platform/internal/base'
 
 /**
- * The logger for failed client requests. Its errors are not recorded as bugs in background tasks, because a
- * client must not be able to trigger that alert.
+ * The name of the logger for failed client requests. Its errors are not recorded as bugs in background tasks,
+ * because a client must not be able to trigger the alert BackgroundTaskFailed.
  */
 const requestLogger = 'kafka.network.Processor'
 
@@ -31,7 +31,10 @@ const requestLogger = 'kafka.network.Processor'
 type Task = () => unknown
 
 export class BackgroundTasks {
-  /** The broker's root logger. It records each bug that is logged, under the name of the logger. */
+  /**
+   * The broker's root logger. When a bug is logged through it or through a derived logger, the bug is
+   * recorded with the logger's name as the task name.
+   */
   readonly log: Log
   /** Called the first time that a task fails because of a bug. */
   onBug: (task: string, error: Error) => void = () => {}

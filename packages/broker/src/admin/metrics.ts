@@ -33,8 +33,8 @@ const quantiles = { '0.50': 0.5, '0.75': 0.75, '0.95': 0.95, '0.98': 0.98, '0.99
 const shares = Object.values(quantiles)
 
 /**
- * Every metric of a broker, named as the JMX exporter names the metrics of Apache Kafka. Dashboards use two
- * sets of names for meters: `…_total` and `…persec`.
+ * Every metric of a broker, named as the JMX exporter names the metrics of Apache Kafka. Meters have two
+ * names, `…_total` and `…persec`, because existing dashboards use both forms.
  */
 // biome-ignore format: one line for each metric
 export const brokerMetrics: readonly BrokerMetric[] = [

@@ -62,7 +62,8 @@ class Channel {
   /** Aborts the connection attempt. */
   #giveUp: (reason: Error) => void = () => {}
   /**
-   * Starts a second connection attempt in parallel with the pending attempt; null if no attempt is pending.
+   * A function that starts a second connection attempt in parallel with the pending attempt. Null if no
+   * attempt is pending.
    */
   #dialAgain: (() => void) | null = null
 
@@ -304,8 +305,9 @@ export class BrokerChannels {
   }
 
   /**
-   * Closes the connections to brokers that are no longer alive. A machine that loses power does not close its
-   * connections, and its broker may come back on another machine under the same name.
+   * Closes the connections to brokers that are no longer alive. These connections may still look open,
+   * because a machine that loses power does not close them. They must not be reused if the broker comes back
+   * on another machine under the same host name.
    */
   keepOnly(live: readonly Address[]): void {
     const addresses = new Set(live.map(formatAddress))

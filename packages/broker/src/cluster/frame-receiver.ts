@@ -27,9 +27,9 @@ const lengthBytes = 4
 export type OnFrame = (block: Block, start: number, end: number) => void
 
 /**
- * Splits the bytes of a connection into frames of `int32 length` + payload. Frames are used where the socket
- * has written them, without a copy. The start of a frame is copied to the next block only if the frame does
- * not fit into the rest of the current one.
+ * Splits the bytes of a connection into frames of `int32 length` + payload. A frame is normally not copied:
+ * it stays in the memory block into which the socket has read it. If a frame does not fit into the rest of
+ * the current block, the bytes received so far are copied to the next block.
  */
 export class FrameReceiver implements Receiver {
   readonly #memory: BlockPool

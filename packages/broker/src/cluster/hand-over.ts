@@ -12,8 +12,9 @@ const pollMs = 50
 /**
  * Performs a controlled shutdown, the first step of a graceful shutdown: asks the controller to move
  * leadership of this broker's partitions to other brokers. Otherwise clients would wait until this broker's
- * session expires. A successor that has only just restarted may still be catching up, so the request is
- * retried as often as the settings allow, and for longer if leadership keeps moving.
+ * session expires. A replica that should take over may still be catching up after its own restart. The
+ * request is therefore retried as often as the settings allow, and for longer while the number of partitions
+ * that this broker leads keeps falling.
  */
 export async function handOver(broker: Broker): Promise<void> {
   const { settings, clock, zookeeper } = broker
@@ -25,8 +26,8 @@ export async function handOver(broker: Broker): Promise<void> {
   let fewest = leadersToMove(broker)
   let hasWarned = false
   while (broker.epoch >= 0 && clock.monotonicMs() < endMs) {
-    // Wait briefly for ZooKeeper to reconnect, because the cause may only be the restart of one ZooKeeper
-    // server.
+    // Wait briefly for ZooKeeper to reconnect, because the disconnection may be a short one, caused by the
+    // restart of one ZooKeeper server.
     for (let waitedMs = 0; !zookeeper.isConnected && waitedMs < reconnectMs; waitedMs += pollMs)
       await sleep(clock, pollMs)
     if (!zookeeper.isConnected) {
@@ -62,7 +63,7 @@ export function leadersToMove(
 
 /**
  * Sends a controlled shutdown request. Resolves to null if this broker no longer leads any partition, and
- * otherwise to the reason why it still does.
+ * otherwise to a description of why leadership has not moved.
  */
 async function leadersLeft({ id, epoch, metadata, channels }: Broker): Promise<string | null> {
   const { controllerId } = metadata

@@ -1,5 +1,6 @@
-// The ZooKeeper server of a single node that is configured as both broker and controller. It runs in the
-// broker's process and opens no port, because anyone who reached it could change ACLs and users.
+// The ZooKeeper server of a single-node cluster, whose node is configured as both broker and controller. The
+// server runs in the broker's process and opens no port, because anyone who connected to the server could
+// change ACLs and users.
 import { join } from 'node:path'
 import { LogDirectory } from '@vivarium/log-storage'
 import { ZooKeeper } from '@vivarium/zookeeper-client'

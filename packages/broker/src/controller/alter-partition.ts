@@ -71,8 +71,9 @@ export function* alterPartitions(
   const refused = changes.filter((_, at) => codes[at] === znodeCode.BADVERSION)
   const metadata = new ControlBatch(context)
   if (refused.length > 0) {
-    // The partition state was changed by another ZooKeeper client, or by this controller's own write before a
-    // connection loss. Continue with the state that is stored in ZooKeeper.
+    // These writes failed because the partition state had changed. Either another ZooKeeper client changed
+    // it, or an earlier write of this controller succeeded just before a connection loss. Continue with the
+    // state that is stored in ZooKeeper.
     metadata.addMetadata(
       yield* refresh(
         context,
@@ -118,8 +119,8 @@ function judge(
   if (isRecovering && (isr.length > 1 || present.leaderRecoveryState === 0)) {
     return no(errorCode.INVALID_REQUEST)
   }
-  // A leader that is shutting down stays in the ISR: it may need the new member in order to hand over
-  // leadership.
+  // Check liveness only for new ISR members. A leader that is shutting down can thus still add a follower to
+  // the ISR, and then hand leadership over to that follower.
   const isIneligible = isr.some(
     broker =>
       (!present.isr.includes(broker) && !context.isAlive(broker)) ||
@@ -133,8 +134,8 @@ function judge(
 }
 
 /**
- * Whether the replica's broker has restarted since the leader saw it (KIP-903). Epoch −1 means that the
- * leader cannot tell.
+ * Whether a proposed ISR member has restarted since the leader learned its broker epoch (KIP-903). The leader
+ * sends the broker epoch −1 if it does not know the epoch.
  */
 function isStale(context: ControllerContext, item: Item, broker: number, apiVersion: number): boolean {
   if (apiVersion < 3) return false

@@ -1,10 +1,10 @@
 /**
  * Returns the replicas that must still join the ISR before a reassignment can complete.
  *
- * As in Apache Kafka, a reassignment normally waits for all target replicas. There is one exception: if a
- * reassignment replaces an out-of-sync replica and will make the ISR larger, it does not wait for other
- * out-of-sync replicas that are online and stay in place. Without this exception, a partition with replicas
- * on two full brokers could not be moved off either broker.
+ * As in Apache Kafka, a reassignment normally waits for all target replicas. The exception is a reassignment
+ * that replaces an out-of-sync replica and will make the ISR larger. Such a reassignment does not wait for
+ * the out-of-sync replicas that it keeps, provided that they are online. Without this exception, a partition
+ * with replicas on two brokers with full disks could not be moved off either broker.
  */
 export function awaitedReplicas(
   { origin, target }: { readonly origin: readonly number[]; readonly target: readonly number[] },

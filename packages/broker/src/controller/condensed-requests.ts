@@ -111,9 +111,10 @@ function merged(requests: readonly Metadata[]): Metadata {
     for (const topic of body.topicStates) {
       const key = keyOf(topic)
       const known = topics.get(key) ?? { topic, states: new Map() }
-      // Move the topic to the end, so that topics are ordered by their last update. An undeleted topic keeps
-      // its id, and would otherwise precede the deletion of another topic that used the name in between. That
-      // deletion would then remove the undeleted topic from the broker's cache.
+      // Move the topic to the end, so that topics are ordered by their last update. This matters if a topic
+      // is deleted, a second topic with its name is created and deleted, and the first topic is then
+      // undeleted. The first topic keeps its id, so it would otherwise be listed before the second deletion,
+      // which would remove it from the broker's cache.
       topics.delete(key)
       topics.set(key, known)
       for (const state of topic.partitionStates) known.states.set(state.partitionIndex, state)

@@ -7,8 +7,8 @@ import { replicasRemoved } from './topic-deletion.ts'
 type Run = Pick<LiveBroker, 'id' | 'epoch'>
 
 /**
- * Whether the broker has restarted since it responded. If so, the response is from its previous process, and
- * must not be applied to its current roles.
+ * Whether the broker has restarted since it responded. If so, the response is from the broker's previous
+ * process, and says nothing about the roles that the broker has now.
  */
 function isOutdated(context: ControllerContext, { id, epoch }: Run): boolean {
   return context.brokers.get(id)?.epoch !== epoch

@@ -208,7 +208,10 @@ export class ControlBatch {
   }
 }
 
-/** Every metadata update lists all brokers. A registration never changes, so it is converted only once. */
+/**
+ * Caches each broker's entry for UpdateMetadata requests, because every request lists all brokers. A
+ * registration never changes, so its entry stays valid.
+ */
 const describedBrokers = new WeakMap<LiveBroker, DescribedBroker>()
 
 function describeBroker(broker: LiveBroker): DescribedBroker {

@@ -47,8 +47,8 @@ type StopRequest = Extract<ControlRequest, { api: 'StopReplica' }>
 
 /**
  * The queue of the controller's requests to one broker. Each request builds on the previous requests, so the
- * queue sends one at a time, and retries it until the broker responds or is gone. However long that takes,
- * the queue's length is bounded by the broker's partition count.
+ * queue sends one request at a time, and retries that request until the broker responds or is gone. However
+ * long that takes, the queue's length is bounded by the broker's partition count.
  */
 class ControlQueue {
   readonly broker: LiveBroker
@@ -66,8 +66,8 @@ class ControlQueue {
   /** When the request in flight was first sent; −∞ once it has failed. */
   #sentMs = 0
   /**
-   * Callbacks that run once the broker has responded to the first `upTo` requests, or once the queue has
-   * stopped expecting those responses.
+   * Each `call` runs once the broker has responded to the first `upTo` requests of this queue, or once the
+   * queue has stopped expecting those responses.
    */
   readonly #watchers = new Set<{ readonly upTo: number; readonly call: () => void }>()
 
@@ -83,7 +83,8 @@ class ControlQueue {
     this.#pushed++
     if (this.#release !== null && !this.#pace.mayHold(request)) this.#release()
     // Shorten a long queue by merging its requests. Skip this while rate limiting delays the metadata
-    // updates, because they are merged when the delay ends, once for all brokers.
+    // updates. Those updates are merged anyway when the delay ends, and the queues of all brokers can then
+    // share the result.
     if (this.#release === null && this.#waiting.length > this.#maxWaiting) {
       // The first request has already been sent.
       const [sent, ...others] = this.#waiting

@@ -106,8 +106,8 @@ export interface ControllerSettings {
   /** `min.insync.replicas` of topics without an override. */
   minIsr: number
   /**
-   * The leader imbalance threshold. If more than this percentage of the partitions that prefer a broker are
-   * led by other brokers, leadership is moved back to the preferred broker.
+   * The leader imbalance threshold. A broker's imbalance is the percentage of its preferred partitions that
+   * other brokers lead. Above this threshold, leadership of those partitions is moved back to the broker.
    */
   imbalancePercentage: number
   /** Name of the listener that brokers use among themselves. */

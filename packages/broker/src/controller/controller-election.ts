@@ -3,9 +3,10 @@ import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from '../m
 
 /**
  * Creates `/controller` and bumps the controller epoch in one transaction. Returns null if another broker won
- * the race. With `fencedSession`, the transaction first deletes the `/controller` znode that this fenced
- * session owns. It cannot delete the znode of a later controller by mistake, because every election bumps the
- * epoch, and the transaction checks the version of the epoch's znode.
+ * the race. `fencedSession` is the ZooKeeper session of a fenced controller. If it is given, the transaction
+ * first deletes that session's `/controller` znode. The transaction cannot delete the znode of a later
+ * controller by mistake, because every election bumps the epoch, and the transaction checks the version of
+ * the epoch's znode.
  */
 export async function claimController(
   zookeeper: ZooKeeperSession,

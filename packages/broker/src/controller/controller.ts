@@ -30,8 +30,8 @@ import { ControllerMovedError, ZnodeEffects } from './znode-effects.ts'
 
 const firstRebalanceMs = 5_000
 /**
- * How often to check whether a broker that blocks a topic deletion has been drained, which unblocks the
- * deletion.
+ * How often to check whether a broker that blocks a topic deletion has been drained. A deletion does not wait
+ * for drained brokers.
  */
 const deletionCheckMs = 1_000
 

@@ -1,27 +1,28 @@
 /**
  * Everything that a decision of the controller can ask its host to do.
  *
- * Decisions are generators. They yield an effect and continue with its result:
+ * Decisions are generators. A decision yields an effect, the host executes the effect, and the decision
+ * continues with the result:
  *
  *     const [state] = yield* read([path])          // the host reads the znode
  *     const [result] = yield* write([{ op: 'set', path, data, version: state.version }])
  *
- * They use no clock, socket or file, so that tests and simulators can run them too. If another controller has
- * been elected, the host abandons the decision and resigns.
+ * Decisions use no clock, socket or file, so that tests and simulators can run them too. If another
+ * controller has been elected, the host abandons the decision and resigns.
  */
 import type { LeaderAndIsrRequest, StopReplicaRequest, UpdateMetadataRequest } from '@vivarium/kafka-protocol'
 
 export type Effect =
   /**
-   * Reads znodes. Result: `(Znode | null)[]`, with null for those that do not exist. With `watch`, changes
-   * become events.
+   * Reads znodes. Result: `(Znode | null)[]`, with null for each znode that does not exist. If `watch` is
+   * true, a later change of one of the znodes causes a controller event.
    */
   | { kind: 'read'; paths: readonly string[]; watch: boolean }
   /** Lists children. Result: `string[] | null`. */
   | { kind: 'children'; path: string; watch: boolean }
   /**
-   * Writes in this order, in transactions that also check the controller's epoch. Each succeeds or fails by
-   * itself. Result: `WriteResult[]`.
+   * Performs the writes in the given order, in ZooKeeper transactions that also check the controller epoch.
+   * Each write succeeds or fails independently of the other writes. Result: `WriteResult[]`.
    */
   | { kind: 'write'; writes: readonly Write[] }
   /** Adds requests to the queues of their brokers. No result. */

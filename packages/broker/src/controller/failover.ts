@@ -18,7 +18,7 @@ import { deletionsRequested, markForDeletion } from './topic-deletion.ts'
 
 /**
  * Controller failover: a newly elected controller reads the cluster from ZooKeeper and updates the brokers,
- * in the same order as Kafka's.
+ * in the same order of steps as Apache Kafka's controller.
  */
 export function* takeOver(context: ControllerContext): Deciding<void> {
   yield* enableFeatures()
@@ -78,8 +78,9 @@ function* clearNotifications(parent: string): Deciding<void> {
 /** Replicas that are in sync or eligible according to ZooKeeper, but must be removed there. */
 interface DoubtfulReplicas {
   /**
-   * Replicas that may have lost records which other replicas still have. Also replicas that are no longer
-   * assigned to the partition, because the previous controller stopped while it was removing them.
+   * The replicas that may have lost records that other replicas still have. The list also contains replicas
+   * that are no longer assigned to their partition, if the previous controller stopped before it had finished
+   * removing them.
    */
   unfit: Replica[]
   /** Their brokers are down. */

@@ -17,9 +17,9 @@ interface Host {
 /** Maximum wait for the metadata of a broker that has just registered. */
 const newBrokerMs = 2_000
 /**
- * If a request's timeout is at least this long, a change that is slow to reach the brokers is reported as
- * successful before the timeout. A shorter timeout means that the client wants to know whether the change
- * completes quickly.
+ * The shortest request timeout that counts as long. With a long timeout, a change that is stored in ZooKeeper
+ * is reported as successful before the timeout, even if it has not reached the brokers yet. With a shorter
+ * timeout, the client is assumed to want to know whether the change has completed in that time.
  */
 const longTimeoutMs = 10_000
 /** By default, clients time out a request after 30 seconds, whatever timeout it specifies. */
@@ -32,8 +32,8 @@ const tooFewBrokers: ReadonlySet<number> = new Set([
 
 /**
  * Waits until this broker's metadata satisfies `isReached`, and resolves to false if that takes longer than
- * `timeoutMs`. After that, waits until the other brokers are informed too, so that a client sees its own
- * change on whichever broker it asks next.
+ * `timeoutMs`. If the condition is met in time, also waits until the other brokers are informed, so that a
+ * client sees its own change on whichever broker it asks next.
  */
 export async function changeKnown(
   broker: Host,
@@ -47,10 +47,10 @@ export async function changeKnown(
 }
 
 /**
- * Like `changeKnown`, for a change that is already stored in ZooKeeper. Waits at most until `timeoutMs` after
- * `startMs`. Such a change is certain to complete, so with a long timeout it is reported as successful before
- * the client times out. Otherwise the client would retry, and be told that the topic that it has just created
- * already exists.
+ * Like `changeKnown`, for a change that is already stored in ZooKeeper. The deadline is
+ * `startMs + timeoutMs`. A stored change is certain to complete. If `timeoutMs` is at least `longTimeoutMs`,
+ * success is therefore reported before the deadline even if the brokers do not know the change yet. Otherwise
+ * the client would time out and retry, and be told that the topic that it has just created already exists.
  */
 export async function storedChangeKnown(
   broker: Host,

@@ -7,10 +7,10 @@
  * then merged into a single request.
  *
  * Invariants:
- * - Only changes of partitions are held. A change of the brokers, a deletion or a full update is sent at
- *   once, and refills the bucket, so that the elections after a failure are not delayed.
- * - No request overtakes another. Any other request to the broker, or a client that waits for the broker to
- *   learn of a change, ends the wait (`control-queues.ts`).
+ * - Only changes of partition states are held back. A change of the broker list, a topic deletion or a full
+ *   update is sent at once, and refills the bucket, so that the elections after a failure are not delayed.
+ * - No request overtakes another. The held updates are sent as soon as another kind of request is queued for
+ *   the broker, or a client waits for the broker to learn of a change (`control-queues.ts`).
  */
 import { updateMetadataType } from '@vivarium/kafka-protocol'
 import { leaderDuringDelete } from './control-batch.ts'

@@ -159,8 +159,8 @@ function* electLeaders(
 }
 
 /**
- * Whether the partitions' states must be read from ZooKeeper before this attempt to change them. Skipping the
- * read is safe, because a write that is based on a stale state fails and is retried.
+ * Whether the partitions' states must be read from ZooKeeper before this attempt to change them. The first
+ * attempt may skip the read, because a write that is based on a stale state fails and is retried.
  */
 export function needsRefresh(
   context: ControllerContext,

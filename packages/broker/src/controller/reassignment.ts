@@ -75,8 +75,9 @@ export function* reassign(
   partition.adding = replicas.filter(broker => !origin.includes(broker))
   partition.removing = replicas.filter(broker => !wanted.includes(broker))
   const batch = new ControlBatch(context)
-  // Raise the leader epoch before storing the assignment. If this controller stops right after storing it,
-  // the brokers will then accept the assignment from the next controller.
+  // Raise the leader epoch before storing the assignment. If this controller stops right after storing the
+  // assignment, the next controller sends it, and the brokers accept it only because the leader epoch is
+  // higher.
   yield* raiseEpochs(context, [partition])
   if (!(yield* storeAssignment(context, partition))) {
     Object.assign(partition, before)
@@ -157,8 +158,8 @@ function targetProblem(
 }
 
 /**
- * Returns the reason why these replicas must stay: without them, no replica could lead, or acknowledged
- * records would be lost. Returns null if they can be removed.
+ * Checks whether the `dropped` replicas can be removed. Returns an error message if no replica could lead
+ * without them, or if acknowledged records would be lost. Otherwise returns null.
  */
 function lossWithout(
   context: ControllerContext,
@@ -253,8 +254,9 @@ function* raiseEpochs(
 }
 
 /**
- * Sends a new assignment to all replicas, including replicas that an earlier reassignment target has added.
- * Every replica needs it, because the leader fences followers that have an old leader epoch.
+ * Sends a new assignment to all replicas, including replicas that were added for an earlier target of the
+ * same reassignment. Every replica needs the request, because it carries the new leader epoch, and the leader
+ * fences followers that have an old leader epoch.
  */
 function announce(batch: ControlBatch, partition: ControlledPartition): void {
   if (partition.leadership === null) return
@@ -263,9 +265,10 @@ function announce(batch: ControlBatch, partition: ControlledPartition): void {
 }
 
 /**
- * Writes the assignment of the partition's whole topic. CreatePartitions writes the same znode, and the watch
- * event for that write may still be queued. This write is therefore conditional, and preserves the partitions
- * that this controller does not know yet.
+ * Writes the assignment of the partition's whole topic. CreatePartitions writes the same znode, and the
+ * controller may not have processed the watch event for such a change yet. The controller's write is
+ * therefore conditional on the znode's version, and preserves the partitions that this controller does not
+ * know yet.
  */
 function* storeAssignment(
   context: ControllerContext,

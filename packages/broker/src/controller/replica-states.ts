@@ -109,8 +109,8 @@ function* leaveIsr(
   for (let round = 0; left.length > 0 && round < 10; round++) {
     const readable = needsRefresh(context, left, round) ? yield* refresh(context, left) : left
     const members = readable.filter(({ leadership }) => leadership!.isr.includes(broker))
-    // The first attempt may have succeeded before the connection to ZooKeeper broke. The leader must still be
-    // told.
+    // An earlier attempt may have removed the broker from the ISR just before the connection to ZooKeeper
+    // broke. Count such partitions as changed, because their leaders must still be told.
     if (round > 0) changed.push(...readable.filter(({ leadership }) => !leadership!.isr.includes(broker)))
     const changes = members.map(partition => {
       const { leader, isr, leaderEpoch } = partition.leadership!

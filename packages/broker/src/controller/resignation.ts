@@ -13,8 +13,9 @@ export interface Resignation {
 }
 
 /**
- * Handles a broker's resignations: moves leadership away where the broker is the leader, and removes it from
- * the ISR where it is a follower. Resignations from an earlier leader epoch are ignored.
+ * Handles a broker's requests to resign from partitions. If the broker leads a partition, leadership moves to
+ * a successor. If the broker is a follower, it is removed from the ISR. Resignations from an earlier leader
+ * epoch are ignored.
  */
 export function* resignReplicas(
   context: ControllerContext,

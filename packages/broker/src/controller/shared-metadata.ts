@@ -1,10 +1,10 @@
 /**
  * Merges and encodes each UpdateMetadata request once for all brokers.
  *
- * Every broker gets every change of a partition. If each broker's queue did this work by itself, the
- * controller's CPU time would grow with the number of changes times the number of brokers. The requests
- * differ only in their first few bytes, which have the correlation id and the broker epoch, so the queues
- * share all other bytes.
+ * Every broker gets every change of a partition. If each broker's queue merged and encoded the requests by
+ * itself, the controller's CPU time would grow with the number of changes times the number of brokers. The
+ * requests differ only in their first few bytes, which have the correlation id and the broker epoch, so the
+ * queues share all other bytes.
  *
  * Invariant: the body of a request never changes once it is queued, so the same object always has the same
  * bytes.

@@ -14,11 +14,11 @@ import { moveReplicas, type Replica, replicasOf } from './replica-states.ts'
 
 /**
  * Deletes topics. All brokers first delete their replicas, then the controller deletes the topic's znodes.
- * While one of the brokers is unreachable, the topic waits, as in Apache Kafka.
+ * While one of the brokers is unreachable, the deletion waits, as in Apache Kafka.
  *
- * The exception is a broker that has been drained, because its machine or disk may be lost for good. If that
- * broker does return, it sets its logs aside, and erases them when ZooKeeper has the proof that the topic is
- * gone (`undelete/stray-logs.ts`).
+ * However, a deletion does not wait for a drained broker, because its machine or disk may be lost for good.
+ * If that broker does return, it sets its logs aside, and erases them once ZooKeeper records that the topic
+ * is permanently deleted (`undelete/stray-logs.ts`).
  */
 
 /** Handles requests to delete topics, which are the children of `/admin/delete_topics`. */
@@ -62,8 +62,8 @@ function* keep(context: ControllerContext, name: string): Deciding<string | null
   const keeping = context.settings.keeping?.()
   if (keeping === undefined || keeping.retentionMs === 0) return null
   const [request, config] = yield* read([paths.deleteTopic(name), paths.config('topics', name)])
-  // An earlier controller has already saved the topic. Do not save it again, because it may have been purged
-  // since.
+  // An earlier controller has already saved the topic. Do not save it again, because an operator may have
+  // purged the saved topic since.
   if (String(request?.data) === 'kept') return null
   if (!keeping.isSupported) return 'not every broker has vivarium.deleted.topic.retention.ms'
   const partitions = context.partitionsOf(name).sort((a, b) => a.index - b.index)
@@ -117,7 +117,7 @@ export function* replicasRemoved(
   yield* resumeDeletions(context)
 }
 
-/** The replicas of a deleted topic that cannot be deleted, because their brokers are down. */
+/** Returns the replicas that a topic deletion cannot remove because their brokers are down. */
 function absentReplicas(context: ControllerContext, topic: string): Replica[] {
   return replicasOf(context.partitionsOf(topic)).filter(
     ({ partition, broker }) =>
@@ -136,7 +136,8 @@ export function blockingBrokers(
 }
 
 /**
- * The replicas of a deleted topic that their running brokers cannot delete, because their disks have failed.
+ * Returns the replicas that a topic deletion cannot remove because they are on a failed disk of a running
+ * broker.
  */
 function failedReplicas(context: ControllerContext, topic: string): Replica[] {
   if (!context.ineligibleForDeletion.has(topic)) return []
@@ -156,7 +157,7 @@ function noteFailedDisks(context: ControllerContext, replicas: readonly Replica[
   for (const note of new Set(notes)) context.note(note)
 }
 
-/** Stops waiting for the drained brokers that are down or have a failed disk. */
+/** Lets a topic deletion continue without the drained brokers that are down or have a failed disk. */
 function skipRetiredBrokers(context: ControllerContext, topic: string): void {
   const retired = context.settings.retiredBrokers?.() ?? []
   if (retired.length === 0) return
@@ -193,8 +194,8 @@ export function* resumeDeletions(context: ControllerContext): Deciding<void> {
     const partitions = context.partitionsOf(topic)
     const statuses = replicasOf(partitions).map(({ partition, broker }) => partition.statusOf(broker))
     if (statuses.every(status => status === 'deletion-successful')) {
-      // If all replicas were on drained brokers, the deletion was never started, so the live brokers must
-      // still be told about it.
+      // If all replicas were on drained brokers, the deletion has never been started. Start it now, because
+      // the live brokers must still learn that the topic is gone.
       if (!context.deletionStarted.has(topic)) yield* beginDeletion(context, [topic])
       yield* leaveProofOfDeletion(context, topic)
       yield* completeDeletion(context, topic)

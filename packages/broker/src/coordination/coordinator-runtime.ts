@@ -69,9 +69,10 @@ const abort = 0
 const commit = 1
 
 /**
- * Keeps a coordinator's state in an internal topic. The leader of a partition coordinates every key that maps
- * to it: it loads the partition on becoming leader, appends each change before it takes effect, and unloads
- * the state when another broker takes over.
+ * Keeps a coordinator's state in an internal topic. The leader of a partition coordinates every key (such as
+ * a group id) that maps to that partition. A broker loads the partition's state when it becomes the leader,
+ * and unloads the state when another broker takes over. Each change is appended to the partition before the
+ * change takes effect.
  */
 export class CoordinatorRuntime<S extends CoordinatorState> {
   readonly #broker: RuntimeHost
@@ -124,9 +125,10 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * Whether a list of this coordinator's groups or transactions may be incomplete. This is also true while a
-   * dead broker is still the leader of a partition of the internal topic: clients no longer ask the dead
-   * broker, and the controller is about to move that partition.
+   * Whether a list of this coordinator's groups or transactions may be incomplete. That is the case while
+   * this broker loads a partition of the internal topic. It is also the case while a dead broker is still the
+   * leader of such a partition, because clients no longer ask the dead broker, and the controller has yet to
+   * move the partition.
    */
   get isLoading(): boolean {
     const { metadata } = this.#broker
@@ -159,8 +161,8 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * Handles a transaction marker in a partition. If the partition is still loading, the marker is replayed
-   * with its records.
+   * Handles a transaction marker in a partition. If the partition is still loading, does nothing, because the
+   * load replays the marker together with the other records.
    */
   endTransaction(index: number, producerId: number, isCommit: boolean): void {
     const held = this.#partitions.get(index)
@@ -221,8 +223,8 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
 }
 
 /**
- * Replays whole batches and returns the next offset. Empty batches, which compaction leaves behind, advance
- * it too.
+ * Replays whole batches and returns the next offset. That offset also moves past the empty batches that
+ * compaction leaves behind.
  */
 export function replayAll(batches: Buffer, state: CoordinatorState): number {
   const batch = new BatchCursor(batches)

@@ -3,7 +3,7 @@
  *
  * Apache Kafka treats a full disk as a failed disk, and takes the log directory offline. The operator then
  * cannot even delete a topic to make room. Instead, we keep a reserve of free space on each disk, and stop
- * the writers one class after another, the least important class first:
+ * each kind of write at its own threshold, the least important kind first:
  *
  *     free space below     consequence                                              decided by
  *     the headroom         a rebalance or drain plans no more replicas here         headroomBytes
@@ -18,9 +18,10 @@
  *
  * Invariants:
  * - A lack of space never takes a log directory offline, and writes resume without a restart.
- * - Copying stops before producers are rejected, so no reassignment, whichever tool started it, stops writes.
- * - Followers stop later than leaders. Otherwise, replicas whose disks fill together would drop out of the
- *   ISR.
+ * - New replicas stop copying before producers are rejected. A reassignment therefore cannot block producers,
+ *   whichever tool started it.
+ * - Followers keep appending with less free space than leaders need. Otherwise, replicas whose disks fill
+ *   together would drop out of the ISR.
  * - Transaction markers and the coordinators' topics may use the whole reserve, so that consumers can go on
  *   reading and committing offsets.
  */

@@ -9,13 +9,14 @@
  *
  * A copy normally fits only if its leader epochs match the local leader epoch checkpoint. That checkpoint can
  * be wrong too, so a copy that is marked as committed (`isCommitted`) may be used even if its epochs differ.
- * This is the last resort, after all sources have responded or are overdue, and none had a matching copy.
+ * This is the last resort: it happens only if no source had a matching copy, and every source has responded
+ * or is overdue.
  *
  * Invariants:
  * - Only one log is repaired at a time, which bounds the disk and network load of repairs.
  * - A copy is marked as committed only if it lies below the high watermark of an in-sync replica, because
- *   other replicas may have diverged. ISR membership is waived only if the local leader epochs may themselves
- *   be corrupt.
+ *   other replicas may have diverged. A replica outside the ISR is trusted in the same way only if the local
+ *   leader epochs may themselves be corrupt.
  * - A source that does not respond may still have the records. Offsets are reported as lost only after all
  *   sources have responded, or after `overdueRetries` retries.
  * - Lost offsets are never skipped automatically. They block readers until a copy appears, or until an
@@ -142,8 +143,8 @@ export class Repairs {
       }
       if (copy.isDoubtful && log.leaderEpochs.epochOf(range.offset) === -1) continue
       // Normally only in-sync replicas are trusted, because other replicas may have diverged after an unclean
-      // election. The exception is when the local leader epochs may be corrupt, since that alone can keep a
-      // healthy follower out of the ISR.
+      // election. If the local leader epochs may be corrupt, any replica is trusted, because corrupt epochs
+      // on a leader can keep a healthy follower out of the ISR.
       const isTrusted =
         mayHaveCorruptEpochs || metadata.partition(topic, partition)?.isr.includes(peer) === true
       const committedEnd = Math.min(

@@ -10,13 +10,14 @@
  *     repair          replaces damaged batches from another replica or from remote storage (`repairs.ts`)
  *     resignation     hands leadership to an undamaged replica in the meantime (`resignations.ts`)
  *
- * The tasks do not call each other. A log that finds damage adds itself to `disks.damaged`, which the last
- * two tasks poll, so damage that recovery or compaction finds is handled in the same way.
+ * The tasks do not call each other. A log that finds damage adds itself to `disks.damaged`, which the repair
+ * and resignation tasks poll. Damage that recovery or compaction finds is therefore handled like damage that
+ * a scrub finds.
  *
  * Invariants:
  * - Scrubs and spot checks share one throttle, so that together they cannot starve clients of disk bandwidth.
- * - A segment that cannot be read does not end the pass. Otherwise it would hide the damage in later
- *   segments.
+ * - A segment that cannot be read does not end the scrub. Otherwise damage in later segments would never be
+ *   found.
  * - Spot checks and repairs also run if scrubbing is disabled.
  */
 

@@ -69,8 +69,9 @@ export class CrashDetector {
       const counts = missedAfterInterval(watches, { isObserverSlow })
       for (const [at, watch] of watches.entries()) watch.count(counts[at]!)
       reachability.check()
-      // This broker's ZooKeeper server may be on the same machine as the silent peer. Switch servers early if
-      // so, because reporting the peer requires ZooKeeper.
+      // A peer that has missed two heartbeats may have failed together with this broker's ZooKeeper server,
+      // if both run on one machine. Switch servers early if that server is silent too, because reporting the
+      // peer requires ZooKeeper.
       if (counts.includes(2)) zookeeper.leaveServerIfSilent(2 * intervalMs)
       this.#sendHeartbeats()
     })

@@ -8,12 +8,13 @@
  *
  * Invariants:
  * - A watch belongs to one broker epoch of the peer, and reports nothing once the peer has registered again.
- * - The suspicion is read before the registration, and is replaced only if its version is unchanged. In the
- *   opposite order, the watch could overwrite a suspicion of a newer registration.
+ * - The watch reads the suspicion znode first and the peer's registration second, and replaces the suspicion
+ *   only if its version is unchanged. If the reads were in the opposite order, the watch could overwrite a
+ *   suspicion that concerns a newer registration.
  * - Of all connection errors, only ECONNREFUSED is a symptom. DNS errors, TLS errors and timeouts do not show
  *   that the process has exited.
- * - The grace period is measured on this broker's monotonic clock, from the moment it first saw the znode's
- *   current version. Clock skew between brokers cannot shorten it.
+ * - The grace period is measured on this broker's monotonic clock, from the moment this broker first saw the
+ *   znode's current version. Clock skew between brokers cannot shorten the period.
  */
 
 import { encodeRequest } from '@vivarium/kafka-protocol'
@@ -59,13 +60,16 @@ export class PeerWatch {
   /** The version of the stored suspicion, and when this broker first saw it. */
   #seen = { version: Number.NaN, sinceMs: 0 }
   #hasWarned = false
-  /** Intervals since the pending heartbeat was sent on this connection; null if none is pending. */
+  /**
+   * The number of heartbeat intervals for which the pending heartbeat on this connection has gone unanswered.
+   * Null if no heartbeat is pending.
+   */
   #unanswered: number | null = null
   #isHeard = false
   #isReporting = false
   /** How the last connection or connection attempt has ended; null while a connection is open. */
   #lastOutcome: Outcome | null = null
-  /** Heartbeat intervals since this watch began. */
+  /** The number of heartbeat intervals that have passed since this watch began. */
   #intervals = 0
 
   constructor(broker: Broker, peer: Peer, { host, port }: Address) {
@@ -203,8 +207,9 @@ export class PeerWatch {
   async #advanceSuspicion(symptom: Symptom): Promise<boolean> {
     const { id: observer, zookeeper, clock, controller } = this.#broker
     const { id, epoch: brokerEpoch } = this.peer
-    // The ZooKeeper leader may have failed together with the peer. By the time the ensemble is back, this
-    // observation is out of date, so the caller checks the peer again.
+    // The ZooKeeper leader may have failed together with the peer. Wait for the connection, but report
+    // nothing yet: the symptom may be gone by the time the ensemble is back, so the caller checks the peer
+    // again.
     if (!zookeeper.isConnected) return zookeeper.isConnectedWithin(zooKeeperWaitMs)
     // In this order, a suspicion of a newer registration is never overwritten.
     const { suspicion, version, replace } = await loadSuspicion(zookeeper, id)

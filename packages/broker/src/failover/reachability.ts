@@ -4,11 +4,12 @@
  * A broker registers and joins ISRs through its outgoing connections. Incoming connections may fail for much
  * longer, typically while DNS still has the old address of a pod. If the broker became a leader in that time,
  * its followers could not fetch, and `acks=all` would stall for `replica.lag.time.max.ms`. So the broker is
- * not ready until every running peer has sent it a heartbeat. That pauses a rolling restart. Until then, the
- * broker's registration also tells the controller not to move leadership back to it.
+ * not ready until every running peer has sent it a heartbeat. While the broker is not ready, a rolling
+ * restart does not proceed. Until those heartbeats have arrived, the broker's registration also tells the
+ * controller not to move leadership back to the broker.
  *
- * - A peer that is down is not waited for: it is missing from the metadata, refuses connections, or does not
- *   answer this broker's own heartbeats.
+ * - The broker does not wait for a peer that is down. A peer counts as down if it is missing from the
+ *   metadata, refuses connections, or does not answer this broker's own heartbeats.
  * - Once the check has passed, it is not repeated until the broker restarts. Later failures of the network or
  *   of peers do not make the broker unready.
  * - If brokers send no heartbeats, as in a cluster that includes Apache's brokers, the only proof that this

@@ -4,8 +4,8 @@
  *
  * A firewall or a long pause can make a healthy broker look dead. Each broker therefore watches its own
  * suspicion znode, and refutes a suspicion by writing to that znode. The broker is then immune for a while:
- * only the expiry of its session can remove it. The immunity doubles with each repeated suspicion, so that a
- * lasting network fault cannot make leadership flap.
+ * it cannot be suspected, and counts as failed only if its ZooKeeper session expires. The duration of the
+ * immunity doubles with each repeated suspicion, so that a lasting network fault cannot make leadership flap.
  *
  * Invariants:
  * - A broker that finds itself fenced stops leading before it registers again with a new broker epoch.
@@ -108,8 +108,8 @@ export class Refutation {
     if (immuneForMs > 0) this.#checkIn(immuneForMs + 1)
     const answer = answerTo(suspicion, { brokerEpoch, isImmune: immuneForMs > 0 })
     if (this.#isStalled) {
-      // A hung disk does not make the ZooKeeper session expire. If no other broker has fenced this broker
-      // within the session timeout, it fences itself.
+      // A hung disk does not make the ZooKeeper session expire. This broker therefore fences itself if its
+      // disk has hung for longer than the session timeout and no other broker has fenced it.
       const isOverdue = replicas.stalledMs > settings.values['zookeeper.session.timeout.ms']
       if (answer === 'register') {
         replicas.isolation.fenced()

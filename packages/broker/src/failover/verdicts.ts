@@ -1,12 +1,15 @@
 /**
- * Decides when a broker has failed, and is fenced so that its partitions get new leaders.
+ * Decides when to treat a broker as failed. Such a broker is fenced, which means that its partitions get new
+ * leaders before its ZooKeeper session expires.
  *
  * Apache Kafka notices a failed broker when its ZooKeeper session expires, by default after 18 seconds. A
  * shorter session would expire during every long pause. Instead, our brokers watch each other, and require
  * two independent signs of a failure:
  *
- * 1. The broker refuses connections or misses heartbeats. A firewall alone can cause this.
- * 2. The broker does not answer through ZooKeeper. The loss of its ZooKeeper server alone can cause this.
+ * 1. The broker refuses connections or misses heartbeats. This sign alone proves nothing, because a firewall
+ *    can cause it.
+ * 2. The broker does not answer through ZooKeeper. This sign alone proves nothing either, because the broker
+ *    may only have lost its ZooKeeper server.
  *
  * Each broker has a suspicion znode, which the other brokers (the observers) and the suspect both write:
  *
@@ -22,10 +25,10 @@
  * (`maxImmunityMs`), so that a persistent network fault cannot make leadership flap. The doubling starts over
  * after 10 minutes without immunity.
  *
- * `fenced` is final for a broker epoch. It ends when the broker registers with a new epoch, because a znode
- * that names an older epoch counts as `cleared`. A crashed broker registers when it restarts. A running
- * broker that finds itself fenced stops leading, registers again as soon as its disks work, and becomes
- * immune too.
+ * The state `fenced` is final for a broker epoch. The state ends only when the broker registers with a new
+ * epoch, because a znode that names an older epoch counts as `cleared`. A crashed broker registers when it
+ * restarts. A running broker that finds itself fenced stops leading, registers again as soon as its disks
+ * work, and becomes immune too.
  *
  * Invariants:
  * - Every write is conditional on the znode's version, so a refutation and a fencing cannot both succeed.

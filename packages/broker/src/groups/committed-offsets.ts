@@ -14,7 +14,7 @@ type ByGroup = Map<string, Map<string, CommittedOffset>>
 
 /**
  * The committed offsets of groups, by `topic partition`. Offsets that a transactional producer commits take
- * effect at the end of its transaction (KIP-98). Pure.
+ * effect at the end of its transaction (KIP-98). This class does no I/O.
  */
 export class CommittedOffsets {
   readonly #groups: ByGroup = new Map()

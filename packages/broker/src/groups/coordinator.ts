@@ -76,8 +76,9 @@ export interface TransactionalSender {
 }
 
 /**
- * Coordinates the groups whose partition of `__consumer_offsets` this broker leads. It writes every change to
- * that partition before it tells the members, so that another broker can take over at any time.
+ * Coordinates the groups whose partition of `__consumer_offsets` this broker leads. The coordinator writes
+ * every change of a group to that partition before it tells the group's members, so that another broker can
+ * take over at any time.
  */
 export class GroupCoordinator {
   /** @internal */
@@ -243,8 +244,9 @@ export class GroupCoordinator {
   }
 
   /**
-   * Transactional offsets always have sequence number 0. Logs do not check the sequence numbers of
-   * coordinator writes, because duplicates are harmless.
+   * Appends records to a partition of `__consumer_offsets`. A transactional batch always gets sequence number
+   * 0. This works because logs do not check the sequence numbers of a coordinator's writes, where duplicates
+   * are harmless.
    */
   #write(
     coordinated: Coordinated<GroupsOfPartition>,
@@ -328,7 +330,8 @@ export class GroupCoordinator {
 
   /**
    * Commits offsets of one group and returns the error code. The offsets become visible once all in-sync
-   * replicas have them. With a transactional `sender`, its transaction must also have committed.
+   * replicas have them. If `sender` is a transactional producer, the offsets stay invisible until its
+   * transaction has committed too.
    */
   async commit(
     groupId: string,
@@ -486,8 +489,8 @@ export class GroupCoordinator {
     const { clock, metrics, settings } = this.#broker
     const retentionMs = settings.values['offsets.retention.minutes'] * 60_000
     const nowMs = clock.wallMs()
-    // A concurrent pass would delete and count the same offsets again, as their tombstones are not yet
-    // committed.
+    // Run only one expiry pass at a time. A second pass would delete and count the same offsets again,
+    // because the tombstones of the first pass are not replicated yet.
     if (this.#isExpiring) return
     this.#isExpiring = true
     try {

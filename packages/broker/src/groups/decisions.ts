@@ -12,8 +12,8 @@ interface DecisionsOptions<S> {
   /** The records that turn one state into the next. */
   changesBetween(before: S, after: S): Change[]
   /**
-   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves to the
-   * member's error code once all in-sync replicas have them.
+   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves once
+   * all in-sync replicas have the records, and gives the error code to send to the member.
    */
   append(changes: readonly Change[]): { isWritten: boolean; settled: Promise<number> }
 }
@@ -27,8 +27,8 @@ export class Decisions<S> {
   /** The newest decision that is in this broker's log. */
   current: S
   /**
-   * The outcome of the latest write. Even responses that need no write of their own wait for it, because they
-   * reveal the state that it stores.
+   * The outcome of the latest write. Even a response that changes nothing waits for this write, because the
+   * response reveals the state that the write stores.
    */
   #latest: Promise<number> = Promise.resolve(errorCode.NONE)
   /**
@@ -43,8 +43,8 @@ export class Decisions<S> {
   }
 
   /**
-   * Applies a decision as soon as it is in the local log. Resolves to the member's error code once it is
-   * replicated.
+   * Makes `next` the current state as soon as the change is in the local log. Resolves once the change is
+   * replicated, and gives the error code to send to the member.
    */
   put(next: S): Promise<number> {
     if (next === this.current && !this.#isUncertain) return this.#latest

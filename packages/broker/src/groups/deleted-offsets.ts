@@ -21,8 +21,8 @@ export function dropDeletedOffsets(
 }
 
 /**
- * Drops a group's committed offsets for deleted partitions. They are removed from memory immediately, because
- * the topic may be recreated at any time. If the topic can be undeleted, its offsets are saved before
+ * Drops a group's committed offsets for deleted partitions. The offsets are removed from memory immediately,
+ * because the topic may be recreated at any time. If the topic can be undeleted, its offsets are saved before
  * `writeTombstones` is called.
  */
 async function dropOffsetsOfGroup(

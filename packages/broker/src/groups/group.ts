@@ -35,8 +35,8 @@ const firstJoinMs = 300_000
  *                                   ▲                                                                                 │
  *                                   └──────────────────── a member joins, leaves or expires ──────────────────────────┘
  *
- * Pure: requests and time are inputs; results go to the callback that came with each request. Behaves as
- * GroupMetadata and GroupCoordinator of Kafka 3.9.
+ * This class does no I/O: callers pass in the requests and the time, and each result goes to the callback
+ * that came with its request. The class behaves like GroupMetadata and GroupCoordinator of Kafka 3.9.
  */
 export class Group {
   readonly type = 'classic'
@@ -54,7 +54,8 @@ export class Group {
   #subscribedTopics: ReadonlySet<string> | null = null
   #rebalanceEndsAtMs = Number.POSITIVE_INFINITY
   /**
-   * An empty group's first rebalance waits this long for more members (`group.initial.rebalance.delay.ms`).
+   * The earliest time at which the first rebalance of an empty group may complete. Until then, the group
+   * waits for more members (`group.initial.rebalance.delay.ms`).
    */
   #mayCompleteAtMs = 0
   #latestDelayMs = 0
@@ -134,8 +135,8 @@ export class Group {
   }
 
   /**
-   * A restarted static member replaces its previous entry, without a rebalance if the protocol is unchanged
-   * (KIP-345).
+   * Replaces the entry of a static member that has restarted (KIP-345). A stable group does not rebalance if
+   * the protocol that its members elect stays the same.
    */
   #replaceStatic(
     former: Member,
@@ -375,8 +376,9 @@ export class Group {
   }
 
   /**
-   * Validates a transactional offset commit. Only commits that identify their group member are fenced by a
-   * new generation (KIP-447). Old producers do not identify the member.
+   * Validates a transactional offset commit. A commit that identifies its group member is rejected if it is
+   * from an earlier generation (KIP-447). Old producers do not identify the member, so their commits cannot
+   * be checked in this way.
    */
   checkTransactionalCommit(memberId: string, groupInstanceId: string | null, generationId: number): number {
     if (this.state === 'Dead') return errorCode.COORDINATOR_NOT_AVAILABLE

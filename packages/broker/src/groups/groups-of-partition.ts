@@ -140,9 +140,9 @@ export class GroupsOfPartition implements CoordinatorState {
   }
 
   /**
-   * Yields each group's expired offsets, and whether the group has nothing left without them (`isLast`). The
-   * groups are examined lazily, because deleting offsets takes time, and other groups may commit in the
-   * meantime.
+   * Yields each group's expired offsets, with `isLast` set if the group has nothing left once these offsets
+   * are deleted. The groups are examined lazily, because deleting offsets takes time, and other groups may
+   * commit in the meantime.
    */
   *expired(
     nowMs: number,

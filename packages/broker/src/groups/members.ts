@@ -69,7 +69,7 @@ export class Members implements Iterable<Member> {
     return longest
   }
 
-  // ---- pending members ------------------------ -----------------------------------------------------------
+  // ---- pending members ------------------------------------------------------------------------------------
 
   promise(id: string, expiresAtMs: number): void {
     this.#promised.set(id, expiresAtMs)

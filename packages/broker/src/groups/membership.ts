@@ -18,8 +18,8 @@ export interface JoinRequest {
   protocolType: string
   protocols: readonly MemberProtocol[]
   /**
-   * Whether the client understands MEMBER_ID_REQUIRED: it rejoins with the id from the response (KIP-394;
-   * JoinGroup v4).
+   * Whether the client can handle the error MEMBER_ID_REQUIRED by rejoining with the member id from the
+   * response (KIP-394; JoinGroup v4).
    */
   canLearnId: boolean
   /**

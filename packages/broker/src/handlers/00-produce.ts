@@ -88,7 +88,8 @@ class ProducedRequest {
   readonly #reply: Reply<{ responses: ProducedRequest['responses'] }>
   /**
    * The number of batches whose memory the log still uses, and the number of unacknowledged batches. Both
-   * counters include one extra count until all appends have started, so that they cannot reach zero early.
+   * counters start at 1, and that 1 is subtracted only when all appends have started, so that neither counter
+   * can reach zero early.
    */
   #unwritten = 1
   #unsettled = 1
@@ -309,8 +310,8 @@ function verified(
 
 /**
  * Converts a message set from a producer older than Kafka 0.11 into a record batch. Returns an error code if
- * it is corrupt. Current librdkafka also needs the old Produce versions, because it does not compress unless
- * ApiVersions lists them (KAFKA-18659).
+ * the message set is corrupt. The old Produce versions that carry message sets also matter for current
+ * librdkafka, which compresses only if ApiVersions lists those versions (KAFKA-18659).
  */
 function fromMessages(broker: Broker, messages: Buffer): Buffer | number {
   try {

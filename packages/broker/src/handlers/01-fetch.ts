@@ -163,8 +163,8 @@ interface Waiting {
   clock: Clock
   leftMs: number
   /**
-   * Calls the listener when the reader is a follower that should add new partitions to its fetch. Returns a
-   * function that removes the listener.
+   * Registers a listener that is called if this fetch comes from a follower that should start fetching
+   * additional partitions from this broker. Returns a function that removes the listener.
    */
   onExpected: (listener: () => void) => () => void
 }

@@ -58,8 +58,8 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
 
 /**
  * Waits until the new leaders are known, and returns the brokers that were alive before the failover. The
- * response still lists those brokers, because librdkafka forgets a new leader for up to a second if the same
- * response removes the old leader from the broker list.
+ * Metadata response must still list those brokers, because librdkafka forgets a new leader for up to a second
+ * if the same response removes the old leader from the broker list.
  */
 async function afterFailover({ metadata: cache, failovers }: Broker, listenerName: string) {
   const before = cache.brokers(listenerName)

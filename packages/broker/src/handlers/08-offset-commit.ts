@@ -37,16 +37,18 @@ export default handler(offsetCommit, [0, 9], async (request, context, broker) =>
   /**
    * Returns the error code for a commit to a partition that does not exist.
    *
-   * An undelete may first delete an empty topic that clients have created under the same name. That topic's
-   * consumers must rebalance to get their restored offsets, so they get REBALANCE_IN_PROGRESS once the group
-   * is rebalancing. After the usual retriable error, Java's consumer would postpone the rebalance and retry
-   * its automatic commit (KAFKA-13310), which would overwrite the restored offsets once the topic is back.
+   * One case is special. If clients have recreated a deleted topic, an undelete first deletes that new, empty
+   * topic. The consumers of the empty topic must rebalance in order to get their restored offsets. Once their
+   * group is rebalancing, they therefore get REBALANCE_IN_PROGRESS instead of UNKNOWN_TOPIC_OR_PARTITION. The
+   * latter error is retriable, so Java's consumer would postpone the rebalance and retry its automatic commit
+   * (KAFKA-13310). That commit would overwrite the restored offsets once the topic is back.
    */
   function codeIfUnknown(topic: string, offset: number): number {
     if (memberId === '' || !broker.keptTopics.reservations.isReplacing(topic))
       return errorCode.UNKNOWN_TOPIC_OR_PARTITION
-    // Offset 0 records no progress. It is acknowledged as if it had arrived just before the deletion, because
-    // an error would make `commitSync` throw in an application that has been reading the empty topic.
+    // A commit of offset 0 contains no progress. Acknowledge it as if it had arrived just before the
+    // deletion, because an error would make `commitSync` throw in an application that has been reading the
+    // empty topic.
     if (offset === 0) return errorCode.NONE
     const group = broker.groups.group(groupId, errorCode.UNKNOWN_MEMBER_ID)
     const isRebalancing = typeof group !== 'number' && group.state === 'PreparingRebalance'

@@ -38,8 +38,8 @@ export default handler(joinGroup, [0, 9], async (request, { apiVersion, clientId
               rebalanceTimeoutMs:
                 request.rebalanceTimeoutMs < 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
               protocolType: request.protocolType,
-              // Copied, because a slice would keep the whole request in memory for as long as the generation
-              // lasts.
+              // Copy the metadata, because a view of the request's buffer would keep the whole request in
+              // memory for as long as the generation lasts.
               protocols: request.protocols.map(({ name, metadata }) => ({
                 name,
                 metadata: Buffer.from(metadata),

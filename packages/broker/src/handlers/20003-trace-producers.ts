@@ -19,8 +19,8 @@ const service = handler(traceProducers, [0, 0], ({ producerIds }, _context, { tr
     for (const [producerId, producerEpoch] of partition.log.producers.possibleCommits(wanted))
       all.push({ producerId, producerEpoch, partition: partitionKey(partition) })
   all.sort((a, b) => b.producerEpoch - a.producerEpoch)
-  // Return two partitions per producer, because one of them may be the partition with the open transaction,
-  // which the asking leader ignores.
+  // Return up to two partitions per producer. One would not be enough, because the leader that asks ignores
+  // the partition in which its transaction is open.
   const commits = [...Map.groupBy(all, commit => commit.producerId).values()].flatMap(own => own.slice(0, 2))
   return { ...transactions.trace(wanted), commits }
 })

@@ -11,8 +11,8 @@ export { permission } from './own-tool-requests.ts'
 
 const timeoutMs = 15_000
 /**
- * Limits the offset gap at the start of a segment, because the segment's index stores relative offsets in 31
- * bits.
+ * The largest offset gap that may precede a segment's first record. The gap is limited because the segment's
+ * index stores relative offsets in 31 bits.
  */
 const maxLeadingGap = 2 ** 30
 

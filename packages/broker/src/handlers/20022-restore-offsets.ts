@@ -24,8 +24,8 @@ export default forOwnTools(
 
 /**
  * Rebalances a classic group that subscribes to `topic`, so that its members fetch the restored offsets. The
- * group would not rebalance by itself if its leader reads no partition of that topic. Other group types need
- * no help: they assign partitions by topic id, and so notice that the topic was replaced.
+ * group would not rebalance by itself if the group leader reads no partition of that topic. Other group types
+ * need no help: they assign partitions by topic id, and so notice that the topic was replaced.
  */
 function rebalanceConsumers({ groups, clock }: Broker, groupId: string, topic: string): void {
   const group = groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)

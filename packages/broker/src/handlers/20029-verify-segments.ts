@@ -6,14 +6,16 @@ import { forOwnTools } from './own-tool-requests.ts'
 export { permission } from './own-tool-requests.ts'
 
 /**
- * Scrubs some segments now. Damage that this request finds is repaired like damage that the scrubber finds.
+ * Verifies the segments in an offset range immediately. Damage that this request finds is repaired like
+ * damage that the scrubber finds.
  */
 export default forOwnTools(
   handler(verifySegments, [0, 0], async (request, _context, { replicas, metadata }) => {
     const log = replicas.partition(metadata.topicName(request.topicId) ?? '', request.partition)?.log
     if (log === undefined) return { errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }
-    // If the range starts in remote storage, report that it has records. The caller's empty fetch may be due
-    // to slow remote storage, which verifying local segments cannot rule out.
+    // If the range starts in remote storage, report that the range has records. The caller asks because a
+    // fetch returned nothing. Slow remote storage may have caused that, and verifying local segments cannot
+    // rule this cause out.
     if (request.startOffset < log.localLogStartOffset)
       return { hasRecords: true, startOffset: request.startOffset, endOffset: request.endOffset }
     const segments = log.segments.filter(

@@ -8,8 +8,8 @@ import { eachTopic, type Permission } from '../requests/permissions.ts'
 export const permission: Permission = { listed: eachTopic('Delete') }
 
 /**
- * Deletes the records before an offset by advancing the log start offset. Followers learn it with their next
- * fetch, and the response waits for them.
+ * Deletes the records before an offset by advancing the log start offset. Followers learn the new log start
+ * offset with their next fetch, and the response waits until they have applied it.
  */
 export default handler(deleteRecords, [0, 2], async (request, _context, broker) => ({
   topics: await Promise.all(

@@ -53,8 +53,8 @@ export default handler(
 )
 
 /**
- * Verifies that the group's partition of `__consumer_offsets` belongs to the transaction (KIP-890), or adds
- * it.
+ * Verifies that the group's partition of `__consumer_offsets` belongs to the transaction (KIP-890). With
+ * transaction protocol 2, adds the partition to the transaction instead.
  */
 async function verify(broker: Broker, groupId: string, producer: TransactionalProducer): Promise<number> {
   const partition = broker.replicas.partition(offsetsTopic, broker.groups.partitionFor(groupId))

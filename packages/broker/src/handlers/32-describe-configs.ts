@@ -177,8 +177,8 @@ function brokerEntries({ settings }: Broker, isShared: boolean): Entry[] {
 }
 
 /**
- * An unknown setting may belong to a plugin, such as the authorizer with its `super.users`, and may be
- * secret.
+ * Describes an unknown setting as a password, so that its value is hidden. The setting may belong to a
+ * plugin, as `super.users` belongs to the authorizer, and may be secret.
  */
 const unknownKey = config.password({ default: null, about: 'Not a known broker setting.' })
 const loggerKey = config.string({ default: 'INFO', about: 'Events of this level and above are logged.' })

@@ -91,8 +91,9 @@ async function beat(
 }
 
 /**
- * Whether this is a full heartbeat. Clients resend all fields after a lost response, which may have carried a
- * new assignment.
+ * Whether this is a full heartbeat, in which the client has set all fields. A client sends a full heartbeat
+ * after a lost response. The assignment must then be sent again, because the lost response may have contained
+ * a new assignment.
  */
 function isWhole(request: ConsumerGroupHeartbeatRequest): boolean {
   const { memberEpoch, rebalanceTimeoutMs, subscribedTopicNames, subscribedTopicRegex, topicPartitions } =

@@ -26,8 +26,9 @@ interface Fetched {
 }
 
 /**
- * A member of a share group acquires records, and may acknowledge earlier ones (KIP-932). The request lists
- * only changes to the partitions in its share session.
+ * Acquires records for a member of a share group, and applies any acknowledgements of records that the member
+ * acquired earlier (KIP-932). The request lists only the partitions to add to or remove from the member's
+ * share session, and the partitions with acknowledgements.
  *
  *  v2   can limit the number of records exactly (KIP-1206), and renew acquisition locks (KIP-1222)
  */

@@ -41,8 +41,8 @@ export async function downConvert(broker: Broker, partition: Partition, stored: 
 }
 
 /**
- * Converts batches to message sets, for consumers older than Kafka 0.11. Only here does a broker decode
- * records.
+ * Converts batches to message sets, for consumers older than Kafka 0.11. Other fetches send the stored
+ * batches without decoding their records.
  */
 async function convert(
   { tiered }: Broker,

@@ -321,8 +321,9 @@ export class FetchedPartition {
   }
 
   /**
-   * Finds the aborted transactions among the fetched records, so that the consumer can skip them. The records
-   * lie before the last stable offset, so all remaining records are committed.
+   * Finds the aborted transactions among the fetched records, so that the consumer can skip them. The fetched
+   * records lie before the last stable offset, so every transaction among them that is not aborted is
+   * committed.
    */
   async findAborted(): Promise<void> {
     if (this.partition === null || this.isSettled) return
@@ -391,7 +392,8 @@ async function copyOf(slice: LogSlice, memory: ResponseMemory): Promise<Buffer |
 }
 
 /**
- * Where the reader's log diverges from this one; null if the reader's last batch is in this log (KIP-595).
+ * Returns the point at which the reader's log diverges from this broker's log, or null if this broker's log
+ * contains the reader's last batch (KIP-595).
  */
 function divergence(
   partition: Partition,

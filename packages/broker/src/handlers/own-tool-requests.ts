@@ -10,7 +10,10 @@ export const permission: Permission = {
   refuse: (_request, code) => ({ errorCode: code }),
 }
 
-/** Hides a request from Apache's clients, which would list it as unknown. */
+/**
+ * Lists a request type in ApiVersions only for Vivarium's own clients, because Apache's clients would show
+ * its API key as unknown.
+ */
 export function forOwnTools(service: Service): Service {
   return { ...service, isAnnounced: (_broker, software) => software === 'vivarium' }
 }

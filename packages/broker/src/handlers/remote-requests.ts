@@ -4,8 +4,8 @@ import type { Service } from '../requests/handler.ts'
 import type { TieredStorage } from '../tiering/tiered-storage.ts'
 
 /**
- * Advertises a request only on brokers with tiered storage, so that other clusters list no API key unknown to
- * Apache's clients.
+ * Lists a request type in ApiVersions only if the broker has tiered storage. Apache's clients do not know the
+ * API key, so a cluster without tiered storage should not advertise it.
  */
 export function withTieredStorage(service: Service): Service {
   return { ...service, isAnnounced: ({ settings }) => settings.remoteStore !== null }

@@ -24,8 +24,8 @@ const expiryMarginMs = 6000
 const expiryPollMs = 200
 /**
  * Extra time to wait for the session of a fenced broker to expire. If the ZooKeeper leader failed together
- * with the broker, the next leader has extended all sessions by `syncLimit` × `tickTime`. Brokers do not know
- * these two settings.
+ * with the broker, the next leader has extended all sessions by `syncLimit` × `tickTime`. The margin is a
+ * constant because brokers do not know these two settings.
  */
 const fencedMarginMs = 60_000
 
@@ -77,8 +77,8 @@ interface RegistrationHost {
 }
 
 /**
- * A broker's znode in `/brokers/ids`. It disappears with the ZooKeeper session, and is re-created in the next
- * one.
+ * A broker's znode in `/brokers/ids`. The znode disappears when the ZooKeeper session ends, and is created
+ * again in the next session.
  */
 export class BrokerRegistration {
   readonly #broker: RegistrationHost
@@ -215,7 +215,7 @@ export class BrokerRegistration {
 
   /**
    * Resolves when no other ZooKeeper session has registered this broker's id, so that `register` need not
-   * wait. Rejects as `register` does.
+   * wait. Like `register`, rejects if another broker keeps the id.
    */
   async waitUntilIdIsFree(): Promise<void> {
     await this.#replaceable(await this.#sessionFile.read())
@@ -271,9 +271,9 @@ export class BrokerRegistration {
   }
 
   /**
-   * Returns the stat of the existing registration znode if it belongs to this broker, or null if there is
-   * none. If another process has registered this broker id, waits for that znode to disappear, and rejects if
-   * it stays.
+   * Returns the stat of the existing registration znode if it belongs to this broker, or null if there is no
+   * such znode. If the znode belongs to another process, waits for the znode to disappear, and rejects if it
+   * does not disappear in time.
    */
   async #replaceable(former: SessionSecret | null): Promise<Stat | null> {
     const { zookeeper, id } = this.#broker
@@ -289,8 +289,9 @@ export class BrokerRegistration {
   }
 
   /**
-   * Whether the registration znode lists this broker's own endpoints. On systems without a boot id, this is
-   * how a cloned machine is distinguished from the original.
+   * Whether the registration znode lists this broker's own endpoints. A clone of a machine has the original's
+   * session file, but different endpoints. On systems without a kernel boot id, this check is what tells the
+   * clone from the original.
    */
   async #isAtOwnAddress(path: string): Promise<boolean> {
     const { zookeeper, id } = this.#broker
@@ -299,8 +300,9 @@ export class BrokerRegistration {
   }
 
   /**
-   * Waits for another session's registration znode to disappear, and returns whether it did. If its owner was
-   * killed, the session expires. If its owner is running, the znode stays, and this broker must not start.
+   * Waits for another session's registration znode to disappear, and returns whether it did. If the process
+   * that registered was killed, its session expires and the znode disappears. If that process is still
+   * running, the znode stays, and this broker must not start.
    */
   async #hasGone(path: string): Promise<boolean> {
     const { zookeeper, clock, settings } = this.#broker

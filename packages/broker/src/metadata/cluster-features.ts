@@ -73,8 +73,8 @@ interface FeaturesHost {
 }
 
 /**
- * The feature levels in effect, derived from the registrations of the live brokers. An Apache Kafka broker
- * that joins disables all of them.
+ * The feature levels in effect, derived from the registrations of the live brokers. If an Apache Kafka broker
+ * joins the cluster, all features are disabled.
  */
 export class ClusterFeatures {
   readonly #broker: FeaturesHost

@@ -79,8 +79,8 @@ export class EntityConfigs {
   }
 
   /**
-   * Like `topicTexts`, but adds the `flush.messages` override that coordinator topics inherit from other
-   * topics (see `synced-topics.ts`).
+   * Like `topicTexts`, but adds `flush.messages=1` for `__transaction_state` and `__consumer_offsets` while
+   * any other topic has that setting (see `synced-topics.ts`).
    * @internal
    */
   logTexts(name: string): ReadonlyMap<string, string> {
@@ -159,8 +159,9 @@ export class EntityConfigs {
   /** Loads a new topic's configuration, for which ZooKeeper usually has no change notification. */
   async loadTopic(name: string): Promise<void> {
     // Sync with the ZooKeeper leader first, because the controller can announce a topic before this broker's
-    // ZooKeeper server has applied its creation. That server would return no configuration, or the
-    // configuration of a deleted topic with the same name, and the wrong retention could delete records.
+    // ZooKeeper server has applied the topic's creation. Without the sync, that server could return no
+    // configuration, or the configuration of a deleted topic with the same name, and the wrong retention
+    // could delete records.
     await this.#broker.zookeeper.sync(paths.configs('topics'))
     await this.#load(`topics/${name}`)
   }

@@ -24,8 +24,8 @@ export interface KeptTopic {
   readonly topicId: string
   readonly deletedMs: number
   /**
-   * The time at which the topic can no longer be undeleted. 0 if the topic has been purged and only its
-   * znodes remain.
+   * The time from which the topic can no longer be undeleted. The value is 0 if the topic has been purged and
+   * only its znodes remain.
    */
   readonly expiresMs: number
   readonly config: Record<string, string>
@@ -45,7 +45,8 @@ export interface KeptOffsets {
 export interface PurgedTopic {
   readonly version: 1
   /**
-   * The leader epoch of each partition at the time of the deletion. Set only if the kept topic has expired.
+   * The leader epoch of each partition at the time of the deletion. Set only if the topic was purged because
+   * its time for an undelete ran out.
    */
   readonly leaderEpochs?: readonly number[]
 }

@@ -36,7 +36,7 @@ interface LiveBroker {
 }
 
 /**
- * The state of the cluster, as the controller sends it in UpdateMetadata. Brokers do not read it from
+ * The state of the cluster, as the controller sends it in UpdateMetadata. Brokers do not read this state from
  * ZooKeeper.
  *
  * Each update replaces the list of live brokers, and adds or replaces the partitions it contains. A full
@@ -47,7 +47,7 @@ export class MetadataCache {
   readonly #names = new Map<string, string>()
   #brokers = new Map<number, LiveBroker>()
   /**
-   * The ids of the topics whose partitions the last update has deleted, by name.
+   * Maps topic name to topic id, for the topics whose partitions the last update has deleted.
    * @internal
    */
   readonly deletedIds = new Map<string, string>()

@@ -7,8 +7,9 @@ const fileName = '.zookeeper-session'
 const bootIdFile = '/proc/sys/kernel/random/boot_id'
 
 /**
- * Stores a broker's ZooKeeper session in its first log directory. The session and registration of a killed
- * broker last until they expire. With this file, the restarted broker can close them immediately.
+ * Stores a broker's ZooKeeper session in its first log directory. After a broker is killed, its session and
+ * its registration normally remain until the session expires. With this file, the restarted broker can close
+ * the old session immediately.
  */
 export class SessionFile {
   readonly #disk: Disk
@@ -37,8 +38,9 @@ export class SessionFile {
 
   /**
    * Returns an identity for the log directory's lock: the kernel's boot id and the directory's file id. If
-   * the session file records the same identity, its writer must have exited, because this process now holds
-   * the lock. With a different identity, the directory may be a clone of a broker that is still running.
+   * the session file records the same identity, the process that wrote the file must have exited, because
+   * this process now holds the lock. With a different identity, the directory may be a copy of the directory
+   * of a broker that is still running.
    */
   async #lockIdentity(): Promise<string> {
     const disk = this.#disk

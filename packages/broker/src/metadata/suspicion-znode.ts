@@ -1,8 +1,8 @@
 import { integer, integers, parseObject, ZnodeError } from './zookeeper-layout.ts'
 
 /**
- * The cluster's belief about a broker that refuses connections or is silent. An extension: Apache's brokers
- * never read it.
+ * The content of the znode that records whether a broker is suspected of having failed, because it refuses
+ * connections or misses heartbeats. The znode is a Vivarium extension, which Apache's brokers never read.
  *
  *     cleared ──► suspected ──► fenced    final for this broker epoch
  *        ▲            │
@@ -12,7 +12,9 @@ import { integer, integers, parseObject, ZnodeError } from './zookeeper-layout.t
  * both. The znode is never deleted, so no version occurs twice.
  */
 export interface Suspicion {
-  /** The registration that it concerns. It says nothing about any other. */
+  /**
+   * The broker epoch that is suspected. The suspicion does not apply to any other epoch of the same broker.
+   */
   readonly brokerEpoch: number
   readonly state: (typeof states)[number]
   /** The brokers that have observed the suspected failure. */

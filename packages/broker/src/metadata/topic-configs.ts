@@ -17,8 +17,8 @@ import {
 import type { BrokerSettings } from '../settings.ts'
 
 /**
- * A broker setting that applies to topics without an override. `scale` converts its unit, for example hours
- * to ms.
+ * A broker setting that supplies the value for topics without an override. Multiplying by `scale` converts
+ * the setting to the unit of the topic configuration, for example from hours to milliseconds.
  */
 interface Synonym {
   key: keyof typeof brokerKeys
@@ -29,8 +29,9 @@ interface Synonym {
 export interface TopicKey {
   key: ConfigKey<unknown>
   /**
-   * The broker settings for this key, by descending precedence. The last synonym also provides the default
-   * value. A key without synonyms has its own default.
+   * The broker settings that supply this key's value for a topic without an override, highest precedence
+   * first. If none of them is set, the default of the last setting applies. If the list is empty, the key's
+   * own default applies.
    */
   synonyms: readonly Synonym[]
 }

@@ -341,8 +341,8 @@ export interface PartitionStateZnode {
   /** 1 if the leader was elected from outside the ISR and has not recovered yet (KIP-704). */
   leaderRecoveryState: number
   /**
-   * Replicas outside the ISR that have every committed record. An extension: Apache's controllers drop the
-   * field.
+   * Replicas outside the ISR that have every committed record. This field is a Vivarium extension, which
+   * Apache's controllers drop when they rewrite the znode.
    */
   eligibleLeaders: readonly number[]
   /** Epoch of the controller that wrote this state. */

@@ -116,8 +116,8 @@ export class ZooKeeperSession {
   }
 
   /**
-   * Whether the ensemble must have expired the session, because this broker has been disconnected for too
-   * long.
+   * Whether the session has presumably expired, because this broker has been disconnected for longer than the
+   * session timeout.
    */
   get mustHaveExpired(): boolean {
     const { clock } = this.#options
@@ -142,8 +142,8 @@ export class ZooKeeperSession {
 
   /**
    * Runs the broker's startup. If the session expires during startup, pending requests are retried in the
-   * next session instead of failing, which would make the broker exit. This is safe because the broker holds
-   * no role yet that ends with its session.
+   * next session, because a failed request would make the broker exit. Retrying is safe, because a starting
+   * broker does not yet hold any role that ends with its session.
    * @internal
    */
   async whileStarting(start: () => Promise<void>): Promise<void> {
@@ -330,8 +330,9 @@ export class ZooKeeperSession {
   }
 
   /**
-   * Checks whether ZooKeeper has lost data. A server silently disconnects a client that has seen a newer zxid
-   * than its own, so this method connects with a new client and compares the zxids.
+   * Checks whether ZooKeeper has lost data. A server silently disconnects a client whose last seen zxid is
+   * newer than the server's zxid. This method therefore connects with a new client, and compares the server's
+   * zxid with the last zxid that this broker has seen.
    */
   async #diagnose(): Promise<void> {
     const { connect, sessionTimeoutMs, access, network, clock, random } = this.#options

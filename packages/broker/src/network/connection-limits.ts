@@ -110,7 +110,7 @@ export class ConnectionLimits {
   }
 
   /**
-   * Returns 0 if a new connection may be accepted, and counts it against the connection rate limits.
+   * If a new connection may be accepted now, counts the connection against the rate limits and returns 0.
    * Otherwise returns the time to wait, or Infinity if the connection must wait until another connection
    * closes.
    */

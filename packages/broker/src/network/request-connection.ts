@@ -213,8 +213,8 @@ export class RequestConnection {
     const received = block.bytes.subarray(start, end)
     let request: DecodedRequest
     try {
-      // Handlers other than Produce may keep parts of the request, so they get a copy. Such requests are
-      // small.
+      // Handlers other than Produce may keep parts of the request, so they get a copy. Copying is cheap,
+      // because those requests are small.
       request = decodeRequest(isProduce(frame) ? received : Buffer.from(received))
     } catch (error) {
       return this.#refuse(error as Error)
@@ -338,8 +338,8 @@ export class RequestConnection {
     const pieces = writer.pieces()
     const last = pieces.pop()!
     // A response that consists of a single piece holds copies of its records, so their buffers can be
-    // released at once. For a large response they are kept, so that it counts against the memory limit until
-    // the client has read it.
+    // released at once. The buffers of a large response are kept nevertheless, so that the response counts
+    // against the memory limit until the client has read it.
     if (pieces.length === 0 && (parts === null || last.length <= guaranteedBytes)) {
       parts?.release()
       this.#connection.writeNow(last)

@@ -34,8 +34,8 @@ const nothing = Buffer.alloc(0)
  */
 const probeBytes = 4 * 1024
 /**
- * A client that is slow to read must not keep files open, so after this time the rest of its response waits
- * in memory.
+ * The longest time to wait for a slow client to read a response from the segment files. After this time, the
+ * rest of the response is read into memory, so that the client cannot keep the files open.
  */
 const maxDrainMs = 100
 
@@ -117,8 +117,8 @@ async function sendRest(
 }
 
 /**
- * Reads the records that the kernel has not accepted into `memory`, and returns them. If the kernel has not
- * accepted all of `head`, which precedes the records, also writes the rest of `head` to the connection.
+ * Reads the unsent part of `slice` into `memory`, and returns that part. `head` holds the bytes that precede
+ * the slice in the response. If part of `head` is unsent too, writes that part to the connection.
  */
 async function readRest(
   connection: Connection,

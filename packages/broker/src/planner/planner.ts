@@ -1,5 +1,5 @@
 /**
- * Plans reassignments, for the controller and for the dashboard. The planner is pure.
+ * Plans reassignments, for the controller and for the dashboard. The planner does no I/O.
  *
  * An optimal placement is a bin-packing problem, and every move costs a copy. So the planner starts from the
  * present placement and improves it greedily, largest partition first. Callers chain the steps that they
@@ -11,9 +11,9 @@
  *     balanceLeaders    reorders replicas, which copies nothing
  *
  * Invariants:
- * - A new replica fits below the limit of one disk, without the space that other moves of the same round will
- *   free. The moves of a round are therefore safe in any order, and never wait for each other. `nextRound`
- *   releases that space.
+ * - A new replica must fit below the limit of one disk. Space that other moves of the same round will free
+ *   does not count, so the moves of a round are safe in any order, and never wait for each other. `nextRound`
+ *   makes the freed space available.
  * - The number of racks that a partition spans is never reduced for the sake of balance or space. A replica
  *   that fits nowhere stays where it is, and `strandedOn` reports it.
  * - Balancing keeps only the passes that clearly reduce the imbalance, so repeated planning comes to an end.
@@ -95,8 +95,9 @@ export class Planner {
       for (const from of placement.replicas.filter(id => brokers.includes(id))) {
         const staying = placement.replicas.filter(id => !brokers.includes(id))
         let to = this.#bestAddition(placement, staying)
-        // If no broker in an unused rack has room, accept any broker with room, provided that another replica
-        // stays in the drained broker's rack. The partition then still spans as many racks as before.
+        // If the racks without a replica of this partition have no broker with room, accept any broker with
+        // room, provided that another replica stays in the drained broker's rack. The partition then still
+        // spans as many racks as before.
         if (to === undefined && staying.some(id => this.#rackOf(id) === racks.get(from))) {
           const withRoom = [...this.#racks.keys()].filter(
             id => !staying.includes(id) && this.#hasRoom(placement, id),
@@ -108,7 +109,10 @@ export class Planner {
     return this
   }
 
-  /** The partitions that still have a replica on these brokers, once for each such replica, largest first. */
+  /**
+   * Returns the partitions that still have a replica on these brokers, largest first. A partition is listed
+   * once for each such replica.
+   */
   strandedOn(brokers: readonly number[]): PartitionLoad[] {
     return this.#placements.flatMap(({ of, replicas }) =>
       replicas.filter(id => brokers.includes(id)).map(() => of),
@@ -188,8 +192,8 @@ export class Planner {
   }
 
   /**
-   * Repeats `step` while it reduces the imbalance by more than `minGain`, and undoes the first step that does
-   * not. Planning again on the result therefore produces no further moves.
+   * Repeats `step` while it reduces the imbalance by more than `minGain`, and undoes the first step that
+   * gains less. Planning again on the result therefore produces no further moves.
    */
   #improve(imbalance: () => number, step: () => void): void {
     for (let before = imbalance(); before > 0; before = imbalance()) {
@@ -310,9 +314,9 @@ export class Planner {
   }
 
   /**
-   * Chooses the replica to remove. In order of priority, it spares in-sync replicas, the leader, replicas
-   * that are alone in their rack, and the preferred leader. Ties are broken by removing the replica of the
-   * most loaded broker.
+   * Chooses the replica to remove. The following replicas are kept if possible, the most important first:
+   * in-sync replicas, the leader, replicas that are alone in their rack, and the preferred leader. Ties are
+   * broken by removing the replica of the most loaded broker.
    */
   #replicaToRemove({ of: { leader, isr = [] }, replicas }: Placement): number {
     const isOnlyInRack = (id: number) => this.#rackCount(without(replicas, id)) < this.#rackCount(replicas)

@@ -10,8 +10,9 @@ const controllerIsBusy = 'The controller is overloaded, or has resigned'
 /**
  * The partitions as the controller knows them, without the topics that are being deleted.
  *
- * The rebalancer must not use the broker's metadata cache for this, which can be seconds behind. Just after a
- * reassignment, the cache still lists the old and the new replicas together, and a plan would keep them all.
+ * The rebalancer must not use the broker's metadata cache instead, because the cache can be seconds behind.
+ * Just after a reassignment, the cache still lists the old and the new replicas together, and a plan would
+ * keep them all.
  */
 export class ControllerView {
   readonly #context: ControllerContext

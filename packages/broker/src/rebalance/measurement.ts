@@ -94,8 +94,8 @@ export class Measurement {
   }
 
   /**
-   * Claims the space for the new replicas of a move. Returns their disks by broker, or null if a replica does
-   * not fit.
+   * Reserves disk space for the new replicas of a move. Returns the chosen disks by broker id, or null if a
+   * replica does not fit.
    */
   claim(move: Move): Map<number, MeasuredDisk> | null {
     const partition = this.partitions.get(partitionKey(move))
@@ -183,7 +183,8 @@ function diskOf(
     usedBytes,
     limitBytes: capacityBytes - headroom - (margins.get(id) ?? 0),
     // Plans leave `headroom` bytes free, and a broker pauses copying when only `copiesStopBytes` are free.
-    // Revert reassignments halfway between the two, so that they are reverted before they stall.
+    // Revert reassignments when the free space is halfway between these two values, so that they are reverted
+    // before they stall.
     slackBytes: Math.floor((headroom - copiesStopBytes) / 2),
     isNearlyFull: freeBytes <= copiesStopBytes,
   }

@@ -1,6 +1,7 @@
 /**
  * Reassigns partitions until the cluster matches the operator's goal: drained brokers are empty, and the
- * other brokers are balanced. It acts only on the active controller, with ordinary reassignments (KIP-455).
+ * other brokers are balanced. The rebalancer runs only on the active controller, and uses ordinary
+ * reassignments (KIP-455).
  *
  * A rebalance can take days, during which controllers, brokers, topics and free space all change. So only the
  * goal is stored, and plans are disposable. The rebalancer repeats this loop until a fresh plan is empty:
@@ -13,8 +14,8 @@
  *   recent measurement before it starts, and a move whose space has vanished is reverted. Between two
  *   measurements, the receiving broker protects itself (`disk-space/full-disks.ts`).
  * - Each broker receives only a few moves at a time (`maxMovesPerBroker` in `round.ts`). A move that cannot
- *   complete is not started, and stops counting against that limit if it has started. Otherwise blocked moves
- *   could use up the limit, and keep out the moves that would unblock them.
+ *   complete is not started. If such a move has already started, it stops counting against that limit.
+ *   Otherwise blocked moves could use up the limit, and keep out the moves that would unblock them.
  * - A running rebalance makes progress, or `status.problem` says what it is waiting for
  *   (`progress-watch.ts`).
  * - A move starts only from the assignment that it was planned for, so it never changes a replication factor.

@@ -164,8 +164,8 @@ function fromOrigin(move: Move, ongoing: ReadonlyMap<string, Move>): Move {
 }
 
 /**
- * Returns the brokers against whose concurrency limit a move counts: the brokers that get a new replica, or
- * the new preferred leader if the move only reorders replicas.
+ * Returns the brokers whose concurrency limits apply to a move. These are the brokers that get a new replica.
+ * If the move only reorders replicas, the result is the new preferred leader.
  */
 function busyBrokers(move: Move): number[] {
   const added = addedBrokers(move)
@@ -173,8 +173,8 @@ function busyBrokers(move: Move): number[] {
 }
 
 /**
- * Counts the reassignments or leader elections of each broker against a limit. Each takes one of the broker's
- * `perBroker` slots.
+ * Counts the reassignments or leader elections of each broker against a limit. Each reassignment or election
+ * takes one of the broker's `perBroker` slots.
  */
 class Slots {
   readonly #perBroker: number

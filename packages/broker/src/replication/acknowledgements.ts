@@ -8,8 +8,8 @@ import type { Partition } from './partition.ts'
  */
 export interface Appender {
   /**
-   * Called when the log has written the batch and no longer uses its bytes. If the write has failed, the disk
-   * may still be reading those bytes.
+   * Called when the log has written the batch and no longer uses its bytes. If `hasFailed` is true, the
+   * operating system may still be reading those bytes, so their memory must not be reused.
    */
   written(hasFailed: boolean): void
   /** The batch is as durable as `acks` requires, or the error says why it is not. */
@@ -27,8 +27,8 @@ interface AppendedBatch {
 /**
  * Notifies the senders of appended batches once their batches are as durable as `acks` requires. Each
  * partition has one queue of batches that wait for the disk, and one of batches that wait for the in-sync
- * replicas. Both are in offset order, so progress is handled without visiting the batches that must keep
- * waiting.
+ * replicas. Both queues are in offset order, so that only the batches at the front need to be examined when a
+ * write completes or the high watermark advances.
  */
 export class Acknowledgements {
   readonly #partition: Partition
@@ -44,8 +44,9 @@ export class Acknowledgements {
   }
 
   /**
-   * Starts waiting for a batch. With `acks` 1, it waits for the write to this broker's log. With `acks` -1,
-   * it waits for all in-sync replicas, for at most `timeoutMs`.
+   * Queues a batch for acknowledgement. With `acks` 1, the batch is acknowledged once it is written to this
+   * broker's log. With `acks` -1, the batch is acknowledged once all in-sync replicas have it, or fails after
+   * `timeoutMs`.
    */
   add(
     lastOffset: number,

@@ -70,8 +70,8 @@ export class ControlRequests {
   }
 
   /**
-   * Call this when the broker has registered and knows its broker epoch. Requests wait until then, because
-   * the broker cannot tell whether they are meant for an earlier run.
+   * Call this when the broker has registered and knows its broker epoch. The controller's requests wait until
+   * then, because without its epoch the broker cannot tell whether a request is meant for an earlier run.
    */
   registered(): void {
     this.#registration.resolve()

@@ -8,9 +8,10 @@ const expectedForMs = 2_000
 const noListener = () => {}
 
 /**
- * Tracks the followers that have not fetched a partition since this broker became its leader. A follower can
- * add the partition only to its next fetch request, and until then no write with acks=all is acknowledged.
- * Its pending fetch is therefore answered early, instead of after `replica.fetch.wait.max.ms`.
+ * Tracks the followers that have not fetched a partition since this broker became its leader. Until such a
+ * follower fetches the partition, no write with acks=all is acknowledged. The follower can add the partition
+ * only when it sends its next fetch request. Its pending fetch is therefore answered early, instead of after
+ * `replica.fetch.wait.max.ms`.
  */
 export class ExpectedFollowers {
   readonly #expected = new Map<number, { partitions: Set<Partition>; untilMs: number }>()

@@ -120,8 +120,8 @@ export class FetchPlan {
   }
 
   /**
-   * Includes the partition in the next request, because its log end offset has changed, or it is no longer
-   * blocked.
+   * Includes the partition in the next request. Call this when its log end offset has changed, or when it is
+   * no longer blocked.
    */
   resume(followed: FollowedPartition): void {
     if (this.#enter(followed, fetching)) this.#changed.add(followed)

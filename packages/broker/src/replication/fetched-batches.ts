@@ -5,9 +5,9 @@ import type { Partition } from './partition.ts'
  * Validates the offsets and leader epochs of fetched batches, and returns the batches that may be appended.
  * The checksum does not cover these fields, so corruption on the leader could otherwise spread to followers.
  *
- * A value that is too high can be detected only by comparing it with the following batch. If the last batch
- * jumps ahead, it is therefore left for the next fetch. Throws a CorruptBatchError if batches are out of
- * order.
+ * An offset or epoch that is too high can be detected only by comparing it with the following batch. If the
+ * last of several batches skips offsets or has an unexpectedly high epoch, that batch is therefore left for
+ * the next fetch. Throws a CorruptBatchError if batches are out of order.
  */
 export function plausibleBatches({ leaderEpoch }: Partition, records: Buffer): Buffer {
   let nextOffset = 0

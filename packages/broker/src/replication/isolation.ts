@@ -14,11 +14,11 @@ export interface IsolationOptions {
 }
 
 /**
- * Detects when this broker may have been replaced as the leader of its partitions without knowing it. After
- * this broker's ZooKeeper session has expired, the controller makes another in-sync replica the leader. A
- * disconnected broker cannot learn of that, and the records that it accepts would be lost. However, as long
- * as an in-sync follower still fetches from this broker, no other replica leads, and only ZooKeeper is
- * unreachable.
+ * Detects when other brokers may have taken over this broker's partitions without this broker having been
+ * told. After this broker's ZooKeeper session has expired, the controller makes another in-sync replica the
+ * leader. A disconnected broker cannot learn of that, and the records that it accepts would be lost. However,
+ * as long as an in-sync follower still fetches from this broker, no other replica has become the leader, and
+ * this broker has only lost its connection to ZooKeeper.
  */
 export class Isolation {
   readonly #options: IsolationOptions

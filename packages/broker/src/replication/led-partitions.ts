@@ -55,8 +55,8 @@ export class LedPartitions {
   }
 
   /**
-   * Call when a follower fetches, because that reveals its position. As a result, the follower may join the
-   * ISR, or may have to leave it.
+   * Call this for each fetch from a follower, because the fetch shows how far the follower has replicated. As
+   * a result, the follower may join or leave the ISR.
    */
   followerFetched(partition: Partition, followerId: number, position: FollowerPosition): void {
     const { clock, metadata, isrChanges } = this.#options
@@ -97,7 +97,9 @@ export class LedPartitions {
     const { broker, clock, log, isrChanges } = this.#options
     for (const partition of [...this.#unsettled]) {
       if (partition.isSettled) this.#unsettled.delete(partition)
-      // Retention does not wake an idle partition, but a follower needs the log start offset to join the ISR.
+      // A follower needs the current log start offset in order to join the ISR. Retention may have advanced
+      // that offset while fetch sessions skip the partition as idle, so wake the partition to have the offset
+      // sent.
       if (partition.hasFollowerAwaitingLogStart) partition.wake()
       const nowMs = clock.monotonicMs()
       partition.noteComplete(nowMs)

@@ -32,8 +32,8 @@ export class LostRecords {
   /** Directories whose disk has failed. */
   readonly failed = new Map<string, Error>()
   /**
-   * The reserved disk space of each log directory. This class needs it because it makes the first writes at
-   * startup, when the disk may be full.
+   * The reserved disk space of each log directory. This class needs the reserves because it makes the first
+   * writes at startup, when the disk may be full.
    * @internal
    */
   reserves: ReadonlyMap<string, DiskReserve> = new Map()

@@ -1,13 +1,15 @@
 /**
  * Reports the partitions whose records are lost, because their leader had to start with an empty log.
  *
- * The controller elects the last in-sync replica without knowing whether its disk has been replaced. The
- * broker notices: it is asked to lead a partition that is not new, and has no log for that partition.
+ * The controller elects the last in-sync replica without knowing whether its disk has been replaced. Only the
+ * elected broker can notice the loss: it is asked to lead a partition that is not new, and has no log for
+ * that partition.
  *
- * The same happens without any loss if the controller fails right after it has created a partition. A broker
- * that never received its first role is still in the initial ISR, and no record can have been committed
- * without that broker. The two cases differ in the age of the partition. If the partition was created while
- * this process was already registered, the log cannot have been lost between two runs.
+ * A broker can also be in that situation without any loss, if the controller fails right after it has created
+ * a partition. The broker then never received its first LeaderAndIsr request for the partition. It is still
+ * in the initial ISR, so no record can have been committed. The age of the partition tells the two cases
+ * apart: if the partition was created after this broker process had registered, its log cannot have been lost
+ * during a restart.
  */
 import type { LogDirectory } from '@vivarium/log-storage'
 import { background, type Log } from '@vivarium/platform'
@@ -41,7 +43,10 @@ export class MissingLogs {
     this.#firstEpoch ??= this.#broker.epoch
   }
 
-  /** Call when an empty log has been created for a partition that the controller does not call new. */
+  /**
+   * Call when an empty log has been created for a partition that the LeaderAndIsr request does not mark as
+   * new.
+   */
   add(name: string): void {
     this.#names.add(name)
   }
@@ -52,9 +57,11 @@ export class MissingLogs {
     // A follower loses no records, because it copies them from its leader.
     if (!wasMissing || !partition.isLeader || partition.leaderEpoch === 0) return
     const report = () => this.#report(partition.log.name)
-    // A failed log directory can take the log of a young partition with it.
+    // If a log directory has failed, even a partition that was created after this broker's start may have
+    // lost its log.
     if (directories.some(({ failure }) => failure !== null)) return report()
-    // If ZooKeeper does not answer, a false alarm is better than a loss that nobody hears of.
+    // Also report a loss if ZooKeeper does not answer, because a false alarm is better than an unnoticed
+    // loss.
     background(
       this.#isYoungerThanProcess(partition).then(isYounger => isYounger || report()),
       report,

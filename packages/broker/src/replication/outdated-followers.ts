@@ -2,27 +2,30 @@
  * Finds the followers of a compacted partition that can no longer catch up by appending.
  *
  * Each replica compacts its own log, and removes tombstones and transaction markers after
- * `delete.retention.ms` (KIP-534). A follower that was down for longer never sees them:
+ * `delete.retention.ms` (KIP-534). A follower that was down for longer than that never receives these
+ * tombstones and markers:
  *
  *     written     0: a=1   1: b=1   2: a=null   3: c=1
  *     leader               1: b=1               3: c=1     tombstones have expired before offset 3
  *     follower    0: a=1   1: b=1                          fetches offset 2, and would keep `a` forever
  *
- * Without a marker, the follower would likewise keep a transaction open, or end it with the outcome of the
- * producer's next transaction.
+ * Likewise, a follower that has missed a marker would keep the transaction open, or end the transaction with
+ * the outcome of the producer's next transaction.
  *
  * The leader tells such a follower that its log diverges at offset 0, so that the follower copies the
- * partition again. That is an ordinary Fetch response (KIP-595), which Apache's brokers obey, too. The
- * alternative is to keep all tombstones while a replica is down, but their keys can be personal data.
+ * partition again. The leader uses an ordinary Fetch response for this (KIP-595), so Apache's brokers obey it
+ * too. Keeping all tombstones while a replica is down would also work, but is not acceptable, because the
+ * keys of tombstones can be personal data.
  *
  * Invariants:
  * - A follower gets records from before `expiredTombstones.endOffset` only if it has copied its whole log
- *   from this leader, and no tombstone has expired here since it began. Other replicas compact at other
- *   times, so a copy that began with another leader starts again.
- * - While a live follower copies that part, the leader starts no compaction that removes tombstones.
- *   Otherwise a slow copy might never finish.
- * - A follower that copies a compacted range inherits the gaps in that range, and checkpoints that fact
- *   before it appends the batches (`fetched-batches.ts`).
+ *   from this leader, and no tombstone has expired on this leader since the copy began. Other replicas
+ *   compact at other times, so a copy that began with another leader starts again.
+ * - While a live follower copies the records before `expiredTombstones.endOffset`, the leader starts no
+ *   compaction that removes tombstones. Otherwise a slow copy might never finish.
+ * - A follower that copies a compacted range inherits the gaps in that range, in which tombstones may have
+ *   expired. The follower checkpoints the end of that range before it appends the batches
+ *   (`fetched-batches.ts`).
  */
 import type { PartitionLog } from '@vivarium/log-storage'
 
@@ -31,8 +34,8 @@ interface FollowerLog {
   readonly logStartOffset: number
   readonly fetchOffset: number
   /**
-   * The leader epoch of the follower's last batch. It is −1 before Fetch version 12, where a leader cannot
-   * tell a follower to truncate.
+   * The leader epoch of the follower's last batch. The value is −1 in Fetch versions before 12, in which a
+   * leader cannot tell a follower to truncate.
    */
   readonly lastFetchedEpoch: number
 }

@@ -84,7 +84,8 @@ export class Partition {
   #isStopped = false
   #leaderHighWatermark = 0
   /**
-   * Called when the high watermark, the log end offset or the role changes: waiting requests may be ready.
+   * The listeners of waiting requests. They are called when the high watermark, the log end offset or the
+   * role changes.
    */
   readonly #waiting = new Set<() => void>()
 
@@ -166,8 +167,8 @@ export class Partition {
   }
 
   /**
-   * Whether the high watermark has reached the start offset of this leader epoch. Until then, it may be lower
-   * than the offsets that consumers have read from the previous leader.
+   * Whether the high watermark has reached the start offset of this leader epoch. Until then, the high
+   * watermark may be lower than the offsets that consumers have read from the previous leader.
    */
   get isHighWatermarkKnown(): boolean {
     return this.highWatermark >= this.#epochStartOffset || this.#state.replicas.length <= 1
@@ -211,8 +212,8 @@ export class Partition {
   }
 
   /**
-   * Ends the role of a replica that the controller has stopped. The controller may give it another role in
-   * the same epoch.
+   * Ends the role of a replica that the controller has stopped. The controller may give the replica another
+   * role in the same leader epoch.
    */
   stop(): void {
     this.#isStopped = true

@@ -320,9 +320,10 @@ export class ReplicaFetcher {
       partition.lacksSpace = records !== null && !this.#hasSpaceFor(partition, records)
       if (records !== null && records.length > 0 && !partition.lacksSpace) {
         if (hasNewGaps(partition, records, highWatermark)) {
-          // The leader has compacted these batches, so they may lack tombstones. Checkpoint that fact first,
-          // and fetch the batches again afterwards. The checkpoint covers all offsets up to the high
-          // watermark, so that further gaps need no checkpoint of their own.
+          // The leader has compacted these batches, so they may lack tombstones. First record in the log's
+          // checkpoint that tombstones may be missing, and then fetch the batches again. The checkpoint
+          // covers all offsets up to the high watermark, so it need not be written again for later gaps below
+          // that offset.
           this.#cut(followed, () => log.expiredTombstones.raiseTo(highWatermark))
           return false
         }
@@ -372,8 +373,8 @@ export class ReplicaFetcher {
 
   /**
    * Advances the log start offset to match the leader's. A lagging replica waits until the new offset is
-   * checkpointed, so that this happens before it joins the ISR. An in-sync replica waits only briefly,
-   * because a slow checkpoint would delay `acks=all` producers whenever retention runs.
+   * checkpointed, so that the checkpoint is complete before the replica joins the ISR. An in-sync replica
+   * waits only briefly, because a slow checkpoint would delay `acks=all` producers whenever retention runs.
    */
   async #raiseStart(
     followed: FollowedPartition,

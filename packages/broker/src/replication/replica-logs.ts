@@ -84,8 +84,8 @@ export class ReplicaLogs {
 
   /**
    * If a reassignment adds a replica for which this broker still has an old log open, sets the old log aside.
-   * This can happen when the controller has sent no full LeaderAndIsr request since it removed the earlier
-   * replica.
+   * This can happen when the controller has sent no full LeaderAndIsr request since the earlier replica was
+   * removed from this broker.
    */
   async setAsideIfAddedAgain(role: ReplicaRole, minIsr: number): Promise<void> {
     const log = this.#logs.get(role.topic, role.index)

@@ -158,8 +158,8 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Opens the log directories, except for those that have `failed` already. Partitions have no role before
-   * the controller gives them one.
+   * Opens the log directories, except for those that have `failed` already. The replicas are neither leaders
+   * nor followers until the controller assigns their roles.
    */
   async open(failed: ReadonlyMap<string, Error>): Promise<void> {
     const { settings, clock, disk, log, id, clusterId, configs, compact, inspect, metrics, zookeeper } =
@@ -208,8 +208,8 @@ export class ReplicaManager implements ControlledReplicas {
 
   /** The other directories stay in use. */
   #directoryFailed({ path }: LogDirectory, error: Error): void {
-    // During a shutdown, writes that were waiting for disk space fail. That is not a directory failure, and
-    // it is reported when the logs are closed.
+    // During a shutdown, writes that were waiting for disk space fail. Do not treat that as a directory
+    // failure. The failed writes are reported when the logs are closed.
     if (this.disks.stopping.aborted && isOutOfSpace(error)) return
     if (this.#logs.directories.every(({ failure }) => failure !== null))
       return this.#onFailure(new Error(`the log directory ${path} failed`, { cause: error }))
@@ -236,8 +236,8 @@ export class ReplicaManager implements ControlledReplicas {
       mode: 'persistent-sequential',
     })
     background(notified, reason => {
-      // After a new registration, the controller sends all roles again, and learns of the failure from the
-      // response.
+      // An expired session needs no handling. Once this broker has registered again, the controller sends all
+      // roles again, and learns of the failed directory from the response.
       if (!isCode(reason, zooKeeperErrorCode.SESSIONEXPIRED)) this.#onFailure(reason)
     })
   }
@@ -492,8 +492,8 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Reads whole batches of the local log from `offset` up to the high watermark. Coordinators load their
-   * state from these.
+   * Reads whole batches of the local log from `offset` up to the high watermark. Coordinators use this method
+   * to load their state.
    */
   async read(topic: string, index: number, offset: number, maxBytes: number): Promise<Buffer[]> {
     const partition = this.partition(topic, index)

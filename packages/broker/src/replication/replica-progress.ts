@@ -10,9 +10,9 @@ export interface FollowerProgress {
   /** The follower's broker epoch, which changes with each restart (KIP-903); −1 if unknown. */
   brokerEpoch: number
   /**
-   * The broker epoch under which the follower made this progress. Equals `brokerEpoch` if the follower sends
-   * its epoch; otherwise it is the epoch of the follower's registration at its last fetch. −1 before the
-   * first fetch.
+   * The broker epoch under which the follower made this progress. If the follower sends its epoch, this
+   * equals `brokerEpoch`. Otherwise it is the epoch with which the follower was registered at its last fetch.
+   * The value is −1 before the first fetch.
    */
   registration: number
 }

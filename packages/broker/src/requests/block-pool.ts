@@ -22,9 +22,9 @@ export type Release = (isReusable: boolean) => void
  */
 const uncountedBytes = 5 * 1024
 /**
- * Blocks above this size are not pooled by exact size. They hold large requests, and the Fetch responses that
- * followers receive, whose sizes keep changing. Such a block is therefore reused for anything that fits, and
- * is replaced if it is too small.
+ * Blocks above this size are not pooled by exact size. They hold large requests and the Fetch responses that
+ * followers receive, and the sizes of these messages keep changing. Such a block is therefore reused for
+ * anything that fits, and is replaced if it is too small.
  */
 const maxExactBytes = 2 * 1024 * 1024
 /** Larger blocks are not kept for reuse, because they are rare. */
@@ -33,8 +33,9 @@ const maxKeptBlockBytes = 16 * 1024 * 1024
 const maxKeptBytes = 32 * 1024 * 1024
 
 /**
- * A buffer pool for the data that a broker's connections receive or send. Blocks are reused: fresh memory for
- * each read would have to be zeroed by the kernel and collected by V8, which costs more than receiving.
+ * A buffer pool for the data that a broker's connections receive or send. Blocks are reused, because the
+ * kernel would have to zero fresh memory for each read, and V8 would have to collect it. That work costs more
+ * than receiving the data.
  *
  * When requests fill `limitBytes`, connections wait for memory and leave their sockets unread. One block may
  * go past the limit, so that a request larger than the limit gets through.

@@ -6,7 +6,8 @@ import { type Listed, type Permission, partsOf, type Right, refusalCodes } from 
 type Message = Record<string, unknown>
 
 /**
- * The result of authorizing a request: the part that may be served, and the errors to add to its response.
+ * The result of authorizing a request: the part of the request that may be served, and the authorization
+ * errors to add to the response.
  */
 interface Verdict {
   /** Null if no part is allowed. */

@@ -22,9 +22,9 @@ export interface RequestContext {
   /** Backpressure: while true, further requests of this connection stay in its socket. */
   readonly holdBack: (isHeldBack: boolean) => void
   /**
-   * Closes the connection once its requests are answered, if the cluster's features have changed since it was
-   * opened. Clients fetch the features only when they connect, so the client must reconnect to learn of the
-   * change.
+   * If the cluster's features have changed since this connection was opened, closes the connection once its
+   * pending requests are answered. Clients fetch the features only when they connect, so the client must
+   * reconnect to learn of the change.
    */
   readonly reconnect: () => void
   /** Calls `listener` when the connection closes. Returns a function that unregisters it. */

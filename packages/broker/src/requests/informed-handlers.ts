@@ -43,8 +43,8 @@ export function informed(handler: Handler | PipelinedHandler): Handler | Pipelin
       const { earlyRequests } = broker
       if (earlyRequests.isClusterKnown || isOfBroker(request as Replicating, context))
         return handler.handle(request, context, broker)
-      // Further requests stay in the socket, so that they do not use up the memory that the controller's
-      // requests need.
+      // Leave the client's further requests unread in the socket, so that they do not use up the memory that
+      // the controller's requests need.
       context.holdBack(true)
       return earlyRequests
         .wait(context.sizeBytes)

@@ -1,6 +1,6 @@
 /**
- * Limit on the total length of the senders' names, which clients choose. Enough for some 50,000 group
- * members.
+ * The maximum total length of the sender names that are remembered. A limit is needed because clients choose
+ * these names. This value is enough for about 50,000 group members.
  */
 const maxNameChars = 4_000_000
 
@@ -18,8 +18,8 @@ interface Sender {
 
 /**
  * Rejects stale requests, which arrive over a connection that their sender has abandoned. After a network
- * failure, TCP may deliver them long after the sender has retried them over a newer connection, and they
- * would undo its newer requests.
+ * failure, TCP may deliver a request long after the sender has retried it over a newer connection. The stale
+ * request would then undo the sender's newer requests.
  */
 export class LateRequests {
   /**
@@ -31,8 +31,8 @@ export class LateRequests {
 
   /**
    * Closes the request's connection if the sender has already used a newer connection. If the sender still
-   * needs the closed connection, it reconnects. By default the sender is identified by host and client id,
-   * which is unique only for brokers, so pass `name` for other senders.
+   * needs the closed connection, it reconnects. By default the sender is identified by host and client id.
+   * That combination is unique only for brokers, so pass `name` for other senders.
    */
   refuse({ clientId, client }: Sender, name = `${client.host} ${clientId}`): void {
     if (!this.admit(name, client.connectedMs)) throw new CloseConnection(staleReason)

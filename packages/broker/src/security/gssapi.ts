@@ -21,8 +21,8 @@ const rulesKey = 'sasl.kerberos.principal.to.local.rules'
 type KerberosKey = keyof typeof kafkaKerberosKeys | typeof rulesKey
 
 /**
- * Kerberos on one listener. It looks up its `sasl.kerberos.*` settings at each use, because they can change
- * while the broker runs.
+ * Handles Kerberos authentication on one listener. The `sasl.kerberos.*` settings are looked up at each use,
+ * because they can change while the broker runs.
  */
 export class ListenerKerberos {
   /** The credentials of this broker. */

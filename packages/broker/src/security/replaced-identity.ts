@@ -6,8 +6,8 @@ export interface AllowedChanges {
   readonly distinguishedName: boolean
   readonly alternativeNames: boolean
   /**
-   * Whether the CA may change. It must not change if other brokers connect to the listener, because they
-   * still use the old key stores and trust stores.
+   * Whether the CA may change. It must not change if other brokers connect to the listener, because those
+   * brokers still use the old key stores and trust stores.
    */
   readonly authority: boolean
 }
@@ -57,7 +57,7 @@ function alternativeNames({ subjectAltName }: X509Certificate): string[] {
 
 /**
  * Whether a trusted CA has signed the first certificate, directly or through the chain. Returns true if
- * `trusted` is null, because a system CA may have signed it.
+ * `trusted` is null, because a system CA may have signed the certificate.
  */
 function isTrusted({ certificates }: TlsIdentity, trusted: TlsIdentity['trusted']): boolean {
   if (trusted === null) return true

@@ -11,8 +11,9 @@ export interface SaslAnswer {
 }
 
 /**
- * The SASL session of one connection. A client first selects a mechanism, then exchanges its messages. It may
- * re-authenticate later, because the session expires (KIP-368), but only as the same user.
+ * The SASL session of one connection. A client first selects a mechanism, and then exchanges that mechanism's
+ * messages with the broker. Before the session expires, the client may re-authenticate, but only as the same
+ * user (KIP-368).
  */
 export class SaslSession {
   readonly #mechanisms: ReadonlyMap<string, NewExchange>

@@ -38,8 +38,8 @@ export function readScramCredential(text: string): ScramCredential | null {
 }
 
 /**
- * A decoy credential for a nonexistent user, which no password matches. It is stable across attempts, like a
- * real credential, to prevent user enumeration.
+ * Returns a decoy credential for a user that does not exist. No password matches the decoy. Like a real
+ * credential, the decoy is the same in every attempt, so that a client cannot find out which users exist.
  */
 export function decoyCredential(mechanism: ScramMechanism, user: string, secret: Buffer): ScramCredential {
   const derive = (purpose: string) =>

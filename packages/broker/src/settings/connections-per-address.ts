@@ -1,8 +1,8 @@
 import { isIP } from 'node:net'
 
 /**
- * Reads `max.connections.per.ip.overrides`, such as `10.0.0.1:200,::1:50`. Errors continue the sentence
- * "key=value …".
+ * Reads `max.connections.per.ip.overrides`, such as `10.0.0.1:200,::1:50`. The message of a thrown error is a
+ * sentence fragment, which is shown after the setting's `key=value`.
  */
 export function connectionsPerAddress(text: string): ReadonlyMap<string, number> {
   const limits = new Map<string, number>()

@@ -4,8 +4,8 @@ import { type BrokerValues, brokerKeys } from './keys.ts'
 
 /**
  * Numeric group configs of consumer groups (KIP-848) and share groups (KIP-932), with the broker settings
- * that bound them. A group without an override uses the broker's value, whose key starts with `group.`. `min`
- * is a fixed lower bound that applies regardless of the broker's settings.
+ * that bound them. A group without an override uses the broker setting of the same name with the prefix
+ * `group.`. `min` is a fixed lower bound that applies regardless of the broker's settings.
  */
 const bounds = {
   'consumer.heartbeat.interval.ms': {

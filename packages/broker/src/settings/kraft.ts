@@ -1,5 +1,6 @@
-// Reads configurations written for KRaft, such as Kafka 4's. A single node runs unchanged, with an embedded
-// ZooKeeper server instead of its controller. Any other node gets an error that lists what to change.
+// Reads configurations written for KRaft, such as Kafka 4's. The configuration of a single-node cluster works
+// unchanged: an embedded ZooKeeper server replaces the KRaft controller. Any other KRaft configuration is
+// rejected with an error that lists what to change.
 import { hostname } from 'node:os'
 import { ConfigError, type Property } from '@vivarium/platform'
 import { splitList } from '@vivarium/platform/internal/base'

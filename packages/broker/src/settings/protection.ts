@@ -4,8 +4,8 @@ const javaClass = 'names a Java class for authentication, but this broker cannot
 const oauth = 'org.apache.kafka.common.security.oauthbearer'
 
 /**
- * Security settings that this broker does not support, each with its harmless values and the problem to
- * report otherwise.
+ * Security settings that this broker does not support. Each entry lists the values that are harmless and
+ * therefore accepted, and the problem to report for any other value.
  */
 export const protections: Readonly<Record<string, readonly [harmless: readonly string[], problem: string]>> =
   {

@@ -2,8 +2,9 @@ import type { LocalRetention, TopicLogConfig } from '@vivarium/log-storage'
 
 /**
  * Returns the log configuration for a topic with remote storage. The topic's configuration is validated when
- * it changes, but the broker's defaults can later contradict it. The limits are therefore adjusted, so that
- * local retention never deletes records that the total retention must keep.
+ * it changes, but a later change of the broker's defaults can make the retention limits inconsistent. The
+ * local limits are therefore adjusted, so that local retention never deletes records that the total retention
+ * must keep.
  */
 export function withRemoteStorage(
   config: TopicLogConfig,

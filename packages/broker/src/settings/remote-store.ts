@@ -53,7 +53,8 @@ export function readRemoteStore(
 const serverSideEncryption = /^rsm\.config\.storage\..*\b(sse|kms|encryption)\b/
 
 /**
- * Without this check, segments would be uploaded unencrypted although the operator has asked for encryption.
+ * Throws a ConfigError if the settings ask for encryption of remote segments, which this broker does not
+ * support. Otherwise segments would be uploaded unencrypted without the operator knowing.
  */
 function refuseEncryption(values: BrokerValues, given: ReadonlyMap<string, Property>): void {
   for (const [key, { value, where }] of given) {

@@ -1,5 +1,6 @@
-// These functions check single values as Apache's brokers do, beyond type and range. Each returns null or the
-// problem, which continues the sentence "key=value …".
+// These functions check single values as Apache's brokers do, beyond type and range. Each function returns
+// null for a valid value. Otherwise it returns the problem as a sentence fragment, which is shown after the
+// setting's `key=value`.
 
 export const securityProtocols: readonly string[] = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 
@@ -39,8 +40,8 @@ export function throttledReplicasProblem(replicas: readonly string[]): string | 
 }
 
 /**
- * Kafka's releases, each with the number of its inter-broker protocol versions, whose names end in -IV0, -IV1
- * and so on.
+ * Maps each Kafka release to how many inter-broker protocol versions it has. For example, 2.0 has two:
+ * 2.0-IV0 and 2.0-IV1.
  */
 const releases: Readonly<Record<string, number>> = {
   '0.8.0': 0,

@@ -5,9 +5,9 @@ import { brokerKeys } from './keys.ts'
 type Properties = ReadonlyMap<string, Property>
 
 /**
- * Reads how a broker connects to ZooKeeper from server.properties and from the flags in KAFKA_OPTS. Rejects
- * with a ConfigError if a file cannot be used, or if the broker must own its znodes, but does not
- * authenticate to ZooKeeper.
+ * Reads the settings for the connection to ZooKeeper from server.properties and from the flags in KAFKA_OPTS.
+ * Rejects with a ConfigError if a file cannot be used. Also rejects if `zookeeper.set.acl` is true although
+ * the broker does not authenticate to ZooKeeper.
  */
 export async function readZooKeeperAccess(
   properties: Properties,

@@ -7,8 +7,8 @@ import type { KeptTopics } from '../undelete/kept-topics.ts'
 import type { RemoteLog } from './remote-log.ts'
 
 /**
- * Whether remote storage holds segments of a topic that no longer uses them, because it was deleted or has
- * disabled remote storage. Returns true only if both this broker's metadata and ZooKeeper say so.
+ * Whether a topic no longer needs its remote segments, because the topic was deleted or has disabled remote
+ * storage. Returns true only if both this broker's metadata and ZooKeeper say so.
  */
 export async function isGivenUp(
   { topic, topicId }: RemoteLog,
@@ -25,7 +25,7 @@ export async function isGivenUp(
   if (stored === null || readTopic(topic, stored.data).topicId !== topicId)
     return known?.topicId !== topicId && !(await keptTopics.isNeeded(topicId, topic))
   const config = new Map(Object.entries(await configs.read('topics', topic)))
-  // A topic whose deletion has just completed has no configuration either, so also check whether the topic is
-  // kept for undelete.
+  // The configuration may be missing because the topic has just been deleted, and not because remote storage
+  // was disabled. So also check whether the topic is kept for undelete.
   return !usesRemoteStorage(config) && !(await keptTopics.isKept(topicId))
 }

@@ -19,8 +19,8 @@ const mountHint =
   'Fix: check that all brokers use the same bucket and prefix, or have mounted the same directory'
 
 /**
- * Reconciles three records of a partition's segments, each of which can lose data independently: the local
- * log, the segment list in `__remote_log_metadata`, and the object store as this broker sees it.
+ * Reconciles the three places that know a partition's segments. Each place can lose data independently: the
+ * local log, the segment list in `__remote_log_metadata`, and the object store as this broker sees it.
  */
 export class Inventory {
   readonly #store: ObjectStore
@@ -119,7 +119,8 @@ export class Inventory {
   }
 
   /**
-   * Adds segments that exist only in the store to the list, in case `__remote_log_metadata` has lost records.
+   * Finds the segments that are in the object store but not listed in `__remote_log_metadata`, and adds them
+   * to that topic. Such segments exist if the topic has lost records.
    */
   discover(remote: RemoteLog): Promise<void> {
     const running =
@@ -130,9 +131,9 @@ export class Inventory {
 
   async #discover(remote: RemoteLog): Promise<void> {
     const stored = await listSegments(this.#store, folderOf(remote))
-    // Read the metadata topic after listing the store. A segment is announced there before its first object
-    // is stored, and is marked as deleted only after its last object is removed, so a segment that is being
-    // copied cannot appear unlisted.
+    // Read the metadata topic after listing the store. A segment is announced in that topic before its first
+    // object is stored, and is marked as deleted only after its last object is removed. With this order of
+    // reads, a segment that is being uploaded cannot seem to be missing from the topic.
     if (stored.length > 0)
       await this.#topic.catchUp(this.#topic.partitionFor(remote.topicId, remote.partition))
     const abandoned = new Set(remote.abandoned.map(({ id }) => id))

@@ -54,15 +54,15 @@ interface Reading {
 
 /**
  * The internal topic that lists the segments in remote storage. A change takes effect when it is read back
- * from the topic, so all brokers agree on the order of changes. Each broker reads only the partitions that
- * concern it.
+ * from the topic, so all brokers agree on the order of changes. Each broker reads only the partitions of this
+ * topic that it needs.
  */
 export class MetadataTopic {
   readonly #host: MetadataTopicHost
   readonly #log: Log
   readonly #timeoutMs: number
   readonly #readings = new Map<number, Reading>()
-  /** Brokers from which it reads. */
+  /** The brokers from which the metadata topic is being read. */
   readonly #leaders = new Set<number>()
   #isStopped = false
 

@@ -19,8 +19,8 @@ export interface ListedSegment {
   readonly segment: RemoteSegment
   state: SegmentState
   /**
-   * Whether a leader has recorded that its log lost these records, through a lost disk or an unclean
-   * election.
+   * Whether a leader has marked this segment as an orphan: the partition's log no longer contains the
+   * segment's records, because of a lost disk or an unclean election.
    */
   isOrphaned: boolean
 }

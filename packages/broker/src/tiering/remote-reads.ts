@@ -94,9 +94,9 @@ export class RemoteReads {
   }
 
   /**
-   * Reads whole batches, beginning with the first that ends at or after `offset`. After compaction, that may
-   * be in a later segment, or on the disk. Returns null if there is no such batch yet, or if the offset has
-   * just expired.
+   * Reads whole batches, beginning with the first batch that ends at or after `offset`. If compaction has
+   * left a gap, that batch may be in a later remote segment, or in the local log. Returns null if there is no
+   * such batch yet, or if the offset has just expired.
    */
   async read(
     log: PartitionLog,

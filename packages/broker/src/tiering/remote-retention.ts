@@ -34,9 +34,9 @@ export function segmentsToCopy(
 /**
  * Returns the remote segments whose orphan flag must change: segments whose records the leader's log has lost
  * (`orphaned`), and segments whose records it has regained (`recovered`). The flag is needed because a log
- * forgets the leader epochs before its start offset. Without the flag, an orphan in that range would look
- * like a segment whose records were deleted. `epochs` are the log's leader epochs at the time of the leader's
- * election.
+ * forgets the leader epochs before its start offset. Without the flag, an orphan below the log start offset
+ * would look like a segment whose records were deleted on purpose. `epochs` are the log's leader epochs at
+ * the time of the leader's election.
  */
 export function orphanChanges(
   remote: RemoteLog,

@@ -30,11 +30,11 @@ export interface RestoreTarget extends RemotePartition {
 }
 
 /**
- * Decides which segments an empty partition needs in order to continue a lineage. Segments with the
- * partition's own topic id are reused in place. They keep their leader epochs, against which consumers
- * validate their committed offsets. Segments of another topic are copied, so that each topic can delete its
- * segments independently. Abort markers for open transactions go into small additional segments. This
- * function does no I/O.
+ * Decides which segments an empty partition needs in order to continue a lineage (one history of records in
+ * remote storage). Segments with the partition's own topic id are reused in place. They keep their leader
+ * epochs, against which consumers validate their committed offsets. Segments of another topic are copied, so
+ * that each topic can delete its segments independently. Abort markers for open transactions go into small
+ * additional segments. This function does no I/O.
  */
 export function planRestore(lineage: Lineage, target: RestoreTarget): RestorePlan {
   const { topic, topicId, partition, leaderEpoch, brokerId, nowMs: createdMs, newId } = target

@@ -51,8 +51,8 @@ export interface SegmentMaintenanceCounts {
 }
 
 /**
- * Copies closed segments of the partitions that this broker leads to remote storage, and deletes old ones
- * there.
+ * Uploads closed segments to remote storage, and deletes old remote segments, for the partitions that this
+ * broker leads.
  */
 export class SegmentMaintenance {
   readonly counts: SegmentMaintenanceCounts = {
@@ -71,8 +71,8 @@ export class SegmentMaintenance {
   /** The segments that are being copied, by id. */
   readonly #copying = new Map<string, LocalSegment>()
   /**
-   * When this broker first saw each abandoned copy. The segment's own time is from another broker's clock,
-   * which may differ.
+   * The time at which this broker first saw each abandoned upload. The segment's own timestamp is not used,
+   * because it comes from another broker's clock, which may be skewed.
    */
   readonly #abandonedMs = new WeakMap<RemoteSegment, number>()
 
@@ -125,7 +125,8 @@ export class SegmentMaintenance {
       this.#log.info(`[${log.name}] Log start offset is now ${start}; earlier records have expired`)
     if (start > log.logStartOffset) {
       await log.deleteRecordsBefore(start)
-      // Fetch sessions skip idle partitions, so the followers would keep offering the expired records.
+      // Wake the partition, because fetch sessions skip idle partitions. Otherwise the followers would not
+      // learn the new log start offset, and would keep serving the expired records.
       partition.wake()
     }
     await this.removeLateObjects(remote)
@@ -214,8 +215,8 @@ export class SegmentMaintenance {
       await this.#topic.announce([segment])
       await this.upload(segment, local)
       if (!(await this.#topic.advance([segment], 'copied'))) {
-        // Another leader has abandoned this upload. Delete the objects again, because that leader may have
-        // deleted them before this broker stored the last object.
+        // Another leader has marked this upload as abandoned. Delete the objects here too, because that
+        // leader may have done its own deletion before this broker stored the last object.
         await removeSegments(this.#store, [segment])
         return false
       }

@@ -148,8 +148,8 @@ export class TieredStorage {
   }
 
   /**
-   * The partition that has waited longest for remote storage, and why; null while copies and deletions
-   * succeed.
+   * The remote storage failure that has lasted longest, with its partition and its cause. Null while all
+   * uploads and deletions succeed.
    */
   get stalled(): (Failure & { forMs: number }) | null {
     const names = new Set([allPartitions, ...this.#tasksDue().keys()])
@@ -212,8 +212,8 @@ export class TieredStorage {
   }
 
   /**
-   * Returns the partitions of the metadata topic that this broker leads. If they list segments of topics that
-   * no longer exist, this broker deletes those segments.
+   * Returns the partitions of the metadata topic that this broker leads. If these partitions list segments of
+   * topics that no longer exist, this broker deletes those segments.
    */
   #ledLists(): number[] {
     return [...this.#host.replicas.partitions()]

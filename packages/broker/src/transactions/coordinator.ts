@@ -17,7 +17,8 @@ import { type Entry, recordOf, TransactionsOfPartition } from './transactions-of
 export const transactionTopic = '__transaction_state'
 const retryMs = 100
 /**
- * How long a request waits for the producer's previous transaction to complete. It usually completes sooner.
+ * The longest time that a request waits for the producer's previous transaction to complete. The transaction
+ * usually completes sooner.
  */
 const maxWaitMs = 50
 
@@ -34,8 +35,8 @@ type StatePartition = Coordinated<TransactionsOfPartition>
 
 /**
  * Coordinates the transactional ids that map to the partitions of `__transaction_state` that this broker
- * leads. transaction.ts decides; this class persists each decision before it takes effect, and sends
- * transaction markers once the commit or abort is stored.
+ * leads. `transaction.ts` computes the state transitions. This class persists each transition before it takes
+ * effect, and sends transaction markers once the commit or abort is stored.
  */
 export class TransactionCoordinator {
   readonly #broker: TransactionHost
@@ -277,8 +278,9 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Version 0 if an old broker may become the coordinator: in a mixed cluster, or if
-   * inter.broker.protocol.version allows old brokers.
+   * The schema version for the values in `__transaction_state`. It is 0 if an old broker may become the
+   * coordinator, which is possible in a mixed cluster, or if inter.broker.protocol.version allows old
+   * brokers.
    */
   get #valueVersion(): 0 | 1 {
     const { features, settings } = this.#broker

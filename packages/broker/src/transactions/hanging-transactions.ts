@@ -6,8 +6,8 @@
  * blocks `read_committed` consumers. Apache Kafka leaves the abort to an operator (KIP-664). Here, each
  * partition leader checks periodically:
  *
- * 1. It lists the transactions that were already open at the previous check.
- * 2. It asks every live broker what it knows about their producers (TraceProducers).
+ * 1. The leader lists the transactions that were already open at the previous check.
+ * 2. The leader asks every live broker for the state of these transactions' producers (TraceProducers).
  * 3. `hanging-verdicts.ts` decides whether to leave each transaction alone, abort it, or report it to the
  *    operator.
  *
@@ -53,7 +53,7 @@ interface Watched extends ProducerIdentity {
   readonly lastOffset: number
   readonly coordinatorEpoch: number
   readonly lastTimestampMs: number
-  /** The time of the last check that did not yet see this transaction. */
+  /** The time of the last check before this transaction was first seen. */
   readonly sinceMs: number
   isHanging: boolean
 }

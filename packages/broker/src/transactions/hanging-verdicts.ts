@@ -58,8 +58,8 @@ export function verdictOn(open: OpenTransaction, traces: readonly ProducerTrace[
     const isIntact = maxAgeMs !== null && states.every(({ coordinatedForMs }) => coordinatedForMs >= maxAgeMs)
     return isIntact ? 'orphaned' : 'doubtful'
   }
-  // Either the coordinator never knew this transaction, or it lost its state, possibly while writing commit
-  // markers. Look for a commit marker in the other partitions.
+  // Either the coordinator never knew this transaction, or the coordinator lost the transaction's state,
+  // possibly while writing commit markers. Look for a commit marker in the other partitions.
   const mayBeCommitted = traces.some(({ commits }) =>
     commits.some(
       commit => isOwn(commit) && commit.producerEpoch >= producerEpoch && commit.partition !== key,

@@ -9,7 +9,7 @@ import { isCode, type ZooKeeperSession, zooKeeperErrorCode } from '../metadata/z
 const maxAttempts = 20
 
 /**
- * Allocates producer ids that are unique in the cluster. Each broker reserves blocks of a thousand in
+ * Allocates producer ids that are unique in the cluster. Each broker reserves blocks of 1,000 ids in
  * ZooKeeper, as Apache's brokers do.
  */
 export class ProducerIds {

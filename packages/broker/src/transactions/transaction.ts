@@ -12,9 +12,9 @@ export const transactionStatuses = [
 export type TransactionStatus = (typeof transactionStatuses)[number]
 
 /**
- * The transaction protocol that a producer used last. In protocol 2 its epoch is bumped at the end of each
- * transaction, and partitions are added implicitly with their first batch (KIP-890). These numbers are
- * persisted.
+ * The transaction protocol that a producer used last. In protocol 2, the producer's epoch is bumped at the
+ * end of each transaction, and partitions are added implicitly with their first batch (KIP-890). The values 0
+ * and 2 are stored in `__transaction_state`.
  */
 export type TransactionProtocol = 0 | 2
 
@@ -26,8 +26,8 @@ export interface ProducerIdentity {
 /** The state of a transactional id, as its coordinator stores it. Immutable. */
 export interface Transaction extends ProducerIdentity {
   /**
-   * The producer id and epoch before the last epoch bump, so that the producer can retry that request
-   * (KIP-360). Not stored.
+   * The producer id and epoch before the last epoch bump. They let the producer retry the request that caused
+   * the bump (KIP-360). This field is kept only in memory.
    */
   readonly previous: ProducerIdentity
   /**
@@ -55,8 +55,8 @@ export interface Transaction extends ProducerIdentity {
 export type Decision = Transaction | number
 
 /**
- * The highest epoch that a producer is given. After that, the producer gets a new id, so that one higher
- * epoch is always left for fencing it.
+ * The highest epoch that a producer is given. A producer that needs a further epoch gets a new producer id
+ * instead. The largest possible epoch, 32,767, thus stays free for fencing the producer.
  */
 export const lastEpoch = 32_766
 const noPartitions: ReadonlySet<string> = new Set()
@@ -122,8 +122,8 @@ export function isEnding({ status }: Transaction): boolean {
 }
 
 /**
- * Aborts an open transaction with a bumped epoch that no producer gets, so that late requests of the old
- * producer are fenced everywhere.
+ * Aborts an open transaction, and bumps the epoch to a value that no producer is given. As a result, late
+ * requests of the old producer are fenced everywhere.
  */
 export function fence(current: Transaction, nowMs: number): Transaction {
   const producerEpoch = current.producerEpoch + 1

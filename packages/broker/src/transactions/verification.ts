@@ -43,9 +43,10 @@ const maxBackoffMs = 50
 const retryTimeoutMs = 1_000
 
 /**
- * Verifies with the coordinator that a partition is part of a producer's open transaction, or has it added,
- * before the partition accepts the transaction's first batch. Otherwise a batch that arrives after its
- * transaction has ended would cause a hanging transaction (KIP-890).
+ * Before a partition accepts the first batch of a transaction, this class verifies with the coordinator that
+ * the partition is part of that transaction. In transaction protocol 2, it asks the coordinator to add the
+ * partition instead. Without this step, a batch that arrives after its transaction has ended would cause a
+ * hanging transaction (KIP-890).
  */
 export class TransactionVerification {
   readonly #host: VerificationHost
@@ -97,8 +98,9 @@ export class TransactionVerification {
   }
 
   /**
-   * In protocol 2 a producer starts its next transaction while the markers of its previous transaction are
-   * still being written. Retrying here is faster than leaving it to the producer.
+   * Asks the coordinator, and retries after CONCURRENT_TRANSACTIONS in protocol 2. In that protocol, a
+   * producer starts its next transaction while the markers of its previous transaction are still being
+   * written. Retrying here is faster than letting the producer retry.
    */
   async #verifyWithRetries(producer: TransactionalProducer, key: string): Promise<number> {
     const { clock, metrics } = this.#host
@@ -111,8 +113,8 @@ export class TransactionVerification {
         metrics.transactionVerifications.record(nowMs - startMs, nowMs)
         return code
       }
-      // Transactions usually complete within milliseconds. The backoff grows with the time already waited,
-      // which keeps the overshoot small.
+      // Transactions usually complete within milliseconds. The backoff grows with the time already waited, so
+      // that the backoff adds little to the total wait.
       const backoffMs = Math.min(Math.max((nowMs - startMs) / 4, minBackoffMs), maxBackoffMs)
       await sleep(clock, backoffMs)
     }

@@ -15,7 +15,7 @@ export interface MarkerWriter {
 
 /**
  * Appends a commit or abort marker, synchronously. Resolves to the error code once all in-sync replicas have
- * it.
+ * the marker.
  */
 export async function writeMarker(
   broker: MarkerWriter,

@@ -1,14 +1,15 @@
 /**
- * The znodes of kept topics.
+ * Reads and writes the znodes of kept topics, which are deleted topics that can still be undeleted.
  *
  *     /admin/kept_topics/<id>             the topic as it was at its deletion; the controller creates it
  *     /admin/kept_topics/<id>/group-<n>   committed offsets of one group; a large group has several znodes
  *     /admin/purged_topics/<id>           proof that the topic's logs may be erased
  *
  * A topic can have any number of groups, and ZooKeeper limits a transaction to 1 MB. So the offsets are
- * written and deleted in batches, and one bounded transaction decides the fate of the topic: a purge sets
- * `expiresMs` to 0 and creates the proof, and an undelete replaces the kept znode with the znodes of a live
- * topic. Both check the version of the kept znode, so at most one of them succeeds.
+ * written and deleted in batches, and a single transaction of bounded size decides whether the topic is
+ * purged or undeleted. A purge sets `expiresMs` to 0 and creates the znode in `/admin/purged_topics`. An
+ * undelete replaces the kept znode with the znodes of a live topic. Both transactions check the version of
+ * the kept znode, so at most one of them succeeds.
  */
 import { type Log, Semaphore } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
@@ -86,7 +87,10 @@ export class KeptTopicStore {
     return readChildren(this.#host, keptTopicsPath, readKeptTopic)
   }
 
-  /** The id of the topic that has this name in ZooKeeper. */
+  /**
+   * Reads from ZooKeeper the id of the topic that currently has this name. Returns null if there is no such
+   * topic.
+   */
   async idOf(name: string): Promise<string | null> {
     const znode = await this.#zookeeper.read(paths.topic(name))
     return znode && readTopic(name, znode.data).topicId

@@ -6,10 +6,10 @@
  *        └──── undelete ────┘
  *
  * The controller stores a kept topic in ZooKeeper before it tells any broker of the deletion. Brokers keep
- * its logs, offsets, share-group state and remote segments for as long as it is stored there. An undeleted
- * topic has its former id, and continues with higher leader epochs. The admin client coordinates an undelete,
- * because it collects from all brokers which logs they still have (`admin/kept-topics.ts` of the Kafka
- * client).
+ * the topic's logs, offsets, share-group state and remote segments for as long as ZooKeeper stores the kept
+ * topic. An undeleted topic has its former id, and continues with higher leader epochs. The admin client
+ * coordinates an undelete, because an undelete has to ask every broker which logs that broker still has
+ * (`admin/kept-topics.ts` of the Kafka client).
  *
  * Invariants:
  * - A purged topic never comes back (`kept-topic-store.ts`).
@@ -70,7 +70,7 @@ export class KeptTopics {
 
   /**
    * Starts tracking deletions and loads the saved transaction outcomes. Call this before the broker
-   * registers, so that it is complete before the first request from the controller.
+   * registers, so that the outcomes are loaded before the first request from the controller.
    */
   async prepare(): Promise<void> {
     if (this.isEnabled) this.deletions.start()
@@ -91,8 +91,9 @@ export class KeptTopics {
   }
 
   /**
-   * Whether a deleted topic's log may be erased to free disk space. It must not be erased during or after an
-   * undelete, because the new ISRs rely on the logs that this broker has reported.
+   * Whether a deleted topic's log may be erased to free disk space. The log must not be erased during or
+   * after an undelete, because the undelete chooses the new ISRs from the logs that the brokers have
+   * reported.
    */
   #mayEvict({ topic, topicId, reason }: KeptLog): boolean {
     if (this.reservations.has(topic) || this.#broker.metadata.topicName(topicId) !== null) return false
@@ -105,7 +106,8 @@ export class KeptTopics {
 
   /**
    * Whether a topic's data is still needed, because the topic is either kept or has been undeleted. `isKept`
-   * is checked twice, because the topic may be deleted again between the reads.
+   * is checked both before and after the lookup of the live topic, because the topic may be undeleted and
+   * deleted again between these reads.
    */
   async isNeeded(topicId: string, name = this.#names.get(topicId)): Promise<boolean> {
     if (await this.isKept(topicId)) return true

@@ -1,5 +1,6 @@
 /**
- * Ends the transactions that were open in a topic when it was deleted, once that topic is undeleted.
+ * When a topic is undeleted, this module ends the transactions that were open in the topic at the time of its
+ * deletion.
  *
  * A transaction coordinator cannot write markers to a deleted topic, and it must not wait for an undelete
  * that may never come. Without its marker, the transaction would block `read_committed` consumers after the
@@ -48,7 +49,11 @@ export class KeptTransactions {
   readonly #store: KeptTopicStore
   readonly #log: Log
   readonly #deletions: KnownDeletions
-  /** For each transaction that is ending, the deleted topics that `save` has already handled. */
+  /**
+   * A transaction may have written to topics that have since been deleted. This map lists, for each ending
+   * transaction, the deletions for which `save` has nothing left to do: either the transaction's outcome is
+   * stored in ZooKeeper, or the topic can no longer be undeleted.
+   */
   readonly #handled = new WeakMap<Transaction, Deletion[]>()
   /** The saved transaction outcomes (commit or abort) for undeleted topics, by topic id and producer id. */
   readonly #outcomes = new Map<string, Map<number, KeptTransaction[]>>()
@@ -84,8 +89,8 @@ export class KeptTransactions {
   }
 
   /**
-   * Saves whether the transaction committed or aborted, for each kept topic to which it may have written. If
-   * the promise rejects, the caller must retry.
+   * Saves whether the transaction committed or aborted, for each deleted topic that can still be undeleted
+   * and to which the transaction may have written. If the promise rejects, the caller must retry.
    */
   async save(transaction: Transaction): Promise<void> {
     await this.#deletions.catchUp()

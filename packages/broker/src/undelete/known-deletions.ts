@@ -67,8 +67,8 @@ export class KnownDeletions {
 
   /**
    * Returns a map from name to topic id for the deleted topics whose name no other known topic has used. Any
-   * state that is stored under such a name must belong to the deleted topic, so no timestamps need to be
-   * compared.
+   * state that is stored under such a name must belong to the deleted topic, so callers need not compare
+   * timestamps to find out which topic the state belongs to.
    */
   async soleOwnersOfNames(): Promise<Map<string, string>> {
     const candidates = [...this.#deletions.values()].flatMap(byId =>

@@ -13,7 +13,7 @@
  *                                     the log's committed records
  *     unknown                         only if this broker saw the deletion itself, and the retention is over
  *
- * A log that stays for lack of evidence is reported once in each run of the broker.
+ * If a log is kept because that evidence is missing, the log is reported once in each run of the broker.
  */
 import { errorCode, offsetForLeaderEpoch } from '@vivarium/kafka-protocol'
 import type { LogDirectory } from '@vivarium/log-storage'
@@ -133,8 +133,8 @@ export class StrayLogs {
     )
     const answer = topics[0]?.partitions[0]
     if (answer?.errorCode !== errorCode.NONE) return null
-    // Require the leader to have at least the log's first record, because the checkpointed high watermark may
-    // date from before that record.
+    // Require the leader to have at least the stray log's first record. The stray log's high watermark alone
+    // is not enough, because it comes from a checkpoint that may be older than that record.
     return answer.endOffset >= Math.max(log.highWatermark, log.logStartOffset + 1)
   }
 
@@ -152,9 +152,10 @@ export class StrayLogs {
   }
 
   /**
-   * Frees space in a full log directory by erasing that directory's logs of the topic that was deleted first.
-   * This does not use ZooKeeper, which may be on the same full disk. The topic remains available for
-   * undelete, because other disks may still have a replica of every partition.
+   * Frees space in a full log directory by erasing the logs of one deleted topic from that directory. The
+   * topic with the oldest deletion is chosen. This method does not use ZooKeeper, which may be on the same
+   * full disk. The topic remains available for undelete, because other disks may still have a replica of
+   * every partition.
    */
   async evictOldest({ kept, path }: LogDirectory, isDeleted: (log: KeptLog) => boolean): Promise<void> {
     const logs = kept.all.filter(isDeleted).sort((a, b) => a.keptMs - b.keptMs)

@@ -61,7 +61,7 @@ test('a leader names the preferred read replica without waiting for records (KAF
   assert.deepEqual([preferredReadReplica > 1, hasWaited], [true, false])
 })
 
-test('a fetch that waits at a follower ends when its high watermark moves (KAFKA-14334)', async () => {
+test('a fetch that waits at a follower ends when the follower’s high watermark moves (KAFKA-14334)', async () => {
   const { client, fetchFromEast } = await twoRacks()
   void client.pause(100).then(() => client.write(1, 'orders', 0, 'b'))
   const { highWatermark, records, hasWaited } = await fetchFromEast(2, 1)

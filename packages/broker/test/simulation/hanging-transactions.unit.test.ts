@@ -135,7 +135,7 @@ test('a hanging transaction that was committed in another partition is reported 
   assert.deepEqual(leader().problems(), [])
 })
 
-test('a transaction whose commit marker a leader change may have lost is reported, not aborted', async () => {
+test('a transaction is reported, not aborted, if its commit marker may have been lost in a leader change', async () => {
   const { write, begin, isBlocked, leader, restart } = await scene()
   const { producer, commit } = await begin(1)
   await commit()

@@ -154,7 +154,7 @@ test('a new broker with a small disk receives data in proportion to its capacity
   assertNeverFull()
 })
 
-test('a drain reports when producers write faster than the throttle lets it copy', async () => {
+test('a drain reports a problem if producers write faster than the throttle lets new replicas copy', async () => {
   const { world, ask, writeToAll, done } = await scene(4)
   await ask({ action: 'start', brokers: [4], throttle: 1_000 })
   for (let second = 0; second < 40; second += 2) {

@@ -159,7 +159,7 @@ test('records that are damaged on all replicas are repaired from remote storage'
   )
 })
 
-test('a compaction that meets a bad batch continues after the repair', async () => {
+test('a compaction that finds a corrupt batch continues once the batch is repaired', async () => {
   const { world, cluster, flip, first, second } = await scene({
     'log.cleanup.policy': 'compact',
     'log.cleaner.backoff.ms': 3_000,
@@ -171,7 +171,7 @@ test('a compaction that meets a bad batch continues after the repair', async () 
   assert.deepEqual(storedBytes(cluster, first), storedBytes(cluster, second))
 })
 
-test('a group coordinator waits for the repair instead of loading a part of the offsets', async () => {
+test('a group coordinator waits for the repair of its log instead of loading only some of the offsets', async () => {
   const { world, cluster, client, flip } = await scene()
   const coordinator = async () => (await during(world, 'it is found', client.coordinator('readers')))!
   await coordinator()

@@ -79,7 +79,7 @@ test('a broker on a clone of a running broker’s machine exits, and the origina
   assert.equal(brokers[0].broker!.epoch, epoch)
 })
 
-test('a broker whose id another process took while it was paused reports this, and registers again once the id is free', async () => {
+test('if another process takes the id of a paused broker, the broker reports this, and registers again once the id is free', async () => {
   const {
     world,
     brokers: [original],

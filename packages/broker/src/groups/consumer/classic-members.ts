@@ -29,8 +29,8 @@ export interface ClassicHost {
 
 /**
  * Lets classic-protocol clients take part in a group that uses the consumer protocol, which allows a rolling
- * upgrade. A member's epoch is its generation. It is asked to rejoin when its assignment changes, and never
- * computes assignments itself.
+ * upgrade. A classic member sees its member epoch as the generation id. The member is asked to rejoin when
+ * its assignment changes, and never computes assignments itself.
  */
 export class ClassicMembers {
   readonly #group: LiveGroup
@@ -88,8 +88,8 @@ export class ClassicMembers {
   }
 
   /**
-   * Whether one of `protocols` is supported by all classic members. They need a common protocol, because they
-   * assign partitions themselves again once the group is downgraded.
+   * Whether one of `protocols` is supported by all classic members. Classic members need a common protocol,
+   * because they assign partitions themselves again once the group is downgraded.
    */
   #supportsOneOf(protocols: readonly MemberProtocol[]): boolean {
     const others = [...this.#group.current.members.values()].flatMap(({ classic }) => classic ?? [])

@@ -120,8 +120,9 @@ function findMember(group: ConsumerGroup, request: Heartbeat): ConsumerMember | 
       : [...group.members.values()].find(candidate => candidate.instanceId === instanceId)
   if (former !== undefined && former !== known) {
     if (!isJoining) return errorCode.FENCED_INSTANCE_ID
-    // A restarted static member replaces its previous entry and inherits its partitions. The previous entry
-    // must have left temporarily, except with the classic protocol, which has no way to announce that.
+    // A restarted static member replaces its previous entry and inherits its partitions. This requires that
+    // the member announced a temporary leave before its restart. The requirement is waived if the old or the
+    // new instance uses the classic protocol, which has no such announcement.
     const isReleased = former.epoch === pausing || former.classic !== null || request.classic !== null
     return isReleased ? { ...former, id: memberId } : errorCode.UNRELEASED_INSTANCE_ID
   }

@@ -19,8 +19,8 @@ export interface GroupHost {
   /** Incremented whenever a topic or partition is created or deleted. */
   topicsVersion(): number
   /**
-   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves to the
-   * member's error code once all in-sync replicas have them.
+   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves once
+   * all in-sync replicas have the records, and gives the error code to send to the member.
    */
   append(groupId: string, changes: readonly Change[]): { isWritten: boolean; settled: Promise<number> }
   /** Called when a rebalance begins. */
@@ -31,14 +31,15 @@ export interface GroupHost {
 interface Session {
   endsAtMs: number
   /**
-   * Rebalance deadline: a member that blocks others is removed if it has not revoked its partitions by then.
+   * The time by which the member must have revoked its partitions. After this time, the member is removed if
+   * it blocks other members.
    */
   rebalanceDeadlineMs: number
 }
 
 /**
- * Serves a group that uses the consumer protocol (KIP-848). `consumer-group.ts` decides; this class persists
- * each decision before a member sees it, and handles timeouts.
+ * Serves a group that uses the consumer protocol (KIP-848). `consumer-group.ts` computes the group's next
+ * state. This class persists each new state before a member sees it, and handles timeouts.
  */
 export class LiveGroup {
   readonly type = 'consumer'

@@ -35,7 +35,7 @@ export function topicNamesOf(
 }
 
 /**
- * Refreshes the metadata of the subscribed topics. If it has changed, the group needs a new target
+ * Refreshes the metadata of the subscribed topics. If that metadata has changed, the group needs a new target
  * assignment.
  */
 export function withTopics(group: ConsumerGroup, catalogue: TopicCatalogue): ConsumerGroup {

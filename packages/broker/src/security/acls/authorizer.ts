@@ -32,8 +32,8 @@ interface AuthorizerHost {
 }
 
 /**
- * Decides what a principal may do, by the ACLs in ZooKeeper. Other brokers, including Apache's, watch the
- * same znodes. Denials are logged at level INFO, grants at DEBUG.
+ * Decides what a principal may do, according to the ACLs in ZooKeeper. Other brokers, including Apache's,
+ * watch the same znodes. Denials are logged at level INFO, grants at DEBUG.
  */
 export class Authorizer {
   readonly #broker: AuthorizerHost

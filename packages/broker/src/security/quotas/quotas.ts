@@ -65,9 +65,9 @@ export class Quotas {
   }
 
   /**
-   * The controller mutation quota: counts partitions that a client creates or deletes. Returns false if it
-   * has exceeded its quota and must retry later (KIP-599). Older clients that do not know this error
-   * (`supportsQuotaError` false) are throttled instead.
+   * Enforces the controller mutation quota, which limits the partitions that a client creates or deletes
+   * (KIP-599). Returns false if the client has exceeded its quota and must retry later. Older clients do not
+   * know the error THROTTLING_QUOTA_EXCEEDED (`supportsQuotaError` is false), and are throttled instead.
    */
   mayChange(
     { client, clientId, mute }: QuotaClient,

@@ -1,6 +1,6 @@
 /**
  * Measures a client's usage and computes its throttle time. Usage may burst above the rate for one window;
- * beyond that, the client is throttled. Pure.
+ * beyond that, the client is throttled. This class does no I/O.
  */
 export class RateLimit {
   /** Used, and not yet covered by the rate. */

@@ -32,9 +32,9 @@ interface TokensHost {
 type Found = DelegationToken | number
 
 /**
- * Delegation tokens, with which jobs authenticate as the user who started them, without the password
- * (KIP-48). ZooKeeper stores each token without its HMAC, which every broker derives from the token id and
- * `delegation.token.secret.key`.
+ * Manages delegation tokens (KIP-48). A token lets a job authenticate as the user who started the job,
+ * without that user's password. ZooKeeper stores each token without its HMAC, which every broker derives from
+ * the token id and `delegation.token.secret.key`.
  */
 export class DelegationTokens {
   readonly #broker: TokensHost

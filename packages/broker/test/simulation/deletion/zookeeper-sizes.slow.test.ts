@@ -45,7 +45,7 @@ test('an undelete restores all committed offsets of a group that has more than 1
   assertNeverDisconnected(site)
 })
 
-test('the ACL that would make the znode of its resource too large is refused', async () => {
+test('an ACL is refused if it would make its resource’s znode too large', async () => {
   const site = await scene(1, {
     'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
     'super.users': 'User:ANONYMOUS',

@@ -52,8 +52,8 @@ interface Letter {
 export interface DeadLetterSettings {
   readonly topic: string
   /**
-   * Whether the dead-letter topic gets copies of the records. Otherwise it gets only headers that identify
-   * them.
+   * Whether the dead-letter topic gets copies of the records. If false, the topic gets only headers that
+   * identify the original records.
    */
   readonly copies: boolean
 }
@@ -85,8 +85,9 @@ const overheadBytes = 100
  * Writes records that a share group has rejected, or that have reached the delivery limit, to the group's
  * dead-letter topic (KIP-1191). Headers identify the original record and the reason.
  *
- * While the topic is unavailable, the write is retried. If the topic is misconfigured or rejects the records,
- * they are archived, as in Apache Kafka, and reported as dropped.
+ * While the topic is unavailable, the write is retried. If the topic is misconfigured or rejects the write,
+ * the original records are archived without a dead letter, as in Apache Kafka. They are then reported as
+ * dropped.
  */
 export class DeadLetterWriter {
   readonly #broker: DeadLetterHost

@@ -174,8 +174,8 @@ export class Deliveries {
   // ---- acquiring ------------------------------------------------------------------------------------------
 
   /**
-   * Acquires records for a member. `batches` must include every batch of the log from `readFrom` to the end
-   * of the last given batch.
+   * Acquires records for a member. `batches` must be a contiguous part of the log that starts at `readFrom`,
+   * with no batch left out.
    */
   acquire(
     memberId: string,
@@ -430,8 +430,9 @@ function batchOf({ first, last, deliveryCount }: Run, deliveryState: number): St
 }
 
 /**
- * Limits how many records a member acquires per fetch. A poison record fails everything delivered with it, so
- * records with a high delivery count are delivered in ever smaller batches, and alone on the last attempt.
+ * Limits how many records a member acquires per fetch. A record that crashes its consumer also fails the
+ * delivery of all records in the same fetch. Therefore, the higher a record's delivery count, the fewer other
+ * records are delivered with it. On its last attempt, a record is delivered alone.
  */
 class Portion {
   readonly limits: AcquireLimits

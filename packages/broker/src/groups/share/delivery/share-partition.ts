@@ -66,14 +66,16 @@ const outdated: ReadonlySet<number> = new Set([
 ])
 const retryMs = 1_000
 /**
- * How long the first fetch waits for the share partition's stored state to load. For a new group, the load
- * fixes the start offset, so the group gets the records that arrive afterwards.
+ * How long the first fetch waits for the share partition's stored state to load. For a new group, loading
+ * also determines the start offset. Waiting thus ensures that the group gets the records that are produced
+ * after its first fetch has returned.
  */
 const openingMs = 2_000
 
 /**
- * A share partition, on the broker that leads it. `deliveries.ts` decides who gets which records; this class
- * reads them, persists acknowledgements before they take effect, and expires acquisition locks.
+ * A share partition, on the broker that leads it. `deliveries.ts` decides which member gets which records.
+ * This class reads the records from the log, persists acknowledgements before they take effect, and expires
+ * acquisition locks.
  */
 export class SharePartition {
   readonly id: SharePartitionId
@@ -346,8 +348,8 @@ export class SharePartition {
   }
 
   /**
-   * Writes records in the archiving state to the dead-letter topic. They are archived once the write
-   * succeeds.
+   * Writes records in the archiving state to the dead-letter topic. The records become archived once the
+   * write succeeds.
    */
   #sendToDeadLetters(): void {
     if (this.#deadLetterWrite !== null || !this.isCurrent) return

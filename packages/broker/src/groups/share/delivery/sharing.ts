@@ -31,8 +31,9 @@ export class Sharing {
   readonly #log: Log
   readonly partitions: SharePartitions
   /**
-   * Cache keyed by a group's configuration object, which is replaced on change. The broker-level defaults are
-   * static.
+   * Caches each group's effective settings, keyed by the group's configuration object. An entry never goes
+   * stale, because a configuration change replaces that object, and the broker's defaults cannot change at
+   * run time.
    */
   readonly #settings = new WeakMap<ReadonlyMap<string, string>, SharingSettings>()
   readonly sessions: ShareSessions

@@ -19,9 +19,9 @@ import {
 import { replayedShare, shareChangesBetween, shareDeletionOf } from './stored-share-group.ts'
 
 /**
- * Where a share partition starts. A numeric offset replaces any existing progress, while the other two values
- * keep it. Without existing progress, the group starts at offset 0 (`beginning`) or according to
- * `share.auto.offset.reset` (`configured`).
+ * Where a share partition starts. A numeric offset replaces any existing progress, while `beginning` and
+ * `configured` keep existing progress. Without existing progress, the group starts at offset 0 (`beginning`)
+ * or according to `share.auto.offset.reset` (`configured`).
  */
 type Start = number | 'beginning' | 'configured'
 
@@ -46,8 +46,9 @@ export interface ShareGroupHost {
 }
 
 /**
- * Serves a share group (KIP-932). `share-group.ts` decides; this class persists each decision before a member
- * sees it, initializes share partitions before they are assigned, and expires sessions.
+ * Serves a share group (KIP-932). `share-group.ts` computes the group's next state. This class persists each
+ * new state before a member sees it, initializes share partitions before they are assigned, and expires
+ * sessions.
  */
 export class LiveShareGroup {
   readonly type = 'share'

@@ -43,8 +43,8 @@ export class ProgressOfPartition implements CoordinatorState {
 
   update(id: SharePartitionId, change: ProgressChange): void {
     const known = this.get(id)
-    // An update without a preceding snapshot belongs to a deleted state, whose snapshot has been pruned with
-    // the oldest records of the log. Ignore the update.
+    // Ignore an update without a preceding snapshot. Such an update belongs to a share partition whose state
+    // was deleted, and whose snapshot has since been pruned from the start of the log.
     if (known === null) return
     const progress = progressAfter(known.progress, change)
     this.#known.set(shareKey(id), { ...known, progress, updateCount: known.updateCount + 1 })

@@ -41,8 +41,8 @@ export interface ShareProgress {
   /** Number of records from the start offset on that are accepted or archived; −1 if unknown. */
   readonly deliveryCompleteCount: number
   /**
-   * The record states, in offset order and without overlaps. Records between two batches are not known to
-   * have been delivered.
+   * The record states, in offset order and without overlaps. A record in a gap between two batches counts as
+   * never delivered.
    */
   readonly stateBatches: readonly StateBatch[]
 }
@@ -65,9 +65,9 @@ export function progressAfter(before: ShareProgress, change: ProgressChange): Sh
 }
 
 /**
- * Combines two lists of state batches. Where both lists cover a record, the later state wins, which is the
- * state with the higher delivery count, or else the terminal state. A late or duplicate write therefore does
- * no harm.
+ * Combines two lists of state batches. Where both lists cover a record, the state with the higher delivery
+ * count wins. If the counts are equal, a terminal state wins. A late or duplicate write therefore does no
+ * harm.
  *
  *     0–9 available, 1 delivery    +    5–6 accepted, 1 delivery    =    0–4 available, 5–6 accepted, 7–9 available
  */
