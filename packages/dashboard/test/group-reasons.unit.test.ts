@@ -72,7 +72,7 @@ test('a share group has no slowest member, because any member may receive its re
   assert.deepEqual([only?.slice(0, 22), more], ['The oldest unconsumed ', []])
 })
 
-test('a released record waits for its next delivery attempt, and an undelivered record waits for its first', () => {
+test('a released record waits for its next delivery attempt, and an undelivered record waits for its first attempt', () => {
   const counted = [
     { attempt: 1, held: 3, released: 2 },
     { attempt: 4, held: 0, released: 1 },

@@ -95,7 +95,7 @@ test('the log entry that explains a failure is chosen as evidence over more seve
   )
 })
 
-test('the entry that raised an alert is its evidence, whatever else that server has logged', () => {
+test('the log entry that raised an alert is chosen as the alert’s evidence, whatever else the server has logged', () => {
   const others = [
     entry(-9, 'host2', 'INFO', 'Have quorum of supporters, sids: [[2, 1]]'),
     entry(-1, 'host2', 'ERROR', 'Unexpected exception'),

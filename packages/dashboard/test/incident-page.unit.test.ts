@@ -273,7 +273,7 @@ test('a restart command is suggested only if it is configured, and no advice is 
   assert.deepEqual(await commandsOf(60, 'restart {name}'), [])
 })
 
-test('the page of a resolved leader change shows a later loss of quorum if the server that caused both is still down', async t => {
+test('if a server that is still down caused a leader change and later a loss of quorum, the leader change’s page shows the loss of quorum', async t => {
   const records = [
     ...episode('LeaderChanged', 0, 1, 20),
     ...episode('ServerDown', 0, 3, null),

@@ -31,7 +31,7 @@ test('no reassignments are planned for brokers that are already balanced', () =>
   assert.deepEqual(planBalance(place([[0], 100], [[1], 103]), brokers(0, 1), 'size').moves, [])
 })
 
-test('draining a broker moves all its replicas, and each new replica takes its position in the replica list', () => {
+test('draining a broker moves all its replicas, and each new replica takes the drained broker’s position in the replica list', () => {
   const plan = planEmptying(place([[2, 0], 10], [[1, 2], 10], [[0, 1], 10]), brokers(0, 1, 2), 2)
   assert.deepEqual(
     plan.moves.map(({ from, to }) => [from, to]),

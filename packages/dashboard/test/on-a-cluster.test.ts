@@ -219,7 +219,7 @@ test('the topic list is up to date even if nobody has opened it for a long time'
   assert.deepEqual(await records(), [['late', 1]])
 })
 
-test('with many topics, a plan by size and the broker page request no offsets, and a plan by traffic requests few', async () => {
+test('with many topics, neither the broker page nor planning by size requests offsets, and planning by traffic requests only a few offsets', async () => {
   await new Admin(cluster).createTopics(
     Array.from({ length: 30 }, (_, index) => ({ name: `idle-${index}`, partitions: 1 })),
   )

@@ -56,8 +56,8 @@ export const newPassword = z.strictObject({
 const limit = z.number().min(0).nullable().optional()
 export const quotaChange = z.strictObject({
   /**
-   * The user, the client id, or both. null selects the default quota for users or clients that have no quota
-   * of their own.
+   * The user, the client id, or both. A name of null selects the default quota, which applies to users or
+   * clients that have no quota of their own.
    */
   entity: z
     .strictObject({ user: name.nullable().optional(), 'client-id': name.nullable().optional() })

@@ -25,7 +25,10 @@ export interface BrokerDetails {
   isUp: boolean
   rack: string | null
   directories: BrokerDirectory[]
-  /** The number of partitions with a replica on this broker. `partitions` lists the largest 200. */
+  /**
+   * The number of partitions with a replica on this broker. `partitions` lists only the 200 largest of these
+   * partitions.
+   */
   held: number
   partitions: HeldPartition[]
   settings: BrokerConfig[]

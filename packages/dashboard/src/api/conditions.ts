@@ -13,8 +13,9 @@ export const partitionCounts: ReadonlyMap<string, (sample: Partial<BrokersRecord
 
 /**
  * Returns the cluster's current problems, in the form of alerts. Alerts about partitions, such as
- * OfflinePartitions, are replaced by the counts in `sample`, the newest sample of the brokers. The sample is
- * more accurate: an alert's count is refreshed only occasionally, and a planned restart suppresses the alert.
+ * OfflinePartitions, are replaced by the partition counts in `sample`, the newest sample of the brokers. The
+ * sample is more accurate than those alerts, because an alert's count is refreshed only occasionally, and
+ * because a planned restart suppresses alerts.
  */
 export function presentConditions(alerts: readonly Condition[], sample: BrokersRecord | null): Condition[] {
   if (sample === null) return [...alerts]
@@ -30,7 +31,10 @@ export function presentConditions(alerts: readonly Condition[], sample: BrokersR
   ]
 }
 
-/** A failed ZooKeeper server does not interrupt Kafka as long as the ensemble keeps its quorum. */
+/**
+ * Whether `cause` can explain `effect` only if ZooKeeper as a whole is unavailable. A failed ZooKeeper server
+ * does not interrupt Kafka as long as the ensemble keeps its quorum.
+ */
 export function needsZooKeeperOutage(cause: Condition, effect: Condition): boolean {
   return /^(ServerDown|QuorumAtRisk)$/.test(cause.rule) && /^(WritesStalled|NoController)$/.test(effect.rule)
 }

@@ -35,8 +35,8 @@ export interface TopicProducers {
   /** `clients` has every client that has written within this time; null if no broker counts clients. */
   completeForMs: number | null
   /**
-   * The 500 most recent idempotent producers. This is the fallback for partitions whose leader does not
-   * report traffic per client; null if every leader reports it.
+   * The 500 most recent idempotent producers. This list is the fallback for partitions whose leader does not
+   * report traffic per client. It is null if every leader reports traffic per client.
    */
   idempotent: IdempotentProducer[] | null
   /** Reasons why producers may be missing. */
@@ -68,7 +68,10 @@ export interface FlowNode {
 export interface FlowEdge {
   from: string
   to: string
-  /** null if unknown. A read rate is known only after two API requests, a few seconds apart. */
+  /**
+   * The rate along this edge; null if unknown. A read rate is known only after two API requests that are a
+   * few seconds apart.
+   */
   recordsPerSecond: number | null
   /** Writes: time since the last one. */
   idleMs?: number | undefined
@@ -90,10 +93,11 @@ export interface FlowMap {
 export const flowQuery = z.object({
   /** A part of the name of a topic, a client id or a group. */
   search: z.string().max(300).default(''),
-  /** Shows this topic, and the topics that are connected to it through applications. */
+  /** Restricts the diagram to this topic, and to the topics that applications connect to this topic. */
   topic: z.string().max(249).default(''),
   /**
-   * `true` includes the topics of Kafka, monitor and schema registry, and those inside stream applications.
+   * `true` includes internal topics, which belong to Kafka, the monitor, the schema registry or a stream
+   * application.
    */
   internal: z.enum(['true', 'false']).default('false'),
 })

@@ -1,5 +1,5 @@
-// Kafka allows the empty string, `.` and `..` as group ids, but a URL cannot have them as a path segment,
-// even percent-encoded. These three ids therefore get a prefix in URLs.
+// Kafka allows the empty string, `.` and `..` as group ids. None of these three ids can be a path segment of
+// a URL, even if percent-encoded, so they get this prefix in URLs.
 
 const prefix = '\u0001'
 const dotSegments = ['', '.', '..']

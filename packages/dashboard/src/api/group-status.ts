@@ -19,10 +19,10 @@ interface Sample extends Pick<GroupRecord, 'verdict' | 'members' | 'lag'> {
 }
 
 /**
- * Returns the status that every page shows for a consumer group. The default is the monitor's classification
- * of the group (`verdict`), which takes minutes to change because alerts depend on it. Two quicker signals
- * override any verdict except `stuck`: a pause in commits and, unless the verdict is `empty`, a growing or
- * shrinking lag.
+ * Returns the status that every page shows for a consumer group. The status is normally the monitor's
+ * classification of the group (`verdict`). The verdict takes minutes to change, because alerts depend on it,
+ * so two quicker signals can override it. A pause in commits overrides any verdict except `stuck`. A growing
+ * or shrinking lag overrides any verdict except `stuck` and `empty`.
  */
 export function statusOf(sample: Sample | null | undefined): GroupStatus {
   if (sample == null) return 'unknown'
@@ -30,8 +30,8 @@ export function statusOf(sample: Sample | null | undefined): GroupStatus {
   if (verdict === 'stuck') return verdict
   if (stalledMs) return 'stalled'
   if (verdict === 'empty') return verdict
-  // A group without members may be a periodic job whose lag grows between runs, so it counts as empty unless
-  // it is consuming.
+  // A group without members may be a periodic job whose lag grows between runs. Such a group counts as empty
+  // rather than falling behind, unless it is consuming records.
   if (trend?.direction === 'growing')
     return members === 0 && trend.readPerSecond === 0 ? 'empty' : 'falling-behind'
   return trend?.direction === 'shrinking' ? 'catching-up' : verdict

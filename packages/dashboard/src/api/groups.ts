@@ -17,13 +17,13 @@ export interface GroupPartition {
   /** The log end offset; null while its leader does not answer. */
   end: number | null
   /**
-   * The timestamp of the oldest unconsumed record; null if there is no lag, or if many other partitions have
-   * a higher lag.
+   * The timestamp of the oldest unconsumed record; null if there is no lag. The timestamp is looked up only
+   * for the partitions with the highest lag, and is null for the other partitions.
    */
   oldestMs: number | null
   /**
-   * The client id of the member that consumes this partition, or the number of members if several members of
-   * a share group consume it; null if no member does.
+   * The client id of the member that consumes this partition; null if no member does. If several members of a
+   * share group consume the partition, this field gives the number of these members instead.
    */
   reader: string | null
 }
@@ -48,8 +48,8 @@ export interface GroupLook extends Pick<GroupRecord, 'verdict' | 'lag' | 'member
   /** Some of the committed offsets that do not advance, if the group is stuck. */
   stuck?: GroupRecord['stuck']
   /**
-   * How long the group has had lag without committing. Set once the pause is unusually long, which is before
-   * the monitor classifies the group as `stuck`.
+   * How long the group has had lag without committing. This field is set as soon as the pause is unusually
+   * long. The monitor classifies the group as `stuck` only later.
    */
   stalledMs?: number | undefined
   /** The time lag: a lower bound on how long the oldest unconsumed record has waited. */
@@ -76,7 +76,7 @@ export interface GroupPage {
   /** The total number of groups. `found` counts the groups that match the search. */
   total: number
   found: number
-  /** `topics` has up to 20 of the topics that a group reads, the topic with the highest lag first. */
+  /** In each row, `topics` lists up to 20 of the topics that the group reads, highest lag first. */
   rows: (Pick<GroupDetails, 'id' | 'look'> & { topics?: string[] })[]
 }
 
@@ -107,8 +107,9 @@ export const offsetReset = z
     topic: z.string(),
     partition: z.number().int().min(0).optional(),
     /**
-     * The target of the reset. `offset` and `time` read the offset or timestamp from `at`; `shift` adds `at`
-     * to the committed offset. The result is clamped to the log's start and end offsets.
+     * The target of the reset. With `offset` or `time`, `at` contains the offset or the timestamp. With
+     * `shift`, `at` is added to the committed offset. The result is clamped to the log's start and end
+     * offsets.
      */
     to: z.enum(['earliest', 'latest', 'offset', 'time', 'shift']),
     at: z.number().int().optional(),

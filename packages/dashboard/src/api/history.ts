@@ -31,9 +31,9 @@ export interface ClusterEvent {
   text: string
   /** The server, broker, group or topic that the event is about. */
   subject?: string | undefined
-  /** For alerts: the name of their rule. */
+  /** Only for alerts: the name of the alert's rule. */
   rule?: string | undefined
-  /** For alerts: their severity, and the id of their incident. */
+  /** Only for alerts: the alert's severity. `incident` is the id of the alert's incident. */
   severity?: Severity | undefined
   incident?: string | undefined
 }

@@ -34,7 +34,7 @@ export interface IncidentStatus {
   isOpen: boolean
   /** The time at which the alert ended; null if the alert is still open, or if its end was not recorded. */
   endsAt: number | null
-  /** The impact on clients at its worst; null if none is known. */
+  /** The worst impact that the incident has had on clients; null if no impact is known. */
   impact: string | null
   /**
    * The alerts that caused this alert, with the root cause first. If no other alert explains this alert, the
@@ -58,8 +58,9 @@ export interface IncidentStatus {
     periods?: number | undefined
   } | null
   /**
-   * The incident that is open now, if the alert or one of its causes has ended and then begun again. A crash
-   * loop is notified only once, so the link in its notification leads to the first crash.
+   * Set if the alert, or one of its causes, has ended and then begun again. Identifies the new incident,
+   * which is open now. The page needs this field because a crash loop causes only one notification, whose
+   * link leads to the incident of the first crash.
    */
   recurrence?: { id: string; startsAt: number; present: IncidentStatus['present'] } | undefined
 }
@@ -73,7 +74,8 @@ export type TimelineEvent = (ClusterEvent | LogEvent) & { isKey?: boolean | unde
 /** An incident, and what happened around it. */
 export interface Incident extends IncidentStatus {
   /**
-   * How each failed server or broker among the causes has failed. Failures of an unknown kind are omitted.
+   * For each failed server or broker in `causes`, the way in which it failed. Failures of an unknown kind are
+   * omitted.
    */
   failures: Failure[]
   /** The log entry that shows the reason for the incident; null if no relevant entry was found. */

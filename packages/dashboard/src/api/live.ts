@@ -43,14 +43,17 @@ export interface SilenceView extends Silence {
 
 export interface BrokersView extends BrokersRecord {
   brokers: BrokerView[]
-  /** The time of the last backup, as last reported by a broker. It stays known while the brokers are down. */
+  /**
+   * The time of the last backup, as most recently reported by a broker. The value is kept while the brokers
+   * are down.
+   */
   lastBackupMs?: number | undefined
 }
 
 export interface BrokerView extends BrokerStatus {
   /**
-   * Time since the broker's last answer to the dashboard; missing if it answers in time, or refuses
-   * connections.
+   * The time since the broker last responded to the dashboard. Missing if the broker responds in time, or if
+   * it refuses connections.
    */
   silentMs?: number
 }
@@ -95,15 +98,15 @@ export interface Snapshot extends Live {
   nowMs: number
   lastDataMs: number | null
   /**
-   * The age at which data counts as stale. Defaults to 20 seconds, because the monitor writes to its topics
-   * in batches.
+   * The age at which data counts as stale. The default is 20 seconds, which leaves time for the monitor to
+   * batch the writes to its topics.
    */
   maxAgeMs?: number
   /** Reason why the topics of the monitor cannot be read; null if they can. */
   trouble: string | null
   /**
    * Set while the monitor's topics are stale. The dashboard then fetches logs and charts directly from the
-   * monitor. If that fails too, `problem` contains the reason.
+   * monitor. If these direct requests fail too, `problem` contains the reason.
    */
   bypass?: { problem: string | null }
   samples: Sample[]
@@ -111,8 +114,8 @@ export interface Snapshot extends Live {
 }
 
 /**
- * Changes since the previous message. Samples are added to the earlier ones; all other fields replace their
- * old values.
+ * The changes since the previous message. New samples are appended to the earlier samples. Every other field
+ * replaces its previous value.
  */
 export interface Update extends Partial<Live> {
   nowMs: number
@@ -125,19 +128,19 @@ export interface Update extends Partial<Live> {
 }
 
 /**
- * `Live` without its long lists, for `brief=true`. GET /api/lag, /api/history/alerts and /api/history/charts
- * have the rest.
+ * `Live` without its long lists, as sent for `brief=true`. The omitted data is available from GET /api/lag,
+ * /api/history/alerts and /api/history/charts.
  */
 export interface Brief extends Omit<Live, 'groups'> {
   /**
-   * The applications' consumer groups by status, such as `keeping-up` or `stuck`: the number of groups and
-   * the first few names. `stalled` groups have stopped committing, but not yet for long enough to count as
+   * For each status, such as `keeping-up` or `stuck`, the number of application consumer groups and the first
+   * few group names. `stalled` groups have stopped committing, but not yet for long enough to count as
    * `stuck`.
    */
   consumers: Partial<Record<GroupVerdict | 'stalled', BrokersRecord['offline']>>
   /**
-   * The number of alerts omitted because there are many similar alerts, keyed by state and rule, such as
-   * `firing GroupEmpty`.
+   * The number of alerts that were omitted because there are many similar alerts. The key is a state and a
+   * rule name, such as `firing GroupEmpty`.
    */
   unlisted: Record<string, number>
 }

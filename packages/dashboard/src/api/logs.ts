@@ -16,8 +16,8 @@ export interface LogKind {
   firstMs: number
   lastMs: number
   /**
-   * The number of entries in each of the last 30 minutes, or in each thirtieth of the requested time range,
-   * oldest first.
+   * A histogram of the entries with 30 buckets, oldest first. A bucket covers one of the last 30 minutes. If
+   * a time range was requested, a bucket covers a thirtieth of that range instead.
    */
   perMinute: number[]
 }

@@ -10,7 +10,7 @@ export interface Series<Name extends string> {
 
 type Traffic = 'recordsIn' | 'bytesIn' | 'bytesOut' | 'sizeBytes'
 
-/** Latencies of requests are 99th percentiles. */
+/** A broker's time series. The request latencies are 99th percentiles. */
 export type BrokerSeries = Series<Traffic | 'produceMs' | 'fetchMs' | 'canaryMs'>
 
 /** `produceMs` is the mean time to acknowledge a batch. */

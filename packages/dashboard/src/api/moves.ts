@@ -17,8 +17,8 @@ export interface BrokerLoad {
   leads: number
   bytes: number
   /**
-   * The bytes/s written to this broker's replicas. Measuring them takes seconds if there are more than 1000
-   * topics, so in that case the value is null unless the goal is `traffic`.
+   * The write rate of this broker's replicas, in bytes/s. With more than 1000 topics, measuring the rate
+   * takes seconds. In such a cluster, the value is null unless the plan's goal is `traffic`.
    */
   bytesPerSecond: number | null
 }
@@ -49,7 +49,9 @@ export interface RebalanceStatus {
   isRunning: boolean
   /** The brokers that get no new replicas. They stay drained after the rebalance has ended. */
   drained: number[]
-  /** The work that is left, including the reassignments that have not started yet. */
+  /**
+   * The number of partitions that remain to be reassigned, including reassignments that have not started yet.
+   */
   partitionsLeft: number
   bytesLeft: number
   /** The reason why the rebalance is waiting; null if it makes progress. */

@@ -7,7 +7,7 @@ export type Content = ({ text: string } | { base64: string }) & {
   cut?: number | undefined
   /** Describes the schema of the registry with which the bytes were decoded to JSON. */
   schema?: string | undefined
-  /** Like `schema`, but describes a format that needs no registry. */
+  /** Describes the format with which the bytes were decoded, if that format needs no schema registry. */
   format?: string | undefined
   /** Only in exports, beside `schema` or `format`: the stored bytes, as base64. */
   raw?: string | undefined

@@ -1,12 +1,18 @@
 /**
- * A value stays fresh for ten times as long as it took to load, so that polling pages add little load to the
- * cluster.
+ * A cached value stays fresh for this multiple of the time that it took to fetch. This limits the work that
+ * the cluster does for browsers that poll the dashboard.
  */
 const restPerLoad = 10
 const minFreshMs = 2_000
-/** If loading takes no longer than this, requests wait for the new value. */
+/**
+ * If the previous load took no longer than this, a request waits for the new value instead of getting a stale
+ * value.
+ */
 const quickMs = 200
-/** If loading is slow, requests get the stale value for up to this long while it is reloaded. */
+/**
+ * If the previous load was slow, requests get the stale value while the new value is loading. A value is used
+ * for at most this long after it has become stale.
+ */
 const staleForMs = 60_000
 
 /** A value that is costly to load in a large cluster, and that all requests share. */

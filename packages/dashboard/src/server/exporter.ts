@@ -8,8 +8,8 @@ import { type GroupOffsets, offsetsOfGroups } from './groups/group-offsets.ts'
 const sharedMs = 10_000
 
 /**
- * Above this many committed offsets, a scrape would be megabytes long. Groups are then exported only as
- * per-topic totals, unless the request asks for all partitions.
+ * If the cluster has more committed offsets than this, a scrape would be megabytes long. The exporter then
+ * reports only each group's per-topic totals, unless the request asks for all partitions.
  */
 const maxGroupPartitions = 10_000
 
@@ -46,7 +46,7 @@ const metrics: readonly Metric<Scrape>[] = [
   gauge('kafka_consumergroup_members', 'Members of a group.', ({ members }) => [...members].map(([consumergroup, count]): Sample => [{ consumergroup }, count])),
 ]
 
-/** Exports the metrics that no single broker knows to Prometheus: the lag of each consumer group. */
+/** Exports the lag of each consumer group to Prometheus. No single broker knows these metrics. */
 export class Exporter {
   readonly #cluster: Cluster
   readonly #members: () => ReadonlyMap<string, number>

@@ -66,8 +66,9 @@ export function listen(
   const open = () => {
     events = new EventSource(url)
     for (const [name, handler] of Object.entries(handlers)) events.addEventListener(name, handler)
-    // EventSource does not reconnect after an HTTP error, such as a proxy's 502, so reconnect here. It also
-    // hides the status code, so a separate request checks whether the login has expired.
+    // EventSource does not reconnect after an HTTP error, such as a proxy's 502, so reconnect here.
+    // EventSource also hides the status code, so send a separate request to check whether the login has
+    // expired.
     events.addEventListener('error', () => {
       if (events.readyState !== events.CLOSED) return
       fetch(resolve('/icon.svg')).then(askForLogin, () => {})

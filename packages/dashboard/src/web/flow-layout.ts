@@ -10,8 +10,8 @@ import { Graph, graphlib, layout } from '@dagrejs/dagre'
 
 export const nodeHeight = 52
 /**
- * Spare window width first widens the nodes to fit their names, and then the gaps between columns, up to
- * these limits.
+ * If the window has spare width, the nodes are first widened to fit their names. Any remaining width goes to
+ * the gaps between columns. These constants limit both widths.
  */
 const nodeWidths = { min: 156, max: 400 }
 const gaps = { min: 36, max: 260 }
@@ -93,7 +93,8 @@ function stack(pipelines: readonly FlowStructure[], nodeWidth: number, gap: numb
       marginy: margin,
     })
     layout(graph)
-    // A topic without a known producer is aligned with the other topics.
+    // If a pipeline has no known producer, leave the producer column empty, so that the pipeline's topics
+    // line up with the topics of other pipelines.
     const left = hasProducer(pipeline) ? 0 : producerColumnWidth
     const top = result.height === 0 ? 0 : result.height + rowGap - 2 * margin
     const moved = ({ x, y }: Point) => ({ x: left + x, y: top + y })

@@ -13,7 +13,8 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
   const waiting = partitions.filter(partition => (lagOf(partition) ?? 0) > 0)
   const lag = sumOf(waiting)
   const reasons: string[] = []
-  // The log end offsets are read after the committed offsets, so a fast consumer cannot appear to be ahead.
+  // Find committed offsets beyond the end of the log. A fast consumer cannot cause a false match, because the
+  // server reads the log end offsets after the committed offsets.
   const ahead = partitions.filter(
     ({ committed, end }) => committed !== null && end !== null && committed > end,
   )

@@ -25,7 +25,9 @@ const finding = (state: State, text: string, detail = ''): Finding => ({ state, 
 
 const ranks: Record<State, number> = { bad: 0, warn: 1, unknown: 2, good: 3 }
 
-/** For each part of the cluster, the alerts that already say the same as that part's health statement. */
+/**
+ * For each part of the cluster, the alert rules that report the same problems as the part's health statement.
+ */
 const saidByAlerts = {
   ensemble: ['QuorumAtRisk', 'NoLeader'],
   quorum: ['ControllerQuorumLost', 'ControllerDown'],
@@ -109,7 +111,7 @@ function ensemble({ servers }: Brief): Finding {
   const voters = servers.filter(({ metrics }) => metrics?.role !== 'observer')
   const up = voters.filter(({ metrics }) => isServing(metrics?.role)).length
   const leader = servers.find(({ metrics }) => metrics?.role === 'leader')
-  // Servers that allow only `srvr` do not report for how long they have led.
+  // A server that allows only the `srvr` command does not report how long it has been the leader.
   const ledMs = leader?.metrics?.values.leader_uptime
   const tenure = ledMs === undefined ? 'leads' : `has led for ${span(ledMs)}`
   const detail = leader === undefined ? '' : `${leader.name} ${tenure}`

@@ -3,8 +3,9 @@
  * moment. Pure.
  *
  * An alert often outlasts its outage: a broker stays down for an hour, but its partitions have new leaders
- * after seconds. The two statements therefore have separate sources. `present` uses only the open alerts and
- * the newest sample. `worst` uses the recorded episodes, and is always in the past tense.
+ * after seconds. The present impact and the worst impact are therefore computed from different data.
+ * `present` uses only the open alerts and the newest sample. `worst` uses the recorded episodes, and is
+ * always in the past tense.
  */
 import type { AlertRecord, BrokersRecord } from '@vivarium/monitor'
 import {
@@ -27,13 +28,13 @@ import type { IncidentStatus } from '../../api/incidents.ts'
 import { durationOf, type Episode, scrapeMs } from './episodes.ts'
 
 /**
- * An alert that was pending for less than this and never fired, as during a quick election, is not listed as
- * a cause of an incident.
+ * The minimum duration of a cause that never fired. An alert that was pending for a shorter time, as during a
+ * quick election, is not listed as a cause of an incident.
  */
 const blipMs = 5_000
 /**
- * The alert about a cause can begin this much later than its consequences, because the monitor first waits
- * for a planned restart to finish.
+ * The alert about a cause can begin this much later than the alerts about its consequences, because the
+ * monitor first waits to see whether the downtime is a planned restart.
  */
 const lateCauseMs = 90_000
 /** The assumed duration of an alert episode whose end was not recorded. */
@@ -72,14 +73,17 @@ export function diagnoseEpisode(own: Episode, all: readonly Episode[], now: Pres
   const mayBeCause = (other: Episode) => {
     const { firedAt, startsAt, rule } = other.alert
     if (endOf(other) < firedMs) return false
-    // A later failure can prolong a state such as under-replication, but cannot explain earlier events.
+    // A failure that begins later can prolong a state such as under-replication, so it may be a cause of an
+    // alert about a state. It cannot be a cause of an alert about earlier events.
     if (!isLasting(own.alert) && startsAt > firedMs + lateCauseMs) return false
     if (firedAt !== null || other.isOpen) return true
-    // If the quorum found a leader before the alert fired, this was a normal election and is not a cause.
+    // This candidate ended without firing. If it reported a missing quorum leader, that was a normal
+    // election, which does not count as a cause.
     if (rule === 'ControllerQuorumLost' || rule === 'NoLeader') return false
     return startsAt <= firedMs || endOf(other) - startsAt >= blipMs
   }
-  // If a process has failed several times, its ongoing failure comes first, because the advice depends on it.
+  // If a process has failed several times, sort its ongoing failure first, because the advice depends on that
+  // failure.
   const candidates = overlapping
     .filter(mayBeCause)
     .sort((a, b) => Number(b.isOpen) - Number(a.isOpen))
@@ -135,7 +139,8 @@ export function recurrenceOf(
     .filter(
       episode => episode.isOpen && fingerprints.has(episode.alert.fingerprint) && !involved.includes(episode),
     )
-    // A failed process matters at once. Other pending alerts, such as a latency peak, usually never fire.
+    // An alert about a failed process counts even while it is pending. Other alerts count only once they have
+    // fired, because most pending alerts, such as a latency peak, never fire.
     .find(({ alert }) => alert.firedAt !== null || isLasting(alert))
   if (repeated === undefined) return undefined
   const { present } = diagnoseEpisode(repeated, all, now).status
@@ -143,8 +148,8 @@ export function recurrenceOf(
 }
 
 /**
- * Returns the highest partition count while partitions were affected. Topics may have been created or deleted
- * since.
+ * Returns the highest total number of partitions that the cluster had while the incident affected partitions.
+ * The current total may differ, because topics may have been created or deleted since then.
  */
 function partitionsDuring(involved: readonly Episode[], { brokers, samples }: Present): number {
   const affected = involved.filter(({ alert }) => partitionCounts.has(alert.rule))
@@ -213,7 +218,8 @@ function worstOf(
   // While the incident is ongoing, report the worst past impact only if that impact was an outage.
   if (impact === null || (present !== null && !impact.isOutage)) return null
   const episodes = involved.filter(({ alert }) => alert.rule === impact.rule)
-  // Alerts about different servers can overlap in time, but the episodes of a single alert cannot.
+  // Count the separate periods of the impact. Use only the episodes of a single alert, which never overlap.
+  // Episodes of alerts about different servers may cover the same period.
   const periods = episodes.filter(({ alert }) => alert.fingerprint === episodes[0]!.alert.fingerprint).length
   return {
     text: impact.text,

@@ -1,9 +1,10 @@
 /**
  * Finds out how a server or broker has failed. Pure.
  *
- * Only two sources bear on that question: the log of the failed process since its last start, and the error
- * of the monitor's probe. The other servers log consequences, and a killed process logs nothing, so the
- * absence of a shutdown is itself the evidence. The first matching row applies.
+ * This module uses only two sources: the log of the failed process since its last start, and the error of the
+ * monitor's probe. The logs of other servers show only consequences. A killed process logs nothing, so a log
+ * that ends without a shutdown message is the evidence for a kill. The first matching row of this table
+ * applies.
  *
  *     log of the process      probe                 kind
  *     a fatal error           any                   error
@@ -39,7 +40,8 @@ export interface Observations {
   entries: readonly Remembered[]
   events: readonly ClusterEvent[]
   /**
-   * The ZooKeeper servers that log a graceful shutdown. Apache's servers log nothing when they are stopped.
+   * The names of the Vivarium ZooKeeper servers, which log a graceful shutdown. Apache ZooKeeper logs nothing
+   * when it is stopped.
    */
   vivariumServers: ReadonlySet<string>
 }
@@ -91,8 +93,9 @@ export function failureOf(
     return failure(wouldShowShutdown ? 'killed' : 'exited')
   }
   if (!noResponse.test(summary)) return null
-  // Ignore entries from the last seconds of the alert. A frozen process logs again as soon as it resumes,
-  // before the alert ends, and would otherwise be classified as `unreachable`.
+  // Ignore log entries from the alert's last seconds. A frozen process logs again as soon as it resumes,
+  // which is before the alert ends. Those entries would make the process look `unreachable` instead of
+  // `frozen`.
   const certainlyDownUntilMs = (endsAt ?? entries.at(-1)?.ts ?? 0) - noticedWithinMs
   const keepsLogging = log.some(({ ts }) => ts > startsAt && ts < certainlyDownUntilMs)
   return failure(keepsLogging ? 'unreachable' : 'frozen')

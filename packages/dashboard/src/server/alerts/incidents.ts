@@ -20,7 +20,10 @@ const searchedMs = 60 * minuteMs
 const maxRangeMs = 30 * 24 * 60 * minuteMs
 /** How long after the start of an alert log entries are still included in its incident. */
 const loggedMs = 10 * minuteMs
-/** The headline of an open incident waits at most this long for the alerts that are only stored in Kafka. */
+/**
+ * A request for the headline of an open incident waits at most this long for older alerts to be read from
+ * Kafka.
+ */
 const storedAlertsTimeoutMs = 300
 const maxEvents = 60
 const maxLogKinds = 25
@@ -69,8 +72,8 @@ export class Incidents {
   /** Returns the transitions of an incident's alert, and of all alerts that may be its causes or effects. */
   async #transitionsAround(id: string, startsAt: number, nowMs: number): Promise<AlertRecord[]> {
     const range = { from: Math.max(0, startsAt - searchedMs), to: startsAt + searchedMs }
-    // Transitions before this alert's start are not needed: any older alert that overlaps it is either still
-    // open or has a later transition.
+    // Transitions from before this alert's start are not needed. If an older alert overlaps this alert, the
+    // older alert is either still open, or has a transition after that start.
     const transitions = await this.#history.transitions(range, startsAt)
     const hasEnded = episodesOf(transitions, []).get(id)?.endsAt != null
     if (hasEnded || range.to >= nowMs) return transitions

@@ -8,7 +8,8 @@ import { type Episode, scrapeMs } from './episodes.ts'
 
 const maxKeyEvents = 8
 /**
- * An election is attributed to a failure if the election follows within this time, or if it ends the outage.
+ * An election is attributed to a failure if the election follows the failure within this time, or if the
+ * election ends the outage.
  */
 const failoverMs = 30_000
 
@@ -66,8 +67,8 @@ function topicsOf({ labels, annotations }: Episode['alert']): string[] {
 }
 
 /**
- * Returns the moments at which a failed process went down and came back, without its earlier and later
- * restarts.
+ * Returns the events at which the alert's failed process went down and came back. Earlier and later restarts
+ * of the process are left out.
  */
 function stopAndStartOf({ alert }: Episode, events: readonly ClusterEvent[]): ClusterEvent[] {
   const failed = failedIn(alert)
@@ -83,8 +84,8 @@ function stopAndStartOf({ alert }: Episode, events: readonly ClusterEvent[]): Cl
 }
 
 /**
- * Returns events for the start and end of the outage. Without them, an outage too short to fire an alert
- * would be missing from the timeline.
+ * Returns events for the start and end of the outage. Without these events, the timeline would not show an
+ * outage that was too short to fire an alert.
  */
 function outageEvents(outages: readonly Episode[], partitions: number): ClusterEvent[] {
   if (outages.length === 0) return []

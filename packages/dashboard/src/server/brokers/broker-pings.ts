@@ -28,8 +28,8 @@ export async function pingBrokers(
 }
 
 /**
- * Returns the partitions whose leader responds. Metadata lists a killed broker as leader until its ZooKeeper
- * session expires, so a request for all partitions would fail during that time.
+ * Returns the partitions whose leader responds. Metadata lists a killed broker as leader until the broker's
+ * ZooKeeper session expires. Until then, a request that includes that broker's partitions would fail.
  */
 export async function readable<T extends TopicPartition>(
   cluster: Cluster,

@@ -21,8 +21,8 @@ interface Question {
 }
 
 /**
- * Tracks which brokers respond. The monitor also tracks this, but reports it through a topic, and that topic
- * is unavailable for several seconds when its leader fails.
+ * Tracks which brokers respond. The monitor tracks the same thing, but reports its results through a topic.
+ * That topic is unavailable for several seconds when its own leader fails.
  */
 export class BrokerWatch {
   readonly #cluster: Cluster

@@ -32,8 +32,8 @@ export class Brokers {
     if (!this.#cluster.brokers.has(id)) throw new RequestError(404, `there is no broker ${id}, or it is down`)
     const broker = { type: 'broker', name: String(id) } as const
     const [known] = await this.#admin.describeConfigs(broker, [name])
-    // Reject unknown names here, because brokers accept any name for the sake of plugins. Per-listener
-    // settings are exempt, because brokers may not list them before they are set.
+    // Reject an unknown setting here, because a broker accepts any name, in case a plugin uses it. Do not
+    // check per-listener settings, because a broker may list such a setting only after it has been set.
     if (known === undefined && value !== null && !name.startsWith('listener.name.'))
       throw new RequestError(400, `broker ${id} has no configuration ${name}`)
     await this.#admin.alterConfigs(isClusterWide ? { ...broker, name: '' } : broker, { [name]: value })

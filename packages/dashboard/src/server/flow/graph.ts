@@ -25,8 +25,9 @@ export interface Read {
 }
 
 /**
- * The group of the application to which a producer belongs. `@vivarium/streams` uses the application id as
- * client id. Kafka Streams appends a UUID to it, in client ids and transactional ids.
+ * Returns the consumer group of the stream application to which a producer belongs, or null. The group id is
+ * the application id. `@vivarium/streams` uses the application id as its client id. In Kafka Streams, client
+ * ids and transactional ids start with the application id, followed by a UUID.
  */
 export function groupOf(producer: string, groups: ReadonlySet<string>): string | null {
   const application = groups.has(producer)

@@ -34,8 +34,8 @@ import { sampledLag } from './sampled-lag.ts'
 /** The maximum number of partitions for which the dashboard shows the time lag. */
 const maxDated = 20
 /**
- * Fetching the offsets of all groups is slow, so the result is cached for ten times as long as it took, and
- * for at least two seconds.
+ * Fetching the offsets of all groups is slow. The result is therefore cached for ten times the duration of
+ * the fetch, and for at least two seconds.
  */
 const restPerLook = 10
 const freshForMs = 2_000
@@ -272,8 +272,9 @@ export class Groups {
   }
 
   /**
-   * Commits the offset after the next record of one partition. `offset` names that record, so that nothing
-   * else is skipped if the group has advanced meanwhile.
+   * Skips the group's next record in one partition, by committing the offset after that record. `offset`
+   * identifies the record to skip, so that a different record is not skipped if the group has advanced in the
+   * meantime.
    */
   async skip(id: string, { topic, partition, offset }: RecordToSkip): Promise<OffsetMove> {
     const [{ type, members }] = await this.#admin.describeConsumerGroups([id])

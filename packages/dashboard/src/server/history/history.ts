@@ -1,10 +1,10 @@
 /**
  * Answers questions about a time range, from memory wherever possible.
  *
- * The dashboard follows the monitor's topics all the time, so memory has the last hours. Only the part of a
- * range that is older than memory is read from the topics, and that part no longer changes, so it is read
- * once. An open page therefore adds no load to a cluster that is in trouble, and keeps working while Kafka is
- * down.
+ * The dashboard follows the monitor's topics all the time, so the last few hours are in memory. If a range
+ * begins earlier, only its older part is read from the topics. That part no longer changes, so it is read
+ * once and cached. An open page therefore adds no load to a cluster that is in trouble, and keeps working
+ * while Kafka is down.
  *
  *     from                  start of memory                  to
  *       |---- topics, cached ----|---------- memory ----------|
@@ -87,8 +87,8 @@ export class History {
     const to = Math.min(startsAt + 10 * minuteMs, memorySinceMs)
     const reading = this.#olderNotableLogs.get(`${range.from} ${to}`, async () => {
       const older = new NotableLogs()
-      // The entries before the failure are read separately, so that the flood of entries after it does not
-      // displace them.
+      // Read the entries before the failure separately, so that they are not displaced by the flood of
+      // entries that follows the failure.
       const parts =
         to > startsAt
           ? [

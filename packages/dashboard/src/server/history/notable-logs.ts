@@ -2,9 +2,9 @@
  * Keeps the log entries that may explain an incident.
  *
  * Apache's servers can log a thousand lines per second, so the newest entries cover only a few seconds. An
- * incident page needs few entries, but for hours: warnings and errors, starts and shutdowns, and the last
- * entry before a log fell silent. Repetitions of one kind of entry are limited, so that a flood of warnings
- * does not displace the rest.
+ * incident page needs only a few entries, but may need them hours later. These entries are warnings and
+ * errors, starts and shutdowns, and the last entry before a log fell silent. Repetitions of one kind of entry
+ * are limited, so that a flood of warnings does not displace the rest.
  */
 import type { LogRecord } from '@vivarium/monitor'
 import { logPatterns, shutdownMessage, startMessage } from '@vivarium/monitor/internal'

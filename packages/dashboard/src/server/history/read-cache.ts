@@ -1,6 +1,6 @@
 /**
- * Cached results expire after this long without a request. An open page polls more often, so its results stay
- * cached.
+ * A cached result expires if it has not been requested for this long. An open page polls at a shorter
+ * interval, so the results that the page uses stay cached.
  */
 const idleMs = 120_000
 

@@ -2,8 +2,8 @@ import type { BrokersRecord, MetricsRecord } from '@vivarium/monitor'
 import type { Sample, ThroughputSample } from '../../api/live.ts'
 
 /**
- * Rates are differences over time. A server that was restarted counts from zero, so its first sample has no
- * rates.
+ * Converts a server's metrics to a chart sample. Rates are computed from the increase of the counters since
+ * `before`. A restart resets the counters to zero, so the first sample after a restart has no rates.
  */
 export function sampleOf(record: MetricsRecord, before: MetricsRecord | null): Sample {
   const { ts, server, role, values } = record

@@ -48,8 +48,9 @@ function stepsOf(samples: readonly BrokersRecord[], stepMs: number): Step[] {
   let before: BrokersRecord | undefined
   for (const now of samples) {
     const spanMs = now.ts - (before?.ts ?? now.ts)
-    // Skip a sample that is less than a second after the previous sample. The monitor publishes an extra
-    // sample whenever something changes, and its clock can be set back.
+    // Skip a sample that is less than a second newer than the previous sample. Such samples occur because the
+    // monitor publishes an extra sample whenever something changes, and because the monitor's clock can be
+    // set back.
     if (before !== undefined && spanMs < 1_000) continue
     if (spanMs > Math.max(minGapMs, 3 * stepMs)) steps.push({ ts: now.ts - 1, seconds: 0 })
     else if (before !== undefined) steps.push({ ts: now.ts, now, before, seconds: spanMs / 1000 })
@@ -193,8 +194,9 @@ const idle = { records: 0, bytesIn: 0, bytesOut: 0, batches: 0, acknowledgeSecon
 const counterNames = Object.keys(idle) as (keyof typeof idle)[]
 
 /**
- * Returns the increase of a topic's counters. The counters restart from zero whenever the topic reappears in
- * the samples, which can also happen unseen between two samples.
+ * Returns the increase of a topic's counters between two samples. The counters restart from zero whenever the
+ * topic drops out of the samples and reappears. That can also happen between `before` and `now`, so a counter
+ * that has decreased is treated as restarted.
  */
 function riseOf(before: TopicCounters | undefined, now: TopicCounters | undefined): typeof idle {
   if (now === undefined) return idle

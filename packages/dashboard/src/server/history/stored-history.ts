@@ -10,7 +10,10 @@ import { pointsOf, stepOf } from './chart-points.ts'
 import { LogKinds } from './log-kinds.ts'
 import { ReadCache } from './read-cache.ts'
 
-/** The monitor samples per-topic traffic at least this often in clusters of up to 60,000 partitions. */
+/**
+ * The longest interval between the monitor's samples of per-topic traffic, in a cluster of up to 60,000
+ * partitions.
+ */
 const maxTrafficIntervalMs = 210_000
 /** Samples that are read at a time. */
 const concurrency = 8
@@ -24,7 +27,10 @@ const maxReads = 10
 const maxEntries = 10_000
 const maxAlerts = 2_000
 const readTimeoutMs = 30_000
-/** The maximum delay with which the monitor publishes a log entry, unless the monitor was down for longer. */
+/**
+ * The monitor is assumed to publish a log entry within this time. The delay is longer only if the monitor was
+ * down.
+ */
 const publishedWithinMs = 10 * 60_000
 /** Ranges whose log entries stay in memory, so that a search in them is fast. */
 const rememberedRanges = 4
@@ -34,8 +40,8 @@ const rememberedPoints = 400
 /** How long samples for a chart point may still arrive, because the monitor publishes samples in batches. */
 const settleMs = 15_000
 /**
- * A point without samples is read again after this time, because the monitor publishes its backlog after an
- * outage.
+ * A chart point without samples is read again after this time, because the samples may still arrive: the
+ * monitor publishes its backlog after an outage.
  */
 const recheckEmptyMs = 300_000
 
@@ -48,8 +54,9 @@ interface Point<T> {
 type ReadPoint<T> = (position: TopicPartition & { offset: number }, time: number) => Promise<T[]>
 
 /**
- * Reads past states from the monitor's topics, which keep them for days. Memory does not grow with the length
- * of the range. Each point of a chart is read once, however often an open page asks for the chart.
+ * Reads past states from the monitor's topics, which retain their records for days. Memory use does not grow
+ * with the length of the time range. Each point of a chart is read only once, even if an open page requests
+ * the chart many times.
  */
 export class StoredHistory {
   readonly #cluster: Cluster

@@ -35,8 +35,8 @@ const maxStatusAgeMs = 5_000
 
 /**
  * Holds the live state that the pages show. Consumes the monitor's records, and returns a full snapshot or
- * the latest changes. The monitor's HTTP status takes precedence over its topics, which are stale whenever
- * the brokers are in trouble. Pure.
+ * the latest changes. The status from the monitor's HTTP API takes precedence over the monitor's topics,
+ * because the topics are stale whenever the brokers are in trouble. Pure.
  */
 export class LiveState {
   /**
@@ -91,8 +91,8 @@ export class LiveState {
   }
 
   /**
-   * The extra time to wait for a sample in a cluster without ZooKeeper. Only brokers are sampled there, at an
-   * interval that grows by a millisecond per partition.
+   * The extra time to wait for a sample in a cluster without ZooKeeper. In such a cluster, the monitor
+   * samples only the brokers, and the sampling interval grows by a millisecond per partition.
    */
   get sampleDelayMs(): number {
     return this.#servers.size === 0 ? 6_000 + (this.#brokers?.partitions ?? 0) : 0

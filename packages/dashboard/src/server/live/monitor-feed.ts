@@ -14,8 +14,8 @@ const statusMs = 1_000
 /** Without a record for this long, the topics count as stale. */
 const staleMs = 15_000
 /**
- * At startup, wait this long before reading the monitor's journal, so that the longer history in the topics
- * loads first.
+ * At startup, wait this long before reading the monitor's journal, so that the monitor's topics are loaded
+ * first. The topics hold a longer history than the journal.
  */
 const headStartMs = 5_000
 
@@ -71,9 +71,9 @@ export class MonitorFeed {
   }
 
   /**
-   * Polls the monitor over HTTP while a browser has the dashboard open, or while the monitor's topics are
-   * stale. It also polls while a broker is down, because the next failure may stop the topics just before a
-   * notified person opens the incident page.
+   * Polls the monitor over HTTP while a browser has the dashboard open, while the monitor's topics are stale,
+   * or while a broker is down. In the last case, another failure could make the topics unavailable just
+   * before the on-call engineer opens the incident page.
    */
   async followMonitor(isPageOpen: () => boolean): Promise<void> {
     const { monitor, state, clock, log, signal } = this.#options
@@ -160,10 +160,10 @@ export class MonitorFeed {
   }
 
   /**
-   * Returns false for a duplicate sample. Samples arrive from two sources, a Kafka topic and the monitor's
-   * HTTP API, so a sample is a duplicate if the other source has already delivered one at least as recent. If
-   * the timestamps of a single source go backwards, the monitor's clock was set back, and the sample counts
-   * as new.
+   * Returns false for a duplicate sample. Samples arrive from two sources: a Kafka topic and the monitor's
+   * HTTP API. A sample is a duplicate if the other source has already delivered a sample that is at least as
+   * recent. If the timestamps within one source go backwards, the monitor's clock was set back, and the
+   * sample counts as new.
    */
   #isNew(key: string, ts: number, source: Source): boolean {
     const newest = this.#newest.get(key)

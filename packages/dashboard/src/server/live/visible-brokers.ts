@@ -1,6 +1,9 @@
 import type { BrokersView } from '../../api/live.ts'
 
-/** Removes the names of topics and partitions that a user may not see. The counts still include them. */
+/**
+ * Removes the names of topics and partitions that a user may not see. The counts still include the hidden
+ * topics and partitions.
+ */
 export function withVisibleNames(record: BrokersView, isOpen: (topic: string) => boolean): BrokersView {
   const isOpenPartition = (name: string) => isOpen(name.replace(/-\d+$/, ''))
   const visible = {

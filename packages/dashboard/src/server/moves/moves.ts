@@ -139,8 +139,8 @@ export class Moves {
 
   /** Cancels the reassignments in progress, so that the partitions keep their original replicas. */
   async cancel(): Promise<void> {
-    // The controller would start the reassignments of a running rebalance again, so the rebalance itself must
-    // end.
+    // If a rebalance is running, cancel the rebalance itself. If only its reassignments were cancelled, the
+    // controller would start them again.
     if ((await rebalanceStatus(this.#cluster))?.isRunning) await cancelRebalance(this.#cluster)
     else {
       const moves = await this.#admin.listPartitionReassignments()
@@ -157,8 +157,8 @@ export class Moves {
   }
 
   /**
-   * Removes the throttle once all reassignments have ended: it would also slow down replicas that catch up
-   * after a restart.
+   * Removes the replication throttle once all reassignments have ended. Otherwise, the throttle would slow
+   * down replicas that catch up after a restart.
    */
   #watch(): void {
     if (this.#isReadOnly || this.#isWatching || this.#isClosed) return

@@ -71,8 +71,8 @@ export class Browse {
     const endOf = end === undefined ? null : await offsetsAt(this.#cluster, stretches, end)
     const middle = (range: OffsetRange) =>
       Math.max(range.offset, Math.min(range.end, endOf?.(range) ?? range.end))
-    // Late records have timestamps in the time range, but lie after the offset at which the range ends. They
-    // are rare, so that part of the log is read last.
+    // A late record has a timestamp within the time range, but is stored after the offset that corresponds to
+    // the range's end. Late records are rare, so the log after that offset is read last.
     const inTime = stretches.map(range => ({ ...range, end: middle(range) }))
     const late = stretches.map(range => ({ ...range, offset: middle(range) }))
     let length = search === '' ? this.#room : firstStretch
@@ -87,7 +87,8 @@ export class Browse {
   }
 
   /**
-   * Lists the first matches in the sort order of a field. Memory use is little more than the listed records.
+   * Sorts the matching records by the field at `path`, and lists the first records. Needs little more memory
+   * than the listed records occupy.
    */
   async *#top(
     stretches: readonly OffsetRange[],

@@ -7,8 +7,9 @@ import type { Payload } from './decoder.ts'
 import type { Metadata, ScannedRecord } from './record.ts'
 
 /**
- * Maximum size of the original records that are held in memory at once. A dead letter may be just a reference
- * to its original, so a small batch of dead letters can refer to gigabytes. Such a batch is split.
+ * The maximum total size of the original records that are held in memory at once. A dead letter may contain
+ * only a reference to its original record, so a small batch of dead letters can refer to gigabytes. A batch
+ * whose original records exceed this limit is split.
  */
 const maxOriginalBytes = 16 * 1024 * 1024
 
@@ -36,8 +37,8 @@ export class Copier {
   }
 
   /**
-   * Yields the copies in order, in batches of bounded size. `last` is the last of `records` that a batch
-   * covers.
+   * Yields the copies in order, in batches of bounded size. With each batch, `last` identifies the last
+   * source record that the batch covers.
    */
   async *batchesOf(
     records: readonly ScannedRecord[],
@@ -93,8 +94,8 @@ export class Copier {
   }
 
   /**
-   * Whether a dead letter that only references its record is replaced by that record. It is copied unchanged
-   * only if it goes to a chosen topic and keeps its error headers.
+   * Whether to copy the original record in place of a dead letter that only references that record. The dead
+   * letter itself is copied only if the user has chosen a target topic and wants to keep the error headers.
    */
   get #followsReferences(): boolean {
     return this.#options.withoutErrors || this.#options.to === undefined

@@ -72,8 +72,8 @@ export async function* csvRows(
     relax_column_count: true,
     skip_empty_lines: true,
     max_record_size: maxRowLength,
-    // Delimiters do not count towards `max_record_size`, so merge all excess columns into one cell, which
-    // does count.
+    // Delimiters do not count towards `max_record_size`, so a row of empty cells could grow without limit.
+    // Merge all excess columns into one cell, so that their delimiters count as the content of that cell.
     ignore_last_delimiters: maxColumns + 1,
   })
   rows.write(start.slice(hint?.[0].length ?? 0))

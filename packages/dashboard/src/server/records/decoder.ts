@@ -37,8 +37,8 @@ export interface DecoderOptions {
 type Part = 'key' | 'value'
 
 /**
- * After this many schema ids that the registry does not know, stop looking ids up: the topic probably holds
- * other data that happens to begin with a zero byte.
+ * Stop looking up schema ids after the registry has reported this many ids as unknown. The topic then
+ * probably holds data in another format that happens to begin with a zero byte.
  */
 const maxUnknownSchemas = 20
 const maxCachedMasks = 1_000
@@ -74,8 +74,8 @@ export class Decoder {
   }
 
   /**
-   * Whether a record may be decoded into text that its stored bytes do not contain. The arguments are the
-   * first byte of the record's key and of its value.
+   * Whether decoding a record may produce text that does not occur in the record's stored bytes. The
+   * arguments are the first byte of the key and the first byte of the value.
    */
   mayTransform(firstOfKey: number | undefined, firstOfValue: number | undefined): boolean {
     if (this.#chosen.key !== null || this.#chosen.value !== null) return true

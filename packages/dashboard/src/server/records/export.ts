@@ -32,8 +32,9 @@ export async function* exported(
 }
 
 /**
- * Pulls a file as fast as the client reads it. A client that leaves cancels the transfer. A cancelled
- * transfer calls `disconnect` instead of failing the stream, which the HTTP server would log as an error.
+ * Streams a file, generating its content only as fast as the client reads. If the client disconnects, the
+ * transfer is cancelled. A cancelled transfer calls `disconnect` instead of failing the stream, because the
+ * HTTP server would log a failed stream as an error.
  */
 export function streamOf(
   file: AsyncGenerator<string>,

@@ -142,9 +142,9 @@ function nodesOf(part: unknown): ASTNode[] {
 }
 
 /**
- * Bounds the cost of an expression: `matches` uses RE2, as CEL specifies, instead of the library's
- * backtracking RegExp, and loops end at the deadline. Also lets names such as `type` and `bytes` mean fields
- * instead of CEL's constants.
+ * Rewrites an expression to bound its cost. `matches` then uses RE2, as CEL specifies, instead of the
+ * library's backtracking RegExp, and loops stop at the deadline. The rewrite also makes names such as `type`
+ * and `bytes` refer to record fields instead of CEL's constants.
  */
 function rewritten(source: string, nodes: readonly ASTNode[]): string {
   const insertions: [at: number, text: string][] = []

@@ -38,8 +38,9 @@ export class Filter {
       ...idTests,
       ...words.map(({ text, path }) => (path === null ? containing(text) : havingField(path, text))),
     ]
-    // Do not search the stored bytes for text with asterisks. A mask's asterisks are not in the stored bytes,
-    // and searching there would leak information about the masked value.
+    // Leave text with asterisks out of the search in the stored bytes. Such text may match the asterisks of a
+    // mask, which are not stored. Searching the stored bytes for that text would also leak information about
+    // the masked value.
     this.requiredTexts = [...this.requiredTexts, ...words.flatMap(textsOf)].filter(
       text => !text.includes('*'),
     )
@@ -80,8 +81,9 @@ function wordsIn(search: string): Word[] {
 }
 
 /**
- * Returns the strings that a record's bytes must contain to match this word. A field's value is omitted if it
- * is a number, which has several spellings, or has punctuation, which may be escaped.
+ * Returns the strings that a record's bytes must contain to match this search word. For a word such as
+ * `field=value`, the value is omitted if it is a number or has punctuation. A number has several spellings,
+ * and punctuation may be escaped.
  */
 function textsOf({ text, path }: Word): string[] {
   if (path === null) return [text]

@@ -15,8 +15,8 @@ export interface FileRecord {
   /** Fields or columns that are no part of the record. */
   ignored?: readonly string[]
   /**
-   * Exported files wrap each key and value in an object such as `{"text": "hello"}`. True if this line is not
-   * from an export, but its key or value has that shape.
+   * True if this line is not from an export, but its key or value looks exported. An export wraps each key
+   * and value in an object such as `{"text": "hello"}`.
    */
   isAmbiguous?: boolean
 }
@@ -140,8 +140,8 @@ function parseJson(text: string): unknown {
 }
 
 /**
- * Converts an imported key or value. It may be in the export format, a string, or other JSON, which is stored
- * as JSON text.
+ * Converts an imported key or value. `part` is either an object in the export format, a string, or any other
+ * JSON value. Other JSON values are stored as JSON text.
  */
 function contentIn(part: unknown, isExport: boolean): Content | null {
   if (part === null) return null

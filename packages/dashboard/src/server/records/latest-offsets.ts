@@ -19,8 +19,8 @@ export class LatestOffsets {
   }
 
   /**
-   * The records of a partition must come in order. If a key occurs in several partitions, the timestamps
-   * decide.
+   * The records of each partition must be added in offset order. If a key occurs in several partitions, the
+   * record with the latest timestamp counts as the key's latest record.
    */
   add(key: Buffer, { topic, partition, offset, ts }: Metadata): void {
     if (!this.#topics.has(topic)) this.#topics.set(topic, new Map())

@@ -2,7 +2,8 @@
  * Reads and filters the records of a topic for browsing, export and replay.
  *
  * A search may cover millions of records, some with fields that the user is not allowed to see. Records are
- * therefore streamed through these stages, of which the byte search cheaply discards most records:
+ * therefore streamed through the stages below. The byte search is a cheap prefilter on the stored bytes, and
+ * discards most records.
  *
  *     fetch ─► transaction state ─► byte search ─► decode and mask ─► filter
  *

@@ -42,8 +42,8 @@ export class Transfers {
   }
 
   /**
-   * Streams an export. If the export fails, the stream fails; if it is cancelled, `disconnect` is called.
-   * Either way, the client cannot mistake a partial file for a complete file.
+   * Streams an export. If the export fails, the stream fails. If the export is cancelled, `disconnect` is
+   * called. Either way, the client cannot mistake a partial file for a complete file.
    */
   async export(
     requester: Requester,

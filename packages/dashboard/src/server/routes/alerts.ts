@@ -8,8 +8,8 @@ import { may, visitOf } from '../users/permissions.ts'
 
 export function silenceRoutes(silences: Silences, live: LiveState) {
   /**
-   * Restricted users may silence alerts only by fingerprint. A silence for a whole rule or a maintenance
-   * window would also cover other users' alerts.
+   * Restricted users may silence an alert only by its fingerprint. They may not silence a whole rule or set a
+   * maintenance window, because either would also cover other users' alerts.
    */
   const checkScope = (c: Context, key: string) => {
     const { user } = visitOf(c)

@@ -41,7 +41,10 @@ export function groupRoutes(groups: Groups) {
     })
 }
 
-/** These routes are separate from the routes above, where any path segment would be taken for a group id. */
+/**
+ * These routes have their own path prefix. Below the prefix of the group routes, any path segment would be
+ * taken for a group id.
+ */
 export function lagRoutes(groups: Groups) {
   return new Hono().get('/', may('read', 'see the groups'), query(lagQuery), async c =>
     c.json(await groups.lag(c.req.valid('query'), isOpenTo(c, 'group'), isOpenTo(c, 'topic'))),

@@ -16,7 +16,8 @@ export function moveRoutes(moves: Moves) {
     })
     .get('/rebalance', may('read', 'see reassignments'), async c => {
       const status = await moves.rebalance()
-      // The reason why a rebalance is waiting may name any topic.
+      // Hide the reason why a rebalance is waiting from users who are restricted to some topics, because the
+      // reason may name any topic.
       if (status?.problem && visitOf(c).user.topics !== undefined)
         status.problem = 'Only users with access to all topics can see the reason.'
       return c.json(status)

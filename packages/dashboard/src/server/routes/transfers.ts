@@ -78,8 +78,8 @@ export function transferRoutes(transfers: Transfers) {
 }
 
 /**
- * Iterates over a stream's chunks. Unlike the stream's own iterator, it does not cancel the stream when a
- * loop exits early, because cancelling would close the connection.
+ * Iterates over a stream's chunks. The stream's own iterator cancels the stream when a loop exits early,
+ * which would close the connection. This function leaves the stream open.
  */
 async function* chunksOf(reader: ReadableStreamDefaultReader<Uint8Array>): AsyncGenerator<Uint8Array> {
   for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value

@@ -48,8 +48,8 @@ export function avroCodec(schema: string, references: readonly string[]): Codec 
 }
 
 /**
- * Converts JSON to a value. If it does not match the schema, the error names the field, which the library's
- * own error leaves out.
+ * Converts JSON to an Avro value. If the JSON does not match the schema, throws an error that names the
+ * offending field. The library's own error does not name the field.
  */
 function understand(type: avsc.Type, typed: unknown): unknown {
   try {

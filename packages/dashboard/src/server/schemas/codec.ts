@@ -12,8 +12,8 @@ export interface Codec {
 }
 
 /**
- * Compares the user's input with the encoded value, because the libraries drop unknown fields and convert
- * values silently: a misspelled field would be lost.
+ * Throws if encoding has lost or changed part of the user's input (`typed`). The libraries silently drop
+ * unknown fields and convert values, so without this check a misspelled field would be lost.
  */
 export function checkUnderstood(typed: unknown, understood: unknown, path = ''): void {
   if (typeof typed === 'object' && typed !== null && typeof understood === 'object' && understood !== null) {

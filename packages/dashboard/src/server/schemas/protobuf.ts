@@ -53,8 +53,8 @@ export function protobufCodec(schema: string, references: ReadonlyMap<string, st
 }
 
 /**
- * Finds a message by its message indexes. It uses the raw descriptor, because the entry types of maps have
- * indexes too.
+ * Finds a message type by the message indexes of Confluent's wire format. Searches the raw descriptor,
+ * because the indexes also count the entry types that Protobuf generates for map fields.
  */
 function messageAt({ proto }: DescFile, registry: Registry, indexes: readonly number[]): DescMessage {
   const names = proto.package === '' ? [] : [proto.package]

@@ -30,8 +30,8 @@ export async function listDeletedTopics(
 }
 
 /**
- * Restores a topic, and returns notices about side effects. Permissions are checked by name, so the topic id
- * must belong to a topic of that name.
+ * Restores a topic, and returns notices about side effects. The user's permissions are checked for `name`, so
+ * this function rejects a `topicId` that belongs to a topic with a different name.
  */
 export async function undeleteTopic(cluster: Cluster, name: string, topicId: string): Promise<string[]> {
   const kept = (await listKept(cluster, name)).find(topic => topic.topicId === topicId)

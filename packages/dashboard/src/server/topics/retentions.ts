@@ -45,7 +45,7 @@ export class Retentions {
       }
     } catch (error) {
       if (!(error instanceof ServerError) || error.code !== errorCode.TOPIC_AUTHORIZATION_FAILED) throw error
-      // A single forbidden topic fails the whole call, so each topic is then described separately.
+      // A single forbidden topic fails the whole request, so retry with a separate request for each topic.
       if (topics.length === 1) known.set(topics[0]!, undefined)
       else await Promise.all(topics.map(topic => this.#load([topic], known)))
     }

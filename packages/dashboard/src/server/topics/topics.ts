@@ -21,14 +21,14 @@ import { findHotKeys } from './hot-keys.ts'
 import { offsetsByKey } from './partition-offsets.ts'
 import { Retentions } from './retentions.ts'
 
-/** A measurement is reused for ten times as long as it took. */
+/** A measurement of the topics is cached for this multiple of the time that the measurement took. */
 const restPerMeasurement = 10
 const freshForMs = 2_000
 /** With many topics, a request gets the last list for this long, while a new one is read. */
 const usableForMs = 30_000
 /**
- * Above this many topics, measuring takes seconds, so topics are shown without statistics until it has
- * finished.
+ * With more topics than this, measuring their statistics takes seconds. The topics are then shown without
+ * statistics until the measurement has finished.
  */
 export const manyTopics = 1_000
 

@@ -9,7 +9,10 @@ import type { AllOffsets } from '../groups/group-offsets.ts'
 import { offsetsByKey } from './partition-offsets.ts'
 import type { Topics } from './topics.ts'
 
-/** Matches the brokers' default retention for the offsets of an empty group. */
+/**
+ * The idle time after which a topic can count as unused. It equals the brokers' default retention for the
+ * offsets of an empty group.
+ */
 const unusedAfterMs = 7 * 24 * 3_600_000
 /** With fewer records than this, partitions can be uneven by chance. */
 const minSkewedRecords = 200

@@ -62,8 +62,8 @@ export type Declaration = MiddlewareHandler & { readonly role: Role }
  * - `{topics:also}` requires the same for a list of topics. The list may contain patterns, which the handler
  *   must match only against topics that the user may access.
  *
- * A change that names no topic, group or subject affects the whole cluster, so restricted users may not make
- * it, unless `checksScope` says that the handler checks the user's scope itself.
+ * A change that names no topic, group or subject affects the whole cluster. By default, restricted users may
+ * not make such a change. Set `checksScope` if the handler checks the user's scope itself instead.
  *
  * The audit log records every action that needs more than the role `read`, and every action with `isNoted`.
  * With `hasPreview`, previews are not logged. With `quotesRecords`, error messages are not logged.

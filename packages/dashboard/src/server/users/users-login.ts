@@ -23,8 +23,9 @@ export interface UsersLoginOptions {
 }
 
 /**
- * Authenticates the users in the users file by a proxy's user header, by a session cookie, or by a name and
- * password in the `Authorization` header, as programs send them. Unauthenticated visitors get the login page.
+ * Authenticates the users who are listed in the users file. Accepts a proxy's user header, a session cookie,
+ * or a name and password in the `Authorization` header. Programs use the last method. Unauthenticated
+ * visitors get the login page.
  */
 export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
   const { users, secret, isSecure, publicUrl, note, addressOf } = options

@@ -45,8 +45,8 @@ export function createApp(options: {
         formAction: ["'self'"],
       },
       strictTransportSecurity: false,
-      // With the default policy, browsers would not send the origin of the login form, which the login
-      // checks.
+      // The login handler checks the Origin header of the login form. With the default referrer policy,
+      // browsers would not send the form's origin.
       referrerPolicy: 'same-origin',
     }),
     except(isImport, bodyLimit({ maxSize: maxBodyBytes })),

@@ -6,8 +6,8 @@ import { brotliCompress, constants } from 'node:zlib'
 import type { Context } from 'hono'
 import { publicUrlHint } from './public-url.ts'
 
-// Only the single executable needs these two functions, and its Node.js version has both. A static import
-// would crash on older versions that lack them.
+// Load these two functions at run time, because a static import would crash on older Node.js versions that
+// lack them. Only the single executable calls the functions, and its Node.js version has both.
 const { getAssetKeys, getRawAsset } = process.getBuiltinModule('node:sea')
 const compress = promisify(brotliCompress)
 

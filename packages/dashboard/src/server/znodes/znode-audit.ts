@@ -6,14 +6,14 @@ import type { ZnodeChange, ZnodeChanges } from '../../api/znodes.ts'
 
 const topic = 'zookeeper-audit'
 /**
- * The number of audit events that are searched at the end of the topic, and again starting at a znode's
- * mtime.
+ * The maximum number of audit events in one search. The first search covers the end of the topic. If
+ * necessary, a second search starts at the znode's mtime.
  */
 const maxSearched = 10_000
 const maxChanges = 20
 /**
- * Allows for clock skew: the mtime comes from the leader's clock, and the event's timestamp from the server
- * to which the client is connected.
+ * A tolerance for clock skew. A znode's mtime comes from the leader's clock. The timestamp of an audit event
+ * comes from the clock of the server to which the client is connected.
  */
 const clockSkewMs = 2_000
 

@@ -210,8 +210,8 @@ function markKind({ kind }: ClusterEvent): 'alert' | 'restart' {
 }
 
 /**
- * Draws a faint line for each mark: with a triangle for an alert, with a dot for a process that stopped or
- * started.
+ * Draws a faint line for each mark. The line has a triangle for an alert, and a dot for a process that
+ * stopped or started.
  */
 function drawMarks(
   self: uPlot,
@@ -254,8 +254,9 @@ function lonely(values: ArrayLike<number | null | undefined>): number[] {
 }
 
 /**
- * Fits the time axis to the samples, but covers at least a minute. The end of a chosen range is kept unless
- * it lies in the future, because a line that stops early shows that samples are missing.
+ * Fits the time axis to the samples, but covers at least a minute. If the user has chosen a range, the axis
+ * extends to the end of that range, though not into the future. A line that stops before the end of the axis
+ * then shows that samples are missing.
  */
 function rangeOf(seconds: ArrayLike<number>, bounds: ChartProps['bounds']): [number, number] {
   const now = Date.now() / 1000

@@ -41,8 +41,8 @@ interface ChartOptions {
 }
 
 /**
- * A grid of charts. After an error, it keeps showing the charts that have loaded, and shows no loading
- * indicator.
+ * A grid of charts. After an error, charts that have already loaded stay visible. If no data has loaded, only
+ * the error is shown, without a loading indicator.
  */
 export function Charts({ value, error, children }: Asked<unknown> & { children: ComponentChildren }) {
   return (

@@ -65,8 +65,9 @@ export function Note({ title, children }: { title: string; children: ComponentCh
 }
 
 /**
- * Asks for confirmation of an action. `children` explain it or contain its inputs; `run` carries it out, and
- * the dialog shows its error. If `word` is given, the user must type it first.
+ * Asks for confirmation of an action. `children` explain the action or contain its input fields. `run`
+ * performs the action; if it fails, the dialog shows the error. If `word` is given, the user must type that
+ * word to confirm.
  */
 export function Dialog(props: {
   title: string

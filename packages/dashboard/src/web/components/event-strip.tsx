@@ -22,9 +22,9 @@ function stateOf({ kind, severity }: ClusterEvent): State {
 }
 
 /**
- * Shows the alerts, restarts and elections in the charts' time range as a strip that expands into a list.
- * `liveMs` is the default length of the range. If `subject` is given, only events about that subject are
- * shown.
+ * Shows the alerts, restarts and elections in the charts' time range. The events appear in a strip that
+ * expands into a list. `liveMs` is the length of the range if the user has not chosen a range. If `subject`
+ * is given, only events about that subject are shown.
  */
 export function EventStrip({ subject, liveMs }: { subject?: string | undefined; liveMs: number }) {
   const bounds = range.value?.bounds()

@@ -50,8 +50,8 @@ function NotPreferred({ partitions }: { partitions: number }) {
 }
 
 function BrokerTable() {
-  // Ignore errors of this request, because the broker table must work without a controller. The tab that
-  // shows reassignments reports them.
+  // Ignore errors of this request, because the broker table must work without a controller. The reassignments
+  // tab reports these errors.
   const rebalance = useRebalance().value
   const record = live.value?.brokers
   if (record == null) return <Empty text="The monitor has not sampled the brokers yet." />

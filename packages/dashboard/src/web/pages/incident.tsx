@@ -134,8 +134,8 @@ function periodOf({ startsAt, durationMs, periods }: NonNullable<IncidentStatus[
 }
 
 /**
- * Warns of an outage that the headline does not state, so that a calm headline is not taken for a healthy
- * cluster.
+ * Warns of a current outage that the incident's headline does not mention. Otherwise, a reassuring headline
+ * could suggest that the cluster is healthy.
  */
 function OtherOutage({ present, recurrence }: IncidentStatus) {
   if (live.value === null || freshness.value.kind !== 'live') return null
@@ -152,7 +152,8 @@ function OtherOutage({ present, recurrence }: IncidentStatus) {
 function presentOf(status: IncidentStatus): { title: string; tone: string } {
   const { alert, endsAt, recurrence } = status
   const present = recurrence?.present ?? status.present
-  // Without a recorded resolution, only current data can show that the alert is no longer open.
+  // The incident is over if the alert's resolution was recorded. If no resolution was recorded, only
+  // up-to-date live data can show that the alert is no longer open.
   if (present === null && (endsAt !== null || freshness.value.kind === 'live'))
     return { title: 'This incident is over', tone: 'over' }
   if (present === null || freshness.value.kind === 'old')
@@ -237,8 +238,9 @@ function StuckRecord({ topic, partition, offset }: NonNullable<Described['record
 }
 
 /**
- * Shows the next records of a stalled group. A poison record often crashes the consumers, in which case the
- * alert only says that the group is empty or keeps rebalancing.
+ * Shows the next records of a stalled group, because the group may be blocked by a poison record. Such a
+ * record often crashes the consumers, in which case the alert only says that the group is empty or keeps
+ * rebalancing.
  */
 function NextRecords({ id }: { id: string }) {
   const { value: group, error } = useAnswer(id, () => ask(api.groups[':id'].$get({ param: { id } })), everyMs)

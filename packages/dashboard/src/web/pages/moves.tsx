@@ -47,7 +47,8 @@ export function Moves() {
   const { value: rebalance, error: rebalanceError } = useRebalance()
   const isRebalancing = rebalance?.isRunning === true
   const isMoving = isRebalancing || (running?.moves.length ?? 0) > 0
-  // Request the plan before it is known to be needed, because planning is slow in a large cluster.
+  // Request the plan right away, even though it may turn out not to be needed, because planning is slow in a
+  // large cluster.
   const plan = usePlan(isMoving)
   return (
     <>
@@ -116,8 +117,8 @@ function progressOf({ topic, partition, copiedBytes, totalBytes }: MoveProgress)
 }
 
 /**
- * Shows a throttle that remains after the reassignments have ended, because it also slows down replicas that
- * catch up after a restart.
+ * Shows a replication throttle that remains after the reassignments have ended. Such a throttle matters
+ * because it slows down replicas that catch up after a restart.
  */
 function LeftLimit({ limit }: { limit: number }) {
   return (

@@ -19,8 +19,8 @@ export function recordHref({ topic, partition }: Position, offset: number): stri
 }
 
 /**
- * Fetches the first record at or after the committed offset, which may itself point to a transaction marker
- * or to a record removed by compaction.
+ * Fetches the first record at or after the committed offset. There may be no record at the committed offset
+ * itself, because of a transaction marker or compaction.
  */
 export async function nextRecordIn({
   topic,

@@ -152,7 +152,7 @@ function Row({ row }: { row: TopicRow }) {
   )
 }
 
-/** A topic that is only compacted ignores its retention limits. */
+/** Retention limits do not apply to a topic whose only cleanup policy is `compact`. */
 function retentionOf({ retention }: TopicRow): string {
   if (retention === undefined) return '–'
   if (!retention.cleanupPolicy.includes('delete')) return 'no limit'

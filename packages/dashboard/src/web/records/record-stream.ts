@@ -2,7 +2,10 @@ import { type Signal, signal } from '@preact/signals'
 import type { RecordEvent, RecordView, TransactionEnd } from '../../api/records.ts'
 import { askForLogin, refusalOf } from '../client.ts'
 
-/** The maximum number of records that a live tail shows, and that it holds back. */
+/**
+ * The maximum number of records that a live tail shows. The same limit applies to new records that are
+ * buffered while the user has a record open.
+ */
 const maxFollowed = 500
 const maxErrors = 3
 
@@ -14,8 +17,8 @@ export interface Reading {
   total: number | null
   bytes: number
   /**
-   * `starting` until the server has found the first record. The server reports `end` and `limit`; `stopped`
-   * means that the user has stopped the stream.
+   * The state is `starting` until the server has found the first record. The states `end` and `limit` are
+   * reported by the server. The state `stopped` means that the user has stopped the stream.
    */
   state: 'starting' | 'reading' | 'end' | 'limit' | 'stopped'
   notice: string | null
