@@ -17,7 +17,8 @@ type Access = Pick<KafkaClientSettings, 'tls'> | undefined
 type Clients = { client?: Access; zookeeper?: Access; store?: { client?: Access } | undefined }
 
 /**
- * Replaces the paths in the TLS settings of all clients with the files' contents, and keeps them up to date.
+ * Replaces the file paths in the TLS settings of all clients with the files' contents. Reloads the contents
+ * when the certificates are renewed.
  */
 export async function followClientCertificates(world: World, clients: Clients): Promise<void> {
   const { client, zookeeper, store } = clients

@@ -103,8 +103,9 @@ export function readConfig(disk: Disk, path: string): Promise<MonitorConfig> {
 }
 
 /**
- * Throws if a cluster that uses credentials would have unauthenticated connections for remote logs or the
- * monitor pair. Call this function when no shared secret is configured.
+ * Call this function when no shared secret is configured. Connections for remote logs and between paired
+ * monitors are then unauthenticated. Throws if the configuration needs such connections although the cluster
+ * itself uses credentials.
  */
 export function refuseOpenChannels(
   { client, zookeeper, pair, servers, brokers, otherBrokers }: MonitorConfig,

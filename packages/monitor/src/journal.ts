@@ -34,7 +34,10 @@ const maxPageLength = 2 ** 20
  */
 const maxRoutinePerSecond = 1_000
 
-/** The newest records in memory, for a dashboard that cannot read them from Kafka. Pure. */
+/**
+ * Keeps the monitor's newest records in memory, so that the dashboard can fetch them while it cannot read
+ * from Kafka. Pure.
+ */
 export class Journal {
   readonly #run: string
   readonly #kinds = new Map<keyof Kinds, { entries: Entry[]; length: number }>()

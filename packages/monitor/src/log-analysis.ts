@@ -70,7 +70,7 @@ export interface LogReport {
   uncounted: number
   /** An item for each time that an alert fired or resolved, limited to the first `maxAlerts`. */
   alerts: { ts: number; state: AlertRecord['state']; rule: string; severity: Severity; summary: string }[]
-  /** How often each rule has fired in the whole log. */
+  /** The number of times that each rule has fired in the whole log. */
   fired: Record<string, number>
 }
 

@@ -126,8 +126,8 @@ async function testAlerts(config: MonitorConfig, settings: AlertSettings): Promi
 }
 
 /**
- * Reads the alert settings. The file named in the configuration may be missing, just as it may while the
- * monitor runs. A file named on the command line must exist.
+ * Reads the alert settings. If the file is named in the configuration, it may be missing, because a running
+ * monitor also tolerates a missing file. If the file is named on the command line, it must exist.
  */
 async function readAlerts(config: MonitorConfig, named: string | undefined): Promise<AlertSettings> {
   const path = named ?? config.alertsFile

@@ -46,8 +46,8 @@ export interface LogRecord {
   /** The entry was longer than 64 KiB and was truncated. */
   truncated?: true
   /**
-   * The layout does not mark where the message begins, so `message` may begin with fields that were not
-   * recognised.
+   * Set if the parser had to guess where the message begins. `message` may then begin with header fields that
+   * were not recognised.
    */
   guessed?: true
 }
@@ -307,8 +307,8 @@ export interface BrokersRecord {
   underReplicated: Trouble
   underMinIsr: Trouble
   /**
-   * Partitions with records whose high watermark has not advanced for ten seconds. Missing in records of
-   * earlier releases.
+   * Partitions that have records above the high watermark, and whose high watermark has not advanced for ten
+   * seconds. Missing in records of earlier releases.
    */
   stalled?: Trouble
   /**
@@ -317,8 +317,8 @@ export interface BrokersRecord {
    */
   awaitingIsrShrink?: number
   /**
-   * How often the canary's partitions were checked since the monitor started, and how often a record was
-   * overdue.
+   * The number of checks of the canary's partitions since the monitor started, and the number of checks that
+   * found a canary record overdue.
    */
   canary?: { checks: number; failures: number }
   /**
@@ -334,18 +334,18 @@ export interface BrokersRecord {
    */
   singleCopy?: Trouble
   /**
-   * Replicated partitions whose `min.insync.replicas` equals their replication factor, although there are
-   * enough brokers for more. Missing in records of earlier releases.
+   * Replicated partitions whose `min.insync.replicas` is at least their replication factor, although the
+   * cluster has enough brokers for more replicas. Missing in records of earlier releases.
    */
   needAll?: Trouble
   /**
-   * Topics without new records for ten minutes, though they got some at this time on each of the last six
-   * days. Missing in records of earlier releases.
+   * Topics that have had no new records for ten minutes, although they received records at this time of day
+   * on each of the last six days. Missing in records of earlier releases.
    */
   silentTopics?: Trouble
   /**
-   * Per-topic traffic. Present only in records written to Kafka, and in at most every second record. The more
-   * topics have traffic, the less often it is sampled.
+   * Per-topic traffic. Only records that are written to Kafka have this field, and at most half of these
+   * records do. The more topics have traffic, the less often the traffic is sampled.
    */
   traffic?: TrafficSample
   scrapeMs: number
@@ -398,8 +398,8 @@ export interface GroupRecord {
   state: string
   members: number
   /**
-   * Consumer lag: records that the group has not consumed yet. Transaction markers and aborted records at its
-   * committed offsets do not count.
+   * The consumer lag, which is the number of records that the group has not consumed yet. Transaction markers
+   * and aborted records do not count if they lie directly at a committed offset.
    */
   lag: number
   /**
@@ -557,8 +557,8 @@ export interface MonitorStatus {
   /** Present only if the monitor is part of a pair. A standby reports the active monitor's alerts. */
   role?: 'active' | 'standby'
   /**
-   * Changes whenever `alerts` or `history` do. With `?known=<version>`, both are omitted if they are
-   * unchanged.
+   * Changes whenever `alerts` or `history` changes. If a request passes the current version as
+   * `?known=<version>`, the response omits `alerts` and `history`.
    */
   version: string
   /**

@@ -24,8 +24,8 @@ const sources = [topics.logs, topics.brokerLogs, topics.metrics, topics.brokers,
 const gapMs = 20_000
 
 /**
- * Runs rules on the records in the topics since `sinceMs`, and yields the alerts that would have fired and
- * resolved.
+ * Runs the rules on the records that the monitor's topics have received since `sinceMs`. Yields the alerts
+ * that would have fired or resolved.
  */
 export async function* replay(
   config: MonitorConfig,

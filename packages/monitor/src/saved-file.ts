@@ -2,8 +2,8 @@ import type { Disk, Log } from '@vivarium/platform'
 import { nullIfMissing } from '@vivarium/platform/internal/base'
 
 /**
- * A JSON file that keeps state between runs. The monitor must keep alerting on a full disk, so a failed write
- * is only reported.
+ * A JSON file that keeps state between runs. A failed write is reported, but does not throw, because the
+ * monitor must keep alerting on a full disk.
  */
 export class SavedFile<T> {
   readonly path: string

@@ -19,8 +19,8 @@ const consequences = {
 }
 
 /**
- * Rules that report unavailable data, listed by the kind of process whose downtime can cause them. A
- * maintenance window does not silence these rules.
+ * The rules that report unavailable data, keyed by the kind of process whose downtime can trigger these
+ * rules. A maintenance window does not silence their alerts.
  */
 const outages = {
   broker: ['UnderMinIsr', 'OfflinePartitions', 'WritesStalled', 'NoController', 'PublishingStalled'],

@@ -27,8 +27,8 @@ const server = z
     }),
     ...logSettings,
     /**
-     * The file with the server's audit log, which may be `logFile`. The monitor publishes its events to
-     * `zookeeper-audit`.
+     * The path of the server's audit log, which may be the same file as `logFile`. The monitor publishes the
+     * audit events to the topic `zookeeper-audit`.
      */
     auditFile: z.string().optional(),
   })

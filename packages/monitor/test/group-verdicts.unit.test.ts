@@ -148,7 +148,7 @@ test('the verdict does not flap while a group consumes at nearly the rate at whi
   assert.deepEqual(said.slice(said.indexOf('falling-behind')), ['falling-behind', 'keeping-up'])
 })
 
-test('a slightly too slow group keeps the same verdict for seven hours, and a slightly faster group never falls behind', () => {
+test('a group that is slightly too slow keeps the same verdict for seven hours, and a slightly faster group never falls behind', () => {
   const said = (speed: number) => {
     const random = noise()
     let [end, committed] = [100_000, 0]

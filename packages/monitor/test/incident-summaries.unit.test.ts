@@ -51,7 +51,7 @@ test('a configuration change is a key event only if the alert names a partition 
   assert.deepEqual(await keyChangesOf('ConsumerStuck', stuck('billing', 1)), expected)
 })
 
-test('the entry that raised NewError is its evidence, even if ZooKeeper’s rate limiter has wrapped the entry', async () => {
+test('the log entry that raised NewError is chosen as the alert’s evidence, even if ZooKeeper’s rate limiter has wrapped the entry', async () => {
   for (const message of [
     'The tree is inconsistent. '.repeat(20),
     'Message:Digests are not matching Value:42',

@@ -204,7 +204,7 @@ test('the journal is paginated, limits each kind of record, and ignores cursors 
   assert.deepEqual(JSON.parse(journal.read(page.cursor)).entries, [])
 })
 
-test('a silence request needs localhost, a client certificate or the token, and is always rejected from a browser', async () => {
+test('a silence request from a browser is rejected, and any other silence request needs localhost, a client certificate or the token', async () => {
   const service = { readJournal: () => '{}', setSilence: async () => {} }
   const status = async (access: object, request: object, body = '{"key":"a","silence":null,"ts":1}') => {
     const asked = { query: new URLSearchParams(), authorization: null, remoteHost: '192.0.2.1', ...request }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { healthOf, trouble } from '../src/collect/kafka/partition-health.ts'
 
-test('a partition that is being reassigned is under-replicated only if it has fewer in-sync replicas than before', () => {
+test('a partition that is being reassigned is under-replicated only if it has fewer in-sync replicas than before the reassignment', () => {
   const brokers = [1, 2, 3].map(id => ({ id, isUp: true }))
   const countWith = (isr: number[]) => {
     const partition = { topic: 'orders', partition: 0, name: 'orders-0', leader: 1, replicas: [1, 2, 3], isr }

@@ -1,7 +1,8 @@
 /**
- * Groups of alerts, as in Alertmanager with `group_by: [alertname, cluster]`. A paging service opens one
- * incident per group and closes it when the group resolves, so a notification must also list the group's
- * alerts that are still firing. Pure.
+ * Groups alerts as Alertmanager does with `group_by: [alertname, cluster]`. A paging service opens one
+ * incident per group, and closes the incident when the group resolves. A notification must therefore also
+ * list the group's alerts that are still firing. Otherwise, the service would close the incident too early.
+ * Pure.
  */
 import type { AlertRecord } from '../records.ts'
 import { episodeOf } from './impact.ts'

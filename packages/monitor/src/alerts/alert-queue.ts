@@ -33,9 +33,10 @@ const maxQueued = 10_000
 /**
  * Alerts still to be sent to one receiver. Chooses the batch for the next post. Pure.
  *
- * The most severe alerts go first, so that a page does not wait behind warnings at a receiver's rate limit.
- * The notifications of one alert keep their order: a resolution is sent only after its firing notification.
- * If the firing notification was never delivered, because it is silenced or was rejected, both are dropped.
+ * The most severe alerts are sent first, so that a critical alert does not wait behind warnings when the
+ * receiver enforces a rate limit. The notifications of one alert keep their order: a resolution is sent only
+ * after its firing notification. If an alert resolves while its firing notification is undelivered because of
+ * a silence or a rejection, both notifications are dropped.
  */
 export class AlertQueue {
   #entries: Entry[]
@@ -105,15 +106,15 @@ export class AlertQueue {
       seen.add(alert.fingerprint)
       return isFirst && !isSilenced(alert) && (refusal === null || refusal.retryAtMs <= nowMs)
     })
-    // Firing notifications are sent before resolutions. But if an alert has resolved and fired again, the new
-    // firing notification cannot overtake the queued resolution. So rank each entry by the latest
-    // notification of its alert.
+    // New firing notifications are sent before resolutions. If an alert has resolved and fired again, its new
+    // firing notification is blocked by its queued resolution. So give each entry the priority of its alert's
+    // latest notification, which moves that resolution forward.
     const hasUnsentFiring = ({ alert }: Entry) => {
       const latest = last.get(alert.fingerprint)!
       return latest.state === 'firing' && !latest.isReminder
     }
-    // A critical alert may itself cause the receiver's failures. In that case it must not block all other
-    // alerts.
+    // A critical alert may itself be what makes the receiver fail. After several failures in a row, ignore
+    // severity for one post, so that the critical alert cannot block all other alerts.
     const ignoresSeverity = this.#failuresInARow % (failuresBeforeYielding + 1) === failuresBeforeYielding
     const [first, ...others] = ready.sort(
       (a, b) =>
@@ -147,8 +148,8 @@ export class AlertQueue {
   }
 
   /**
-   * The receiver has asked for a retry, for a reason that is unrelated to these alerts. They keep their place
-   * in the queue.
+   * Records that the receiver has asked for a retry, for a reason that is unrelated to the posted alerts.
+   * These alerts keep their place in the queue.
    */
   deferred(): void {
     this.#endPost()
@@ -164,8 +165,9 @@ export class AlertQueue {
   }
 
   /**
-   * Records that the receiver rejected the content of the post. A batch is split up and retried alert by
-   * alert. A single alert is retried after a backoff, and is returned if this is its first rejection.
+   * Records that the receiver rejected the content of the post. If the post had several alerts, each alert is
+   * retried in a separate post. If the post had a single alert, that alert is retried after a backoff.
+   * Returns that single alert if this is its first rejection, and null otherwise.
    */
   refuse(reason: string, nowMs: number, parking = longParking): AlertRecord | null {
     const posted = this.#entries.filter(({ alert }) => this.#posted.has(alert))
@@ -176,8 +178,8 @@ export class AlertQueue {
   }
 
   /**
-   * Parks all alerts of the post: they are retried only after a backoff. Returns the first alert that had not
-   * been rejected before.
+   * Parks all alerts of the post, which means that they are retried only after a backoff. Returns the first
+   * of these alerts that had not been rejected before, or null.
    */
   park(reason: string, nowMs: number, parking: Parking): AlertRecord | null {
     const entries = this.#endPost()
@@ -193,8 +195,9 @@ export class AlertQueue {
   }
 
   /**
-   * Drops a firing notification that cannot be sent now, together with its resolution. The resolution is kept
-   * if an earlier post of the notification failed, because that post may have reached the receiver anyway.
+   * Drops a firing notification that cannot be sent now. Normally drops the matching resolution, too. If an
+   * earlier post of the firing notification failed, the resolution is kept, because that post may have
+   * reached the receiver anyway.
    */
   #cancel(beginning: Entry, end: Entry): void {
     const mayHaveArrived = beginning.failures > 0

@@ -58,8 +58,8 @@ export function parseAlertSettings(text: string, path: string, restartSeconds?: 
  * Returns a function that reloads the alert settings. That function resolves to the new settings, or to null
  * if nothing has changed. It rejects with a ConfigError once for each distinct error.
  *
- * A missing file counts as empty only on the second call, because some editors briefly remove a file while
- * saving it.
+ * After the first call, a missing file counts as empty only if it is missing in two consecutive calls,
+ * because some editors briefly remove a file while saving it.
  */
 export function alertSettingsReader(path: string, disk: Disk, restartSeconds?: number) {
   /** The text of the file, or why there is none. */

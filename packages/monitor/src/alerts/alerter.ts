@@ -7,12 +7,13 @@
  *     samples ─► RuleEngine ─► Incidents ─► unsent (state file) ─► an Outbox per receiver
  *
  * Invariants:
- * - A notification is saved together with the state that caused it before it goes to the outboxes, so a crash
- *   does not lose it. The exception is a failing disk: after `saveTimeoutMs`, the notification is sent
- *   anyway.
+ * - While the disk works, a notification and the state that caused it are saved before the notification goes
+ *   to the outboxes. A crash therefore does not lose the notification. If saving takes longer than
+ *   `saveTimeoutMs`, the notification is sent anyway.
  * - A notification that is sent again after a crash keeps its id, so receivers can discard the duplicate.
- * - In a pair, only the active monitor evaluates rules. The standby copies the active monitor's state, and
- *   only finishes or resolves notifications that its peer has not taken over.
+ * - In a pair, only the active monitor evaluates rules. The standby copies the active monitor's state. The
+ *   standby delivers or resolves only those of its own earlier notifications that the active monitor has not
+ *   taken over.
  * - The heartbeat is sent only after an evaluation with fresh samples, so an external service notices a
  *   monitor that runs but no longer works.
  */
@@ -49,8 +50,8 @@ export interface AlerterEvents {
 /** The rules are evaluated at least this often. */
 const evaluateMs = 1_000
 /**
- * A sample stays fresh for this long after the next sample was due. This is long enough for a probe in which
- * every step times out.
+ * A sample counts as fresh until the next sample is overdue by this much. The margin allows for a probe in
+ * which every step times out.
  */
 const freshMs = 20_000
 /** Maximum time for which a notification waits for the disk. */
@@ -73,9 +74,9 @@ export class Alerter {
   /** On the standby monitor, the latest state received from the active monitor. */
   #mirrored: Handover | null = null
   /**
-   * Set when this monitor takes over from its peer, until at least one receiver has accepted the
-   * notifications that the peer left undelivered. Meanwhile, the monitor sends no heartbeat to the external
-   * heartbeat service.
+   * Set when this monitor takes over from its peer. Cleared once at least one receiver has accepted the
+   * notifications that the peer left undelivered. While this flag is set, the monitor sends no heartbeat to
+   * the external heartbeat service.
    */
   #hasBacklog = false
   #unsent: AlertRecord[]
@@ -204,8 +205,9 @@ export class Alerter {
   }
 
   /**
-   * Returns false for a probe that was in flight while the monitor was suspended: its timeout says nothing
-   * about the cluster.
+   * Passes a sample to the rules. If the sample comes from a probe that was in flight while the monitor was
+   * suspended, discards the sample and returns false. A timeout of such a probe says nothing about the
+   * cluster.
    */
   observe(sample: Sample, startedMs: number): boolean {
     this.#advance()

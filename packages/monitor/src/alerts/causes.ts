@@ -18,8 +18,8 @@ const outages = [
   'ControllerQuorumLost',
 ]
 /**
- * Rules about a lasting state, which needs attention if it persists after its cause is gone. All other rules
- * count events, so their alerts resolve on their own.
+ * The rules that report a lasting state. Such a state needs attention if it persists after its cause is gone.
+ * All other rules count events, so their alerts resolve on their own.
  */
 const lasting = [
   ...disks,
@@ -50,8 +50,8 @@ const ofKafka = [
 const ofFullDisk = [...fatal, 'OfflineLogDir', 'DiskFills', 'DiskReserveReached', ...ofZooKeeper, ...ofKafka]
 
 /**
- * The rules whose alerts can be the cause of an incident, the most fundamental first, each with its
- * consequences.
+ * Maps each rule whose alert can cause an incident to the rules that report the consequences. The most
+ * fundamental causes come first.
  */
 const consequences: ReadonlyMap<string, readonly string[]> = new Map([
   ...disks.map(rule => [rule, ofFullDisk] as const),
@@ -78,8 +78,8 @@ export function isCause({ rule }: Alert): boolean {
 }
 
 /**
- * Whether an alert names a failed component. Such an alert is always sent in its own right, and never only
- * listed as a consequence of another alert.
+ * Whether an alert names a failed component. Such an alert is always sent as an alert of its own, instead of
+ * merely being listed among the consequences of another alert.
  */
 export function isRoot({ rule }: Alert): boolean {
   return disks.includes(rule) || failures.includes(rule)

@@ -10,8 +10,9 @@ export type PayloadFormat = 'alertmanager' | 'alertmanager-api' | 'slack' | 'pag
 const maxStillFiring = 200
 
 /**
- * Builds the request body for a batch of alerts that share an incident or rule, and are either all firing or
- * all resolved. `stillFiring` lists the other alerts of the group, which the receiver has already been sent.
+ * Builds the request body for a batch of alerts. The alerts share an incident or rule, and are either all
+ * firing or all resolved. `stillFiring` lists the other firing alerts of the same alert group, which were
+ * sent to the receiver earlier.
  */
 export function bodyFor(
   form: Exclude<PayloadFormat, 'email'>,
@@ -55,8 +56,9 @@ export function mailFor(
 }
 
 /**
- * Returns one line for each alert. For an incident, the annotations of its first alert list all the other
- * alerts. A resolution also lists the alerts of its group that are still firing.
+ * Returns one line for each alert. If the alerts form an incident, the lines come from the annotations of the
+ * first alert, which list all other alerts of the incident. For a resolution, the result also lists the
+ * alerts of the same group that are still firing.
  */
 function linesOf(alerts: readonly AlertRecord[], stillFiring: readonly AlertRecord[]): string[] {
   const { summary, consequences } = alerts[0]!.annotations
@@ -77,8 +79,9 @@ export function alertsPerPost(form: PayloadFormat): number {
 }
 
 /**
- * Version 4 of Alertmanager's webhook body, which many receivers understand. It describes the whole group:
- * each alert has its own status, and the group is resolved only when none of its alerts fires.
+ * Builds a webhook body in version 4 of Alertmanager's format, which many receivers understand. The body
+ * describes the whole alert group. Each alert has its own status, and the group is resolved only when none of
+ * its alerts is firing.
  */
 function alertmanagerBody(batch: readonly AlertRecord[], stillFiring: readonly AlertRecord[]): unknown {
   const first = batch[0]!

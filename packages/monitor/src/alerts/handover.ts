@@ -7,7 +7,9 @@ import type { Incident } from './incidents.ts'
 
 /** The state that the standby needs in order to take over with the same alerts and notification ids. */
 export interface Handover {
-  /** The current time on the clock with which the sending monitor evaluates rules. */
+  /**
+   * The current time on the sending monitor's rule clock, the clock with which that monitor evaluates rules.
+   */
   nowMs: number
   open: OpenAlerts
   incidents: readonly Incident[]
@@ -19,8 +21,8 @@ export interface Handover {
   unsent: readonly AlertRecord[]
   undelivered: [string, AlertRecord[]][]
   /**
-   * Ids of the latest notifications that the active monitor has delivered or will deliver. The standby must
-   * not send them too.
+   * The ids of the latest notifications that the active monitor has delivered or will deliver. The standby
+   * must not send these notifications as well.
    */
   claimed: readonly string[]
 }
@@ -64,8 +66,8 @@ const maxClaimed = 5_000
 export class Claims {
   #ids: readonly string[]
   /**
-   * Alerts that this monitor has sent without its peer's knowledge. The peer cannot send their resolutions,
-   * so this monitor must.
+   * Alerts that this monitor has sent without its peer's knowledge. The peer cannot send resolutions for
+   * these alerts, so this monitor must send the resolutions itself.
    */
   #orphans: readonly AlertRecord[]
 

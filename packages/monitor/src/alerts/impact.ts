@@ -135,7 +135,7 @@ export function impactOf(
 }
 
 /**
- * Whether an alert can be the cause or the effect of another alert. This excludes most per-topic and
+ * Whether an alert can be the cause or the effect of another alert. Returns false for most per-topic and
  * per-group alerts, which can be numerous.
  */
 export function concernsOthers(alert: Alert): boolean {
@@ -168,8 +168,8 @@ export function diagnose<T extends Alert>(alert: T, open: readonly T[], partitio
     candidate => related.includes(candidate) || related.some(other => explains(candidate, other)),
   )
   const causes = deeper.filter(candidate => !isExplained(candidate)).sort((a, b) => depthOf(a) - depthOf(b))
-  // List a lost controller quorum as a separate cause even if failed brokers explain it, because the lost
-  // quorum is what prevents the election of new partition leaders.
+  // List a lost controller quorum as a separate cause, even if it was itself caused by failed brokers. The
+  // lost quorum is what prevents the election of new partition leaders.
   const lostQuorum = all.find(({ rule }) => rule === 'ControllerQuorumLost')
   if (lostQuorum && !causes.includes(lostQuorum) && causes.some(cause => explains(cause, lostQuorum)))
     causes.push(lostQuorum)
@@ -205,8 +205,8 @@ export function episodeOf({ fingerprint, startsAt }: Pick<AlertRecord, 'fingerpr
 }
 
 /**
- * Acknowledgements are stored and replicated as silences. This key prefix keeps them from matching, and thus
- * silencing, any alert.
+ * The key prefix of acknowledgements, which are stored and replicated in the same way as silences. No alert
+ * matches a key with this prefix, so an acknowledgement never silences an alert.
  */
 export const acknowledgedPrefix = 'acknowledged '
 

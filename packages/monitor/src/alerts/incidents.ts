@@ -42,8 +42,8 @@ export interface Incident {
 }
 
 /**
- * Maximum time that a notification waits for a pending alert that may be its cause, or part of the same
- * failure.
+ * The maximum time that a notification waits for another alert that is still pending. The pending alert may
+ * turn out to be the cause, or part of the same failure.
  */
 const gatherMs = 7_000
 /**
@@ -52,8 +52,8 @@ const gatherMs = 7_000
  */
 const escalationMs = 20_000
 /**
- * How long the cluster gets to recover after the causes are resolved. Whatever still fires then is a new
- * incident.
+ * The time that the cluster gets to recover after an incident's causes have resolved. An alert about a state
+ * that still fires after this time starts a new incident.
  */
 const recoveryMs = 30_000
 /**
@@ -123,8 +123,8 @@ export class Incidents {
   }
 
   /**
-   * Records whether the incident's causes have resolved, and detaches consequences that have resolved or have
-   * outlasted those causes.
+   * Records whether the incident's causes have resolved. Detaches a consequence from the incident if the
+   * consequence has resolved, or has outlasted the causes.
    */
   #follow(incident: Incident, open: ReadonlyMap<string, AlertRecord>, nowMs: number): void {
     // A cause that is pending again continues its incident, so that a crash loop pages once.
@@ -166,7 +166,10 @@ export class Incidents {
     return unnotified
   }
 
-  /** Opens incidents for alerts, unless they should wait for a pending alert that may be their cause. */
+  /**
+   * Opens incidents for the alerts in `unnotified`. An alert is held back for now if another alert that may
+   * be its cause is still pending.
+   */
   #announce(
     unnotified: readonly AlertRecord[],
     alerts: readonly AlertRecord[],
@@ -223,8 +226,9 @@ export class Incidents {
   }
 
   #open(causes: readonly AlertRecord[], effects: readonly AlertRecord[], nowMs: number): AlertRecord[] {
-    // Send the firing warnings among the consequences as alerts too, because automation reacts to alerts by
-    // name. Leave out critical consequences, which would page somebody a second time.
+    // Send some consequences as alerts of their own, because automation reacts to alerts by name. These are
+    // the firing, non-critical alerts that report events rather than a lasting state. Sending a critical
+    // consequence would page somebody a second time.
     const warnings = effects.filter(
       alert => alert.state === 'firing' && alert.severity !== 'critical' && !isLasting(alert),
     )

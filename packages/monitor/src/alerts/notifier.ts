@@ -12,8 +12,8 @@ import { Receivers } from './receivers.ts'
 import { Secrets } from './secrets.ts'
 
 /**
- * The maximum duration of a silence. The record that a silence was ended early is kept for this long, after
- * which the silence would have expired anyway.
+ * The maximum duration of a silence. If a silence is ended early, the monitor remembers the ending for this
+ * long. By then, the silence would have expired anyway.
  */
 const maxSilenceMs = 30 * 24 * 3_600_000
 
@@ -88,11 +88,11 @@ export class Notifier {
     (this.silences.get(acknowledgementKey(alert))?.until ?? 0) > this.#world.clock.wallMs()
 
   /**
-   * Sets a silence or an acknowledgement, or ends it if `silence` is null.
+   * Sets a silence or an acknowledgement. A `silence` of null ends the existing entry for `key`.
    *
    * Changes arrive from a Kafka topic, or from the dashboard over HTTP. A change from the dashboard may never
-   * reach the topic, so it is stored with its timestamp, and older changes to the same key are ignored.
-   * Otherwise, rereading the topic after a restart would undo the dashboard's change.
+   * reach the topic, so rereading the topic after a restart could undo that change. To prevent this, the
+   * dashboard's change is stored with its timestamp, and older changes to the same key are ignored.
    */
   setSilence(key: string, silence: Silence | null, ts: number, from: 'topic' | 'dashboard'): void {
     if ((this.silences.get(key)?.ts ?? ts) > ts) return

@@ -36,8 +36,8 @@ const retries = { initialMs: 1_000, maxMs: 10_000 }
  */
 const shortParking: Parking = { initialMs: 5_000, maxMs: longParking.maxMs }
 /**
- * Alertmanager resolves an alert that is not resent in time. So a rejected alert is retried several times
- * before it would expire, whatever the reason for the rejection.
+ * Alertmanager resolves an alert that is not resent in time. So if Alertmanager rejects an alert, for
+ * whatever reason, use a backoff that is short enough for several retries before the alert expires.
  */
 const alertmanagerParking: Parking = { initialMs: 5_000, maxMs: alertmanagerResendMs / 2 }
 /** Alerts of one rule that follow each other within this time are batched into one post. */
@@ -94,9 +94,10 @@ export class Outbox {
   }
 
   /**
-   * Loads the undelivered alerts of the previous run, falling back to `earlierPath`, where earlier releases
-   * stored them. Drops a queued alert if it is no longer firing and has no queued resolution, because nothing
-   * would ever resolve it. If there is no file, the receiver is new, and is sent all alerts in `notified`.
+   * Loads the undelivered alerts of the previous run. If the outbox's file is missing, reads `earlierPath`,
+   * where earlier releases stored the alerts. If neither file exists, the receiver is new, and is sent all
+   * alerts that `notified` returns. A loaded alert is dropped if it is no longer firing and has no queued
+   * resolution, because nothing would ever resolve that alert.
    *
    * `onOpen` is called in the same tick as `notified`, so that no notification is missed between the two
    * calls.
@@ -166,7 +167,7 @@ export class Outbox {
 
   /**
    * Whether to send an alert to this receiver. A receiver gets no alerts about its own failures. PagerDuty
-   * pages once per alert, so it gets only the first alert of an incident.
+   * gets only the first alert of an incident, because every further alert would page somebody again.
    */
   #isWanted = (alert: AlertRecord): boolean =>
     severityRanks[alert.severity] >= severityRanks[this.#receiver.minimum] &&
@@ -218,8 +219,9 @@ export class Outbox {
 
   #enqueue(alerts: readonly AlertRecord[]): void {
     const lost = this.#queue.add(alerts.filter(this.#isWanted), this.#isSilenced)
-    // Count an alert as resolved even if its resolution was dropped, or was cancelled together with its
-    // firing notification. Otherwise the alert's group would stay firing forever.
+    // A resolution that is not in the queue was either dropped, or cancelled together with its firing
+    // notification, so it will never be delivered. Record its alert as resolved anyway. Otherwise the alert's
+    // group would stay firing forever.
     const queued = new Set(this.#queue.alerts.map(({ id }) => id))
     this.#known.note([...alerts, ...lost].filter(({ id, state }) => state !== 'firing' && !queued.has(id)))
     if (lost.length === 0) return

@@ -27,7 +27,8 @@ export interface Receiver extends Endpoint {
 }
 
 /**
- * `refused`: the receiver has rejected the notification. `failed`: it has not responded, or asks for a retry.
+ * The result of a post. The outcome `refused` means that the receiver has rejected the notification. The
+ * outcome `failed` means that the receiver has not responded, or has asked for a retry.
  */
 export interface Answer {
   outcome: 'accepted' | 'refused' | 'failed'

@@ -7,8 +7,8 @@ import type { Receiver } from './receiver.ts'
 import type { Endpoint } from './transport.ts'
 
 /**
- * Replaces references to secrets with their values. Its errors are ConfigErrors, which never contain a
- * secret.
+ * Replaces references to secrets with the secrets' values. Failures are reported as ConfigErrors, which never
+ * contain a secret.
  */
 export class Secrets {
   readonly #disk: Disk

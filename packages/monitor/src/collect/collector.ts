@@ -43,8 +43,8 @@ export class Collector {
   readonly #stopping = new AbortController()
   readonly #logs = new Map<FollowedLog, LogWatcher>()
   /**
-   * How far each log has already been read. A new log watcher resumes there, so that the alert rules see no
-   * entry twice.
+   * How far each log has already been read. A new log watcher resumes at this position, so that the alert
+   * rules see no entry twice.
    */
   readonly #earlierPositions: Map<string, Position>
   /** The Kafka sampler; null if only a ZooKeeper ensemble is monitored. */

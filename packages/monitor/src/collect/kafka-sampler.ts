@@ -16,8 +16,9 @@ const brokerProbeMs = 2_000
 const brokerScrapeMs = 6_000
 const groupScrapeMs = 5_000
 /**
- * How often to check again if there is no readable KRaft quorum, since the cluster may migrate or an ACL may
- * be granted. The interval is long because brokers log every denied request.
+ * If the cluster has no KRaft quorum that the monitor can read, the monitor checks again at this interval.
+ * The cluster may have migrated to KRaft by then, or a missing ACL may have been granted. The interval is
+ * long because brokers log every denied request.
  */
 const recheckMs = 60_000
 /** The intervals grow with the cluster, which limits the load on the brokers. */
@@ -127,8 +128,8 @@ export class KafkaSampler {
       ...(this.canary && { canary: this.canary.availability.check(clock.monotonicMs()) }),
       ...(this.#lags && { lag: this.#lags.values().reduce((sum, lag) => sum + lag, 0) }),
     }
-    // The quorum is sampled separately and may be newer than the broker sample, so take the controller from
-    // the quorum.
+    // Take the controller from the quorum's state, which is sampled separately and may be newer than the
+    // sample of the brokers.
     const leaderId = record.quorum?.leaderId
     if (leaderId !== undefined)
       record.brokers = record.brokers.map(broker => ({

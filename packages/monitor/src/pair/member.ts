@@ -66,8 +66,9 @@ export function pairMemberOf(
     setSilence: (key, silence) => notifier.setSilence(key, silence, silence.ts!, 'dashboard'),
     onRejoined: () => publishing.reconcile(),
     setActive: isActive => {
-      // Pass on the alert records that are not in Kafka yet. Use the list copied from the peer (`inherited`)
-      // if there is one. Otherwise keep this monitor's own list, because the peer may never have run.
+      // Pass the alert records that are not in Kafka yet to the new publisher. Prefer the list copied from
+      // the peer (`inherited`). If no list was copied, for example because the peer has never run, keep this
+      // monitor's own list.
       publishing.republish(isActive, inherited ?? publishing.unpublished())
       inherited = null
       alerter.setActive(isActive)

@@ -27,11 +27,17 @@ export interface PairMember<T> {
   onRejoined(): void
 }
 
-/** Both requests and responses have this shape, so the pair works even if only one monitor can connect. */
+/**
+ * A message between the two monitors. Requests and responses carry the same fields, so the pair works even if
+ * only one of the monitors can open a connection to the other.
+ */
 interface Message<T> extends Standing {
   protocol: typeof protocol
   cluster: string
-  /** Detects outdated messages. The monitors use two connections, so messages can arrive out of order. */
+  /**
+   * A sequence number, with which the recipient detects outdated messages. The monitors use two connections,
+   * so messages can arrive out of order.
+   */
   sequence: number
   /** The problems that would keep the sender from taking over, keyed by the affected component. */
   problems: [string, string][]

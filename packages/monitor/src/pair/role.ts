@@ -3,8 +3,9 @@
  *
  * The monitors cannot use ZooKeeper or a quorum for this election, because they must report the very outage
  * in which nothing else works. A duplicate notification is better than a missing notification, so both
- * monitors are active while they cannot hear each other. A monitor takes a new, higher term whenever it
- * becomes active. The higher term outranks the lower, and the random process ids break a tie.
+ * monitors are active while they cannot hear each other. Whenever a monitor becomes active, it starts a new
+ * term, whose number is higher than all terms that it knows. The monitor with the higher term outranks its
+ * peer. If the terms are equal, the monitors' random process ids decide.
  *
  *     the peer is               this monitor
  *     silent for `silenceMs`    becomes active
@@ -39,8 +40,9 @@ export interface Standing {
 /** A standby takes over when it has heard nothing for this long. */
 export const silenceMs = 4_000
 /**
- * A standby also takes over if, for this long, the active monitor has been unable to deliver notifications or
- * has reached fewer servers and brokers than the standby.
+ * A standby also takes over if the active monitor has been impaired for this long. The active monitor is
+ * impaired if it cannot deliver notifications, or if it reaches fewer servers and brokers than the standby
+ * does.
  */
 const impairedMs = 15_000
 /**
@@ -113,8 +115,9 @@ export class Role {
   }
 
   /**
-   * Detects that this process was suspended. The peer's silence during that time proves nothing, and the peer
-   * has probably taken over.
+   * Detects that this process was suspended, and if so, goes on standby. This process could not hear the peer
+   * during the suspension, so the silence does not mean that the peer is down. The peer has probably taken
+   * over.
    */
   #noticePause(nowMs: number): boolean {
     const wasPaused = nowMs - (this.#decidedMs ?? nowMs) > pauseMs && this.hasPeer(this.#decidedMs!)

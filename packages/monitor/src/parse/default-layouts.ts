@@ -2,8 +2,8 @@
  * A fast path for the default log layouts of Apache ZooKeeper and Kafka. It produces the same fields as
  * `free-layout.ts`.
  *
- * A burst of logging repeats a few statements many times per second. This parser therefore caches both the
- * timestamp (up to the second) and the fields between the timestamp and the message.
+ * In a burst of logging, a few log statements repeat many times per second. This parser therefore caches two
+ * things: the timestamp without its milliseconds, and the fields between the timestamp and the message.
  */
 import type { LogLine } from './log-line.ts'
 import { timestampAt } from './timestamps.ts'

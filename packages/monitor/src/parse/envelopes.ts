@@ -71,11 +71,11 @@ export function isStackLine(text: string): boolean {
 /**
  * Removes the envelopes from the lines of one log or topic.
  *
- * A time and a word at the start of a line may be a syslog envelope with its host, or the server's own
- * timestamp and thread. They count as an envelope if the rest of the line confirms that, with a tag or a
- * second timestamp. Continuation lines often have no such evidence, so the hosts and tags of earlier lines
- * are remembered. The names of containers, and the use of timestamps by a container runtime, are remembered
- * for the same reason.
+ * A line that starts with a time and a word is ambiguous. The two may be the time and host of a syslog
+ * envelope, or the server's own timestamp and thread. They count as an envelope if a syslog tag or a second
+ * timestamp follows. Continuation lines often have no such evidence, so this class remembers the hosts and
+ * tags of earlier lines. For the same reason, it remembers container names, and whether a container runtime
+ * adds timestamps.
  */
 export class Envelopes {
   readonly #hosts = new Set<string>()

@@ -8,13 +8,14 @@
  *     2026-03-02 10:15:34.123  WARN   (main)   zk1       o.a.z.s.NIOServerCnxnFactory   Too many connections from …
  *     timestamp                level  thread   unknown   logger                         unknown, and followed by prose
  *
- * An unknown token is a field if a known field or a separator such as ` - ` follows it. Otherwise it begins
- * the message. Kafka's layouts put logger and thread after the message instead, so the end of the line is
- * examined first.
+ * An unknown token is a field if it is followed by a known field, or by a separator such as ` - `. Otherwise
+ * the token begins the message. Kafka's layouts put the logger and the thread after the message, so the end
+ * of the line is examined first.
  *
  * Invariants:
- * - In doubt, text stays in the message, and the line is marked `isGuessed`. The rules can skip a prefix
- *   (`rules/phrases.ts`), but they cannot match words that were taken for a field.
+ * - If text may be either a field or part of the message, it stays in the message, and the line is marked
+ *   `isGuessed`. The rules can skip extra fields at the start of a message (`rules/phrases.ts`), but they
+ *   cannot match words that were mistaken for a field.
  * - A line without a level is not an entry. No rule could detect errors in such a log, so the log must be
  *   reported as unreadable.
  * - The work for a line is bounded by `maxHeaderLength` and `maxTokens`.
@@ -84,8 +85,8 @@ const plainWord = /^(?:[A-Za-z][a-z']*|[A-Z]{6,})$/
 /** The JVM and shell scripts print lines such as "WARNING: An illegal reflective access …". */
 const bannerStart = /^(?: ?[A-Z]+ ?: |[A-Z][a-z]+ [a-z]+ | {2,}[a-z]+[ .])/
 /**
- * A syslog line without a tag. Unless it names a thread or a logger, such a line may be from any program on
- * the machine.
+ * Matches a syslog line without a tag. Such a line may come from any program on the machine, so it counts as
+ * an entry only if it names a thread or a logger.
  */
 const syslogWithoutTag = /^[A-Z][a-z]{2} [ \d]\d [\d:]{8} (?!main )[a-z][\w.-]* /
 
@@ -107,8 +108,9 @@ export function parseFreeLayout(text: string, nowMs: number, shipped: Written | 
   let end = trailerOf(text)
   let header = new Header(end === null ? text : text.slice(0, end.at), nowMs, end)
   if (end !== null && header.level === null) {
-    // The text that looked like fields after the message is really part of the header, because no level
-    // precedes it, as in `10:15:30 (a.b.Leader) [WARN]`. Parse the whole line again as a header.
+    // The text that looked like fields after the message has no level before it, as in
+    // `10:15:30 (a.b.Leader) [WARN]`. That text is therefore part of the header, so parse the whole line
+    // again as a header.
     end = null
     header = new Header(text, nowMs, null)
   }
@@ -132,9 +134,10 @@ export function parseFreeLayout(text: string, nowMs: number, shipped: Written | 
 }
 
 /**
- * Whether a line that contains a log level begins an entry. A continuation line such as `Error while reading`
- * contains a level too. So a line without a timestamp also needs a thread, a logger, an upper-case level or
- * `hasOtherSign` (a logger after the message, or a time added by syslog or a container runtime).
+ * Whether a line that contains a log level begins an entry. The level alone is not enough, because a
+ * continuation line such as `Error while reading` contains a level too. A line without a timestamp therefore
+ * needs further evidence: a thread, a logger, an upper-case level, or `hasOtherSign`. `hasOtherSign` is set
+ * if a logger follows the message, or if syslog or a container runtime has added a time.
  */
 function isEntry(text: string, header: Header, hasOtherSign: boolean): boolean {
   const hasOrigin = header.thread !== undefined || header.logger !== undefined || hasOtherSign
@@ -233,17 +236,18 @@ class Header {
   }
 
   /**
-   * Whether the `key=` or the bracket at `at` starts the message instead of another header field. It does if
-   * the text before it is a complete header of a common layout. For example, `[KafkaApi-1]` starts the
-   * message in `[2026-03-02 10:15:30,123] ERROR [KafkaApi-1] Failed (kafka.server.KafkaApis)`.
+   * Whether the `key=` or the bracket at index `at` starts the message instead of another header field. It
+   * starts the message if the preceding text is a complete header of a common layout. For example,
+   * `[KafkaApi-1]` starts the message in `[2026-03-02 10:15:30,123] ERROR [KafkaApi-1] Failed
+   * (kafka.server.KafkaApis)`.
    */
   #beginsMessage(at: number, isKey: boolean): boolean {
     if (this.written === null || this.level === null || this.#hasKeys) return false
     if (isKey && this.#isAfterLogger && this.endsInSeparator) return true
     if (!this.#hasKafkaFrame || !this.isMinimal || this.logger !== undefined) return false
-    // A line that ends in a dotted name such as `(kafka.log.LogManager)` has Kafka's layout. A single word
-    // such as `(Retrying)` may belong to the message, so then assume Kafka's layout only if no ` - `
-    // separator follows `at`.
+    // A line that ends in a dotted name such as `(kafka.log.LogManager)` has Kafka's layout. If the line ends
+    // in a single word such as `(Retrying)`, that word may belong to the message. In that case, assume
+    // Kafka's layout only if there is no ` - ` separator after index `at`.
     const isCertain = this.#lastLogger !== null || !this.#text.includes(' - ', at)
     return isCertain && this.#text[at - 1] === ' ' && matchAt(addedField, this.#text, at) === null
   }

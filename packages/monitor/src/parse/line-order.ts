@@ -3,9 +3,9 @@
  * partitions. Pure.
  *
  * Kafka keeps the order of records only within a partition, and a consumer reads the partitions in turns. So
- * the line that arrived before a stack frame may be any line of the file. The file's order is restored from
- * the records' metadata, in order of preference: the file offset, the time at which the shipper read the
- * line, or the time at which it produced the record.
+ * the line that arrived before a stack frame may be any line of the file. This module restores the file's
+ * order from the records' metadata. It prefers the file offset, then the time at which the shipper read the
+ * line, and then the timestamp of the Kafka record.
  *
  * Times can be equal. A continuation line may then belong to any of several entries:
  *
@@ -13,8 +13,9 @@
  *     partition 1    ERROR b (time 7)
  *     partition 2    "\tat …" (time 7)      belongs to a or to b
  *
- * Invariant: an ambiguous line is attached to no entry, because a wrong stack trace is worse than no stack
- * trace. The one exception is a stack trace for which only one of the candidates is a warning or an error.
+ * If exactly one of the candidate entries is a warning or an error, a stack trace line is attached to that
+ * entry. Any other ambiguous line is attached to no entry, because a wrong stack trace is worse than no stack
+ * trace.
  */
 
 /** A line, and where it was in its file and in the topic. */
@@ -26,8 +27,9 @@ export interface PlacedLine {
   /** The timestamp of the Kafka record that carries the line. */
   shippedMs: number
   /**
-   * `entry` and `trouble` lines start an entry, with `trouble` meaning WARN or above. `stack` and
-   * `continuation` lines continue an entry, with `stack` meaning a stack trace.
+   * `trouble` is the first line of an entry at level WARN or above, and `entry` is the first line of any
+   * other entry. `stack` is a line of a stack trace, and `continuation` is any other line that continues an
+   * entry.
    */
   role: 'entry' | 'trouble' | 'stack' | 'continuation'
 }

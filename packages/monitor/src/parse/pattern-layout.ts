@@ -1,10 +1,11 @@
 /**
  * Parses lines by the conversion pattern with which log4j or logback has written them.
  *
- * The pattern becomes a list of steps, each of which consumes a part of the line. A thread's name or a
- * diagnostic context may contain anything, so such a step tries one length after another. A regular
- * expression would do the same, but with several such fields it would need exponential time for a line that
- * does not match. Here a step that has failed at a position is never tried there again.
+ * The pattern becomes a list of steps, each of which consumes a part of the line. A thread name or a
+ * diagnostic context may contain any text, so the step for such a field backtracks: it tries one length after
+ * another. A regular expression would backtrack too, but with several such fields, it would need exponential
+ * time for a line that does not match. This parser avoids that cost by remembering failures, so that no step
+ * is tried twice at the same position.
  */
 import { type TimeReader, timeReaderFor } from './date-pattern.ts'
 import { abbreviatedLevelOf, type LogLine, lineOf, type Written, writtenNow } from './log-line.ts'
@@ -60,9 +61,9 @@ type Step =
   | { kind: 'literal'; text: string }
   | { kind: 'time'; read: TimeReader }
   /**
-   * Matches one field of the line. `longest` matches the longest text that the field can have.
-   * `isShortestFirst` is set for free-text fields such as the thread name, where `longest` would swallow the
-   * following fields, so shorter lengths are tried first.
+   * Matches one field of the line. `longest` matches the longest text that the field can have. In a free-text
+   * field such as the thread name, the longest match would swallow the following fields. Such a field has
+   * `isShortestFirst` set, so that shorter lengths are tried first.
    */
   | { kind: 'field'; name: FieldName | null; longest: RegExp; minLength: number; isShortestFirst: boolean }
   /** Makes the next `count` elements of the list optional, as for `%notEmpty{…}`. */
@@ -237,9 +238,9 @@ class Match {
    * Matches literal text of the pattern at `from`. Returns the position after the text, or null on a
    * mismatch.
    *
-   * Fields may be padded, so a space in the pattern matches any number of spaces. It also matches a space
-   * that was just consumed: if `%x` is empty in `%p %x %m`, the pattern's first space consumes both spaces in
-   * the line.
+   * Fields may be padded, so a space in the pattern matches any number of spaces. A space in the pattern also
+   * matches if the previous step has just consumed a space. For example, if `%x` is empty in `%p %x %m`, the
+   * pattern's first space consumes both spaces in the line, and the pattern's second space must still match.
    */
   #literalEnd(literal: string, from: number): number | null {
     const text = this.#text

@@ -16,8 +16,8 @@ export interface Conversion {
 }
 
 /**
- * A part of a pattern: literal text, a conversion such as `%d`, or parts that a line may lack, such as the
- * content of `%notEmpty{…}`.
+ * A part of a pattern. It is either literal text, a conversion such as `%d`, or a list of optional parts. The
+ * content of `%notEmpty{…}` is an example of optional parts.
  */
 export type Piece = string | Conversion | { optional: Piece[] }
 
@@ -32,7 +32,10 @@ const wrappers = new Set([
 const optionalWrappers = new Set(['notEmpty', 'varsNotEmpty', 'variablesNotEmpty'])
 const escapes: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '', _: '' }
 
-/** Splits a pattern into its pieces. `words` are the conversion words. Throws a PatternError. */
+/**
+ * Splits a pattern into its pieces. `words` lists the known conversion words. Throws a PatternError if the
+ * pattern is invalid.
+ */
 export function piecesOf(pattern: string, words: readonly string[]): Piece[] {
   if (pattern.length > maxPatternLength)
     throw new PatternError(`is longer than ${maxPatternLength} characters`)

@@ -6,8 +6,9 @@ import { RecordBuffer } from './record-buffer.ts'
 
 const maxBytes = 16 * 2 ** 20
 /**
- * The maximum number of unpublished alert transitions that are saved. At startup, the same number of records
- * is read from the history topic, to find out which transitions have already been written.
+ * The maximum number of unpublished alert transitions that are saved. At startup, the monitor reads this many
+ * records from the end of the history topic, to find out which of the saved transitions have already been
+ * written.
  */
 const maxUnpublished = 2_000
 
@@ -39,8 +40,8 @@ export class AlertLog {
   }
 
   /**
-   * Waits until the brokers are reachable. Resolves to the alerts that the `alerts` topic lists as open,
-   * except for alerts that have had a newer transition in this monitor.
+   * Waits until the brokers are reachable. Resolves to the alerts that the `alerts` topic lists as open. An
+   * alert is left out if this monitor has a newer transition for that alert.
    */
   async open(): Promise<AlertRecord[]> {
     const connection = this.#connection

@@ -26,12 +26,13 @@ export type Sendable = Omit<Outgoing, 'value'> & { value: Outgoing['value'] | Bu
 
 const retries = { initialMs: 100, maxMs: 2_000 }
 /**
- * The idempotent producer retries for as long as an outage may last, so that it never writes a record twice.
+ * The delivery timeout is longer than any expected outage. The idempotent producer therefore keeps retrying
+ * by itself, and its retries never write a record twice.
  */
 const deliveryTimeoutMs = 7 * 24 * 3_600_000
 /**
- * A problem is logged when it has lasted this long: brokers that start together with the monitor need some
- * seconds.
+ * A problem is logged only after it has lasted this long, because brokers that start together with the
+ * monitor need a few seconds to become available.
  */
 const logAfterMs = 10_000
 /** A fetch returns as soon as records arrive, so a long wait adds no latency and saves requests. */
@@ -57,7 +58,10 @@ export class Connection {
   readonly signal: AbortSignal
   /** The latest error of anything that is being retried. */
   lastError: string | null = null
-  /** Which of the monitor's topics have too few replicas, and why; null if none. */
+  /**
+   * A message that says which of the monitor's topics have too few replicas, and why; null if all topics have
+   * enough replicas.
+   */
   topicsProblem: string | null = null
   readonly #cluster: Cluster
   /** The cluster to which log shippers write. */
@@ -159,8 +163,8 @@ export class Connection {
   }
 
   /**
-   * Resolves when `tail` sees all records that the brokers hold for this topic, including those that were
-   * never acknowledged.
+   * Resolves when `tail` can read all records that the brokers hold for this topic, including records whose
+   * writes were never acknowledged.
    */
   untilReplicated(topic: string): Promise<void> {
     return untilReplicated(this.#cluster, topic, this.signal)

@@ -2,8 +2,9 @@
  * Publishes the entries of one log file to Kafka.
  *
  * The most valuable lines are written while Kafka is down, possibly for hours. The shipper therefore uses the
- * log file itself as its buffer. It also needs no checkpoint file: each record contains its position in the
- * log, and after a failure the shipper resumes after the newest record that it finds in the topics.
+ * log file itself as its buffer. The shipper needs no checkpoint file either, because each record contains
+ * its position in the log. After a failure, the shipper finds its newest record in the topics, and resumes
+ * from that record's position.
  *
  * Invariants:
  * - The next batch is sent only after the previous batch has been acknowledged. Otherwise, resuming after the
@@ -11,9 +12,9 @@
  * - A failure of the monitor or the brokers loses no entries while the log's files exist. Lines that are
  *   rotated away before they are published are reported through `onLoss`.
  *
- * Delivery is at least once. An entry is duplicated if a crashed monitor's request reaches the broker after
- * the next monitor has read the topic, or if the log's newest record is not among the last `deepestTail`
- * records. The shipper logs a warning in the second case.
+ * Delivery is at least once. An entry can be duplicated in two cases. First, a crashed monitor's produce
+ * request may reach the broker after the next monitor has read the topic. Second, the log's newest record may
+ * not be among the topic's last `deepestTail` records. The shipper logs a warning in the second case.
  */
 import { type Clock, type Log, sleep } from '@vivarium/platform'
 import type { Position } from '../collect/log-files/log-follower.ts'
@@ -33,8 +34,9 @@ const quietMs = 250
 /** The shipper checks its file at least this often. */
 const idleMs = 3_000
 /**
- * How long to wait for the alert rules' log reader to pass on its parsed entries, before reading the file
- * directly. That reader passes on a log's last entry only after two polls without new data.
+ * The alert rules have their own log reader, which passes its parsed entries on to this shipper. The shipper
+ * waits this long for these entries before it reads the file itself. The rules' reader passes on a log's last
+ * entry only after two polls without new data.
  */
 const relayMs = 1_000
 /**
@@ -173,7 +175,8 @@ export class LogShipper {
       }
       if (newest !== null || count < last) return newest
     }
-    // Most logs have no dead letters, so only an unsuccessful search of the log's own topic is reported.
+    // The search has found no record of this log. Warn only for the log's own topic. Finding nothing in the
+    // dead letter topic is normal, because most logs have no dead letters.
     if (topic === this.#source.topic)
       this.#log.warn(
         `The last ${deepest} records of ${topic} contain no entry of ${this.#source.name}, so the monitor cannot tell ` +

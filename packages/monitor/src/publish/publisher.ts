@@ -99,15 +99,15 @@ export class Publisher {
       for (const target of new Set(raw.logs.map(({ topic }) => topic)))
         background(shipTopic(this.#connection, raw, target), fail)
     background(this.alerts.open().then(reported), fail)
-    // Add the size limits to the monitor's topics first. `keepReplicated` recognises a topic from an earlier
-    // release by its exact configuration, including these limits.
+    // Add the size limits to the monitor's topics before calling `keepReplicated`. That method recognises a
+    // topic from an earlier release by its exact configuration, which must include these limits.
     background(
       this.#limitTopics().then(() => this.#connection.keepReplicated()),
       fail,
     )
   }
 
-  /** Stops without a last flush, because another monitor has taken over. */
+  /** Stops without flushing the buffered records. Used when another monitor has taken over. */
   abandon(): Promise<void> {
     this.#timer?.cancel()
     return this.#connection.close()

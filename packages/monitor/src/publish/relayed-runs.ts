@@ -1,15 +1,15 @@
 /**
  * Caches the log entries that were parsed for the alert rules, until the log's publisher needs them. Pure.
  *
- * The publisher has a reader of its own, because it may be hours behind the rules after a Kafka outage.
- * Usually it is only just behind, and takes its entries from this cache instead of reading and parsing them
- * again. A run is a batch of consecutive entries:
+ * After a Kafka outage, the publisher may be hours behind the rules, so it has its own log reader. Usually,
+ * though, the publisher is only just behind, and takes its entries from this cache instead of reading and
+ * parsing them again. A run is a batch of consecutive entries:
  *
  *     file     ── published ──┬── run 1 ──┬── run 2 ──┬── not read yet ──
  *                         publisher                 rules
  *
- * This is only a cache. Whenever it lacks the entries after the publisher's position, the publisher's own
- * reader continues there, and that reader alone follows rotations and reports gaps.
+ * If the cache lacks the entries after the publisher's position, the publisher's own reader reads them from
+ * the file. Only that reader follows rotations and reports gaps.
  *
  * Invariants:
  * - `takeAfter` returns exactly the records that follow a position in its file, without a gap.
@@ -29,8 +29,8 @@ interface Held extends Omit<Run, 'records'> {
   /** The values of all records, one after another. */
   values: Buffer
   /**
-   * For each record, `ends` has the end of its value in `values`, and `offsets` has the file offset of its
-   * entry.
+   * `ends[i]` is the index in `values` at which the value of record `i` ends. `offsets[i]` is the file offset
+   * of that record's log entry.
    */
   ends: Uint32Array
   offsets: Float64Array
@@ -83,8 +83,8 @@ export class RelayedRuns {
   }
 
   /**
-   * Returns the records that follow the entry at `position`, with the file offsets at which their last entry
-   * starts and ends. Returns null if those records are not held.
+   * Returns the records that follow the entry at `position`, or null if these records are not cached. In the
+   * result, `offset` and `end` are the file offsets at which the last returned entry starts and ends.
    */
   takeAfter({ file, offset }: Position): { records: Sendable[]; offset: number; end: number } | null {
     const follows = (run: Held, last: number) =>
@@ -92,8 +92,8 @@ export class RelayedRuns {
       (run.afterOffset ?? run.offsets[0] ?? run.lastOffset) <= last &&
       last < run.lastOffset
     const isPublished = (run: Held) => run.file === file && run.lastOffset <= offset
-    // Discard the cached batches (`runs`) before the batch that continues from `offset`. If there is no such
-    // batch, discard everything up to and including the last batch that is already published.
+    // Find the cached batch (run) that continues from `offset`, and discard all batches before it. If no
+    // batch continues from `offset`, discard all batches up to and including the last published batch.
     const runs = [...this.#held]
     const next = runs.findIndex(run => follows(run, offset))
     for (let old = next < 0 ? runs.findLastIndex(isPublished) + 1 : next; old > 0; old--) this.#shift()
@@ -102,9 +102,10 @@ export class RelayedRuns {
     const records: Sendable[] = []
     let [last, end, takenBytes] = [offset, 0, 0]
     for (let run = this.#held.peek(); run !== undefined && follows(run, last); run = this.#held.peek()) {
-      // Send a batch that has dead letters (unparsable entries) on its own. After a crash, publishing resumes
-      // from the newest record in either the log's topic or the dead letter topic. If a dead letter were
-      // written ahead of an earlier batch, that batch could be skipped.
+      // If a batch has dead letters (unparsable entries), do not send it together with earlier batches. After
+      // a crash, publishing resumes from the newest record in either the log's topic or the dead letter
+      // topic. If the dead letter had been written but an earlier batch had not, that earlier batch would be
+      // skipped.
       if (last > offset && (run.hasDeadLetters || takenBytes + run.values.length > maxTakenBytes)) break
       this.#shift()
       for (let i = 0; i < run.destinations.length; i++) {

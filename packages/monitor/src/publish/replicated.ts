@@ -8,8 +8,8 @@ const latest = -1
 const pollMs = 250
 
 /**
- * Waits until consumers can read all records that the topic's leaders have now. A record stays above the high
- * watermark for as long as an in-sync follower hangs.
+ * Waits until consumers can read all records that the topic's leaders have now. The wait can be long, because
+ * the high watermark does not advance while an in-sync follower hangs.
  */
 export async function untilReplicated(cluster: Cluster, topic: string, signal: AbortSignal): Promise<void> {
   const [info] = await cluster.refresh([topic])

@@ -62,8 +62,8 @@ export class MonitorTopics {
   }
 
   /**
-   * Creates the missing topics. If too few brokers are up, it rejects during the first `waitForBrokersMs`.
-   * After that, it creates the topics with fewer replicas.
+   * Creates the missing topics. If too few brokers are up, this method rejects during the first
+   * `waitForBrokersMs`. Once that time has passed, it creates the topics with fewer replicas instead.
    */
   async create(): Promise<void> {
     const existing = new Set((await this.#cluster.refresh([...this.#wanted.keys()])).map(({ name }) => name))
@@ -87,8 +87,8 @@ export class MonitorTopics {
   }
 
   /**
-   * Adds replicas where that is possible. Returns the topics that get more replicas, and a description of the
-   * topics that still have too few.
+   * Adds replicas to the monitor's topics where possible. In the result, `raised` names the topics that get
+   * more replicas, and `problem` describes the topics that still have too few replicas.
    */
   async replicate(): Promise<{ raised: string[]; problem: string | null }> {
     const { shortfalls, raised } = await this.#keeper.check()
@@ -114,9 +114,9 @@ export class MonitorTopics {
         ['cleanup.policy', 'retention.ms'].every(key => own.get(key) === configs[key])
       const missing = Object.entries(configs).filter(([key]) => !own.has(key))
       if (!isUntouched || missing.length === 0) continue
-      // A compacted topic may have been created by an operator. With the size limit added, its configuration
-      // would equal that of a topic created by the monitor, and the monitor would raise its replication
-      // factor. `replicationRecord(0)` marks the topic to prevent that.
+      // A compacted topic may have been created by an operator. Once the size limit is added, the topic's
+      // configuration would look as if the monitor had created the topic, so the monitor would raise the
+      // topic's replication factor. To prevent that, mark the topic with `replicationRecord(0)`.
       const isForeign = configs === compacted
       const added = { ...Object.fromEntries(missing), ...(isForeign && replicationRecord(0)) }
       await admin.alterConfigs({ type: 'topic', name }, added, { awaitsBrokers: false })

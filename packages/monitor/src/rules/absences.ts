@@ -20,9 +20,9 @@ export class Absences {
   }
 
   /**
-   * Whether the group's current period without members is normal, that is, shorter than `tolerance` times its
-   * second longest earlier absence. The longest absence is ignored, so that a single weekend without
-   * consumers does not count as usual.
+   * Whether the group's current absence (a period without members) is normal. An absence is normal if it is
+   * shorter than `tolerance` times the group's second longest earlier absence. The longest absence is
+   * ignored, so that a single weekend without consumers does not count as normal.
    */
   isUsual(ts: number): boolean {
     const usualMs = this.#past.toSorted((a, b) => b - a)[1]

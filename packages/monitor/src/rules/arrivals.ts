@@ -28,8 +28,8 @@ export class Arrivals {
 }
 
 /**
- * Returns the index of the mark to drop. It picks the mark whose neighbours are closest in time, so that the
- * remaining marks stay evenly spaced.
+ * Returns the index of the mark (a sampled end offset) to drop. Picks the mark whose two neighbours are
+ * closest to each other in time, so that the remaining marks stay evenly spaced.
  */
 function densestMark(marks: readonly Mark[]): number {
   const gaps = marks.slice(2).map(({ ts }, index) => ts - marks[index]!.ts)

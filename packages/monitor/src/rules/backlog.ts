@@ -9,23 +9,25 @@ export interface Point {
 const pointMs = 30_000
 const maxPoints = 20
 /**
- * Lag fluctuates, because records arrive in bursts and are consumed in batches. So the lag level is the
- * minimum over a window that covers at least this time and this many points.
+ * Lag fluctuates, because records arrive in bursts and are consumed in batches. To smooth the lag, this
+ * module uses the minimum lag within a sliding window. The window covers at least `levelMs`, and at least
+ * `levelPoints` data points.
  */
 const levelMs = 5 * 60_000
 const levelPoints = 3
 /** Share of the arriving records that a group may leave unread without falling behind. */
 const tolerableShare = 0.03
 /**
- * A change in lag is significant if it exceeds this fraction of the records that arrive during `maxPoints`
- * points.
+ * A change in lag is significant if it exceeds this fraction of the records that arrive in the observed
+ * period. That period is taken to be at least `maxPoints * pointMs` long.
  */
 const significantShare = 0.05
 
 /**
- * Decides whether a group's lag is growing in the long run. It uses hysteresis: the lag counts as growing
- * once it has risen significantly above its lowest level, and until it has fallen significantly below its
- * highest level. Simply comparing two samples would flap for a group that is nearly fast enough.
+ * Decides whether a group's lag is growing in the long run. The decision uses hysteresis. The lag starts to
+ * count as growing when it has risen significantly above its lowest level. It stops counting as growing when
+ * it has fallen significantly below its highest level. A simple comparison of two samples would flap for a
+ * group that is nearly fast enough.
  */
 export class Backlog {
   #points: Point[] = []

@@ -9,8 +9,9 @@ const minutes10 = 600
 const brokersWhose = thresholdRules('broker', view => brokersIn(view).filter(({ isUp }) => isUp))
 
 /**
- * The fraction of requests that failed in the last five minutes. Fewer than ten failures are ignored, and so
- * are failures around a restart.
+ * Computes the fraction of a broker's requests that failed in the last five minutes. The result is 0 if there
+ * were fewer than ten failures. It is undefined while any server or broker is down, and for five minutes
+ * after a restart or a suspension.
  */
 const failing =
   (failed: 'failedWrites' | 'failedReads', all: 'writes' | 'reads') =>

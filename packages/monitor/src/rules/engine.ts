@@ -84,8 +84,8 @@ export class RuleEngine {
   }
 
   /**
-   * The rules that count log entries, copied to objects of one shape, which keeps the loop over each entry
-   * monomorphic.
+   * The rules that count log entries. They are copied to objects that all have the same shape, so that V8 can
+   * optimise the loop that runs for every log entry.
    */
   get #logRules(): CountingRules {
     if (this.#counting?.of !== this.rules) {
@@ -134,8 +134,8 @@ export class RuleEngine {
   }
 
   /**
-   * Replaces the open alerts with the peer monitor's alerts. They stay open until this monitor has had time
-   * to evaluate them.
+   * Replaces the open alerts with the peer monitor's alerts. The copied alerts stay open until this monitor
+   * has had time to evaluate their rules.
    */
   mirror(open: OpenAlerts): void {
     this.state.open = open

@@ -3,8 +3,9 @@ import { type Finding, howOften, type Rule, rule } from './rule.ts'
 import { increase, isServing, isSettled, leaders, serving, type View } from './view.ts'
 
 /**
- * The grace period for a server restart. If a Vivarium server's log is collected, the server gets this period
- * only after logging a graceful shutdown. Apache's servers log no shutdown, so they always get it.
+ * The grace period for a server restart. If the monitor collects the log of a Vivarium server, that server
+ * gets the grace period only after logging a graceful shutdown. Apache ZooKeeper logs no shutdown, so its
+ * servers always get the grace period.
  */
 const restartSeconds = 30
 
@@ -41,7 +42,8 @@ export const ensembleRules: readonly Rule[] = [
       if (view.leaderChange === null) return []
       const { from, to, ts, ledUntilMs = 0 } = view.leaderChange
       if (isRestarting(view, from, limits.restartSeconds)) return []
-      // Ignore a restart after which the server became leader again, because it did not cause this change.
+      // A restart of the previous leader explains this leader change only if that server has not led again
+      // since the restart. So ignore restarts from before the server was last seen as leader.
       const sinceMs = Math.max(ledUntilMs, ts - limits.restartSeconds * 1000)
       if (hasRestarted(view.presence, from, sinceMs)) return []
       return [{ labels: { from, to }, summary: `ZooKeeper leader changed from ${from} to ${to}` }]

@@ -11,8 +11,8 @@ const stepMs = 10 * minuteMs
 /** The fill rate is measured over this time. */
 const rateWindowMs = 3 * hourMs
 /**
- * If a disk has lost little free space within this time, it is no longer filling up: a batch job has ended,
- * or files were deleted.
+ * The window for a disk's recent fill rate. If the disk has lost little free space within this window, the
+ * disk is no longer filling up. For example, a batch job has ended, or files were deleted.
  */
 const recentMs = 30 * minuteMs
 /** Enough to compare the fill rate with that of the same hours yesterday. */

@@ -46,8 +46,9 @@ const minGroupGapMs = 5 * 60_000
 const minPartitionGapMs = 10 * 60_000
 
 /**
- * Evaluates a group by its commits, as Burrow does, so that no threshold needs to be set: a lag of ten
- * thousand records, or a minute without a commit, is normal for one group and a disaster for another.
+ * Evaluates a consumer group by its history of commits, as Burrow does, so that no threshold needs to be set.
+ * No fixed threshold would suit all groups: a lag of ten thousand records, or a minute without a commit, is
+ * normal for one group and a disaster for another.
  */
 export class GroupHistory {
   readonly #group = new Progress(minGroupGapMs)

@@ -1,8 +1,8 @@
 /**
  * Uses the monitor's probes to detect starts and elections, two events that always produce a log line.
  *
- * An idle server may log nothing for weeks, so a quiet log file is no reason for an alert. But if a start or
- * an election adds no line, the server is no longer writing to the monitored file.
+ * An idle server may log nothing for weeks, so a quiet log file is no reason for an alert. But if the file
+ * gets no new line after a start or an election, the server is no longer writing to that file.
  */
 import type { BrokerStatus, MetricsRecord } from '../records.ts'
 import type { Dictionary } from './dictionary.ts'
@@ -22,8 +22,8 @@ const quorumRoles: readonly string[] = ['leader', 'follower', 'observer', 'looki
 const refused = /ECONNREFUSED/
 
 /**
- * Records in `evidence` a ZooKeeper server's start or election, for which a log line is expected. `before` is
- * the server's previous sample.
+ * If a sample shows a ZooKeeper server's start or election, records in `evidence` that a log line about this
+ * event is expected. `before` is the server's previous sample.
  */
 export function noteServerEvents(
   evidence: Dictionary<LogEvidence>,

@@ -54,8 +54,8 @@ const isError = ({ level }: LogRecord) => level === 'ERROR' || level === 'FATAL'
 /** Apache's servers wrap rate-limited log messages in this. */
 const limited = /^(?:\[\d+ times\] Message: |Message:)(.*?)(?:(?: Last v| V)alue: ?(.*))?$/s
 /**
- * The first line of a stack trace. It may begin with a prefix that a tool has put before every line, such as
- * a file name.
+ * Matches the first line of a stack trace. The line may begin with a prefix, such as a file name, that a tool
+ * has put before every line.
  */
 const exception =
   /^\s*(?:[\w.$]+|\S.{0,200}?[\s:|](?:[a-z]\w{0,40}\.){1,12}[\w$]{0,80})(?:Exception|Error): (.*)/

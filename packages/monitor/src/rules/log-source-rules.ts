@@ -25,7 +25,8 @@ export const logSourceRules: readonly Rule[] = [
       Object.entries(own.logs).map(([log, problem]) => ({
         labels: { log },
         summary: `The log of ${log} cannot be read: ${problem}`,
-        // A server that is down cannot serve its log. A separate alert already reports that server.
+        // A server that is down cannot serve its log. Do not start this alert in that case, because a
+        // separate alert already reports that the server is down.
         isExcused: own.logSources?.[log] === 'network' && log in presence.away,
       })),
   }),
@@ -108,8 +109,9 @@ function howLong(seconds: number): string {
 }
 
 /**
- * Returns when the log was last written. logrotate replaces a log with an empty file even if nothing writes
- * to it. So the modification time of an empty file counts only if no line has ever been read.
+ * Returns the time at which the log was last written. logrotate replaces a log with an empty file even if no
+ * process writes to the log, so the modification time of an empty file proves nothing. That time is used only
+ * if the monitor has never read a line of the log.
  */
 function lastWriteOf({ own, lastLines, nowMs, wokeMs }: View, log: string): number {
   const file = own.logFiles?.[log]

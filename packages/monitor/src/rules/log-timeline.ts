@@ -10,8 +10,8 @@ import { stepForward, stepMs } from './steps.ts'
  */
 const maxDisorderMs = 60_000
 /**
- * Between two log entries, the replay advances its clock second by second and evaluates the rules. After this
- * much simulated time, it jumps straight to the next entry.
+ * Between two log entries, the replay advances its clock second by second and evaluates the rules. If the gap
+ * between the entries is longer than this limit, the replay skips the rest of the gap.
  */
 const maxFollowedMs = 24 * 3_600_000
 

@@ -2,7 +2,8 @@
  * Tracks which servers and brokers are down, and distinguishes planned restarts from crashes.
  *
  * A rolling restart should page nobody, while a crash should page quickly. A probe fails in the same way in
- * both cases, so a downtime counts as a planned restart only under these conditions:
+ * both cases, so other evidence is needed. For each kind of process, the table shows when a downtime counts
+ * as a planned restart:
  *
  *     broker or Vivarium ZooKeeper server, with a log   it has logged a graceful shutdown
  *     broker without a log                              it has handed over its partitions, or deregistered
@@ -10,8 +11,8 @@
  *
  * Invariants:
  * - A planned restart only delays alerts. A process that is still down after the grace period is reported.
- * - A logged shutdown excuses a single downtime. It is forgotten when the process is back, so that a later
- *   crash is not mistaken for another restart.
+ * - A logged shutdown excuses a single downtime. The shutdown is forgotten when the process is back, so that
+ *   a later crash is not mistaken for another restart.
  * - The full grace period applies only while no other process of the same kind is down.
  * - A restarted broker that is registered again keeps the full grace period, even if the monitor cannot reach
  *   it yet. A pod comes back with a new IP address, and DNS may still return the old address.
@@ -26,9 +27,9 @@ interface Absence {
   /** Whether it began with a graceful shutdown. */
   isRestart: boolean
   /**
-   * Whether the process may be down only because it is still starting. Set if the process has not been up
-   * since the monitor started, if it has logged a start, or if it is the only broker and the monitor has no
-   * log that could show a start.
+   * Whether the process may be down only because it is still starting. Set in three cases: the process has
+   * not been up since the monitor started; the process has logged a start; or the process is the cluster's
+   * only broker, and the monitor has no log that could show its start.
    */
   isStarting?: boolean
   /** Whether the other brokers listed this broker as registered in the latest sample. */
@@ -71,8 +72,8 @@ const startingMs = 12_000
 /** Grace period while several servers, or several brokers, are down. */
 const concurrentDownGraceMs = 4_000
 /**
- * A broker that leaves the metadata within this time of a failed probe has shut down gracefully. A crashed
- * broker stays listed for longer, with both ZooKeeper and KRaft.
+ * If a broker disappears from the metadata within this time after a failed probe, the broker has shut down
+ * gracefully. A crashed broker stays listed for longer, with both ZooKeeper and KRaft.
  */
 const deregistrationMs = 4_500
 

@@ -20,7 +20,10 @@ export class Progress {
   /** Time since which records have waited without a commit; null while no records wait. */
   waitingSinceMs: number | null = null
   #longestGapMs = 0
-  /** The last gap that counted as stuck. Such a gap is accepted as usual only if it happens again. */
+  /**
+   * The most recent gap between commits that was long enough to count as stuck. A gap of this length is
+   * learned as normal only if it happens again.
+   */
   #outlierMs = 0
   #gaps = 0
   #nowMs = 0

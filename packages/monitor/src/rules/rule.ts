@@ -7,7 +7,10 @@ export interface Finding {
   labels?: Record<string, string>
   summary: string
   value?: number | null
-  /** The problem is expected for now. It keeps a firing alert open, but does not start a new alert. */
+  /**
+   * Set if the problem is expected for now. Such a finding keeps a firing alert open, but does not start a
+   * new alert.
+   */
   isExcused?: boolean
   /** The alert fires without waiting for `forSeconds`. */
   isUrgent?: boolean
@@ -27,9 +30,9 @@ export interface Rule {
   /** How long a finding must hold before the alert fires. */
   readonly forSeconds: number
   /**
-   * A name shared by rules that detect stages of one problem, such as WritesStalled and UnderMinIsr. If one
-   * alert has been pending for 4 s when the other begins, those 4 s count towards the new alert's
-   * `forSeconds`.
+   * A name shared by rules that detect stages of one problem, such as WritesStalled and UnderMinIsr. Pending
+   * time carries over between these rules. For example, if the first rule's alert has been pending for 4 s
+   * when the second rule's alert begins, those 4 s count towards the second rule's `forSeconds`.
    */
   readonly family?: string
   /**
@@ -60,7 +63,10 @@ export function rule<T extends Thresholds>(
 }
 
 interface Measurement<Subject> extends Declaration {
-  /** The default value of the rule's `above` threshold. Defaults to 0. */
+  /**
+   * The rule fires above this value, or above 0 if this field is omitted. Users can override the value with
+   * the `above` setting in alerts.json.
+   */
   threshold?: number
   urgentFrom?: number
   read(subject: Subject, view: View): number | undefined

@@ -45,8 +45,9 @@ const commonKeys = ['enabled', 'severity', 'forSeconds', 'keepSeconds']
 const retired: Readonly<Record<string, readonly string[]>> = { SingleCopy: ['restartSeconds'] }
 
 /**
- * Returns the rules with the user's `changes` applied. `restartSeconds` overrides the default in every rule
- * that has this threshold. Throws a ConfigError if a change names an unknown rule or threshold.
+ * Returns the rules with the user's `changes` applied. If `restartSeconds` is given, it replaces the default
+ * of the `restartSeconds` threshold in every rule that has such a threshold. Throws a ConfigError if a change
+ * names an unknown rule or threshold.
  */
 export function withChanges(
   changes: Readonly<Record<string, RuleChange>>,

@@ -2,13 +2,14 @@
  * Prevents false alerts after the monitor was suspended, for example by laptop sleep, a paused virtual
  * machine or Ctrl-Z.
  *
- * If the cluster runs on the same machine, all its timeouts are overdue when it resumes: the ZooKeeper leader
- * steps down, sessions expire, and brokers register again. It recovers within seconds, and nobody needs to
- * act. So for a short time after a suspension:
+ * If the cluster runs on the same machine, all the cluster's timeouts are overdue when the machine resumes:
+ * the ZooKeeper leader steps down, sessions expire, and brokers register again. The cluster recovers within
+ * seconds, and nobody needs to act. So for a short time after a suspension:
  *
  * - log entries and counters that report a stall do not count, because they would keep an alert firing for
  *   minutes;
- * - an alert about a state stays pending. It fires at the end of that time if the cluster has not recovered.
+ * - an alert about a state stays pending. The alert fires at the end of this grace period if the cluster has
+ *   not recovered.
  *
  * The monitor cannot tell directly whether the cluster was suspended too. But a log entry written during the
  * monitor's pause proves that the cluster kept running, and ends the grace period at once. Signs of lost or
@@ -35,8 +36,8 @@ const shortRecoveryMs = 3_000
 const estimateMs = 2_000
 
 /**
- * The log rules that ignore entries written just after a suspension, because pausing the cluster's machine is
- * enough to cause such entries.
+ * The names of the log rules that ignore entries written just after a suspension. Pausing the cluster's
+ * machine is enough to cause the entries that these rules match.
  */
 export const stallEntries: ReadonlySet<string> = new Set([
   'QuorumLost',
@@ -69,12 +70,15 @@ export function suspensionOf(beganMs: number, resumedMs: number): Suspension {
   return { beganMs, resumedMs, recoveredMs: resumedMs + (isShort ? shortRecoveryMs : recoveryMs) }
 }
 
-/** Whether something that happened at this time may be an effect of the suspension. */
+/** Whether an event at time `ts` may be an effect of the suspension. */
 export function isAftermath(suspension: Suspension | null, ts: number): boolean {
   return suspension !== null && ts >= suspension.resumedMs - estimateMs && ts < suspension.recoveredMs
 }
 
-/** Whether a log entry that was written at this time shows that its process was not suspended. */
+/**
+ * Whether a log entry written at `writtenMs` proves that the logging process kept running while the monitor
+ * was suspended.
+ */
 export function disproves({ beganMs, resumedMs }: Suspension, writtenMs: number): boolean {
   return writtenMs > beganMs + estimateMs && writtenMs < resumedMs - estimateMs
 }

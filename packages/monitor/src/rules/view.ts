@@ -207,8 +207,9 @@ export type CountingRules = readonly { readonly name: string; counts?(record: Lo
 export function applyLog(view: View, record: LogRecord, rules: CountingRules): boolean {
   view.lastLines[record.server] = record.ts
   const isStop = noteLogEntry(view.presence, record)
-  // After a restart of the whole cluster, the monitor reads the errors that the shutdown caused. If a
-  // shutdown predates the monitor's start, discard the events counted for that server.
+  // After a restart of the whole cluster, the monitor reads old log entries, including errors that the
+  // shutdown caused. These errors must not raise alerts. So if a server's shutdown predates the monitor's
+  // start, discard the events counted for that server.
   if (isStop && record.ts < view.wokeMs)
     for (const { name } of rules) delete view.events[`${name} ${record.server}`]
   if (view.suspension !== null && disproves(view.suspension, record.ts)) view.suspension = null
@@ -282,7 +283,8 @@ function followLeader(view: View, record: MetricsRecord): void {
     leaders(view).length === (view.expected.length > 1 ? 1 : 0)
   if (!isWhole) view.wholeSince = null
   else view.wholeSince ??= record.ts
-  // Forget the leader change, so that a later follower failure is not attributed to it.
+  // Once the ensemble has settled, forget the last leader change, so that a later follower failure is not
+  // attributed to that change.
   if (view.wholeSince !== null && view.nowMs - view.wholeSince >= settledMs) view.leaderChange = null
 }
 
@@ -322,10 +324,12 @@ export function applyGroup(view: View, id: string, record: GroupRecord | null): 
 }
 
 /**
- * Returns the number of records that a group will consume again because its offsets moved backwards. Returns
- * 0 if the end offsets have also decreased, which means that a topic was deleted. Also returns 0 if the step
- * back is no larger than the number of records written meanwhile: that can be a measurement error, because a
- * share group's progress is read just before the end offsets.
+ * Returns the number of records that a group will consume again because its offsets moved backwards.
+ *
+ * Returns 0 if the end offsets have also decreased, which means that a topic was deleted. Also returns 0 if
+ * the offsets moved back by no more than the number of records written between the two samples. Such a small
+ * step can be a measurement error, because a share group's progress is read slightly earlier than the end
+ * offsets.
  */
 function rewound(before: GroupRecord, now: GroupRecord): number {
   if (before.written === undefined || now.written === undefined) return 0
@@ -339,8 +343,8 @@ export function isServing(record: MetricsRecord | undefined): boolean {
 }
 
 /**
- * Whether the cluster has operated normally for the last `seconds`: no process was down or has started during
- * that time, or shortly before it.
+ * Whether the cluster has operated normally for the last `seconds`. No process may be down now. To allow time
+ * for recovery, no process may have started or resumed within twice that period.
  */
 export function isSettled(view: View, { values }: MetricsRecord, seconds: number): boolean {
   const uptimeMs = values.uptime ?? Number.POSITIVE_INFINITY

@@ -1,4 +1,7 @@
-/** A partition counts as unavailable while a canary record has been on its way for longer than this. */
+/**
+ * A partition counts as unavailable while the monitor has waited longer than this to read its canary record
+ * back.
+ */
 const overdueMs = 2_000
 /**
  * A grace period for the first canary record, which has to wait for topic creation, connections and a
@@ -7,9 +10,9 @@ const overdueMs = 2_000
 const warmUpMs = 30_000
 
 /**
- * Measures availability with the canary, the test records that the monitor writes to each broker and reads
- * back. Counts all checks and the failed checks. Both counters are cumulative, so the difference between any
- * two samples gives the availability in that period. Does no I/O.
+ * Measures availability with the canary, which writes test records to each broker and reads them back. This
+ * class keeps two counters: the number of checks, and the number of failed checks. Both counters are
+ * cumulative, so the difference between any two samples gives the availability in that period. Does no I/O.
  */
 export class Availability {
   /**

@@ -51,8 +51,8 @@ export function nullIfUnavailable(error: unknown): null {
 }
 
 /**
- * Returns the message of a failed request to one broker. The client of that broker knows no other broker, so
- * its claim that no broker is reachable would mislead.
+ * Returns the error message of a failed request to one broker, without the prefix "No broker is reachable".
+ * That prefix would mislead, because the client that made the request knows only this one broker.
  */
 export function failureOfBroker({ message }: Error): string {
   return message.replace(/^No broker is reachable: /, '')

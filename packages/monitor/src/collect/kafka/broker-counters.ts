@@ -39,8 +39,8 @@ export const counterMetrics: readonly string[] = Object.values(metricNames)
 export function readCounters(page: MetricsPage): BrokerCounters {
   const counters: BrokerCounters = {}
   for (const [key, name] of Object.entries(metricNames) as [keyof BrokerCounters, string][]) {
-    // The series without labels is the total. Metrics per directory or listener have no total, so we add them
-    // up.
+    // Prefer the series without labels, which is the total. A metric that is reported per directory or per
+    // listener has no such series, so add up its labelled series instead.
     const value = page.value(name) ?? page.sum(name, requiredLabels[key])
     if (value !== undefined) counters[key] = value
   }

@@ -40,7 +40,7 @@ export interface BrokerScraperOptions {
   client: ClusterOptions & { bootstrapServers: readonly string[]; clock: Clock; tls?: PageTls | undefined }
   /** URL of each broker's metrics, by `broker-<id>`. */
   metrics?: ReadonlyMap<string, string>
-  /** Returns the URL of the metrics of a broker that `metrics` does not list. */
+  /** Returns the metrics URL for a broker that has no entry in `metrics`. */
   discoverMetrics?: (id: number, address: string) => string | undefined
   readPage?: ReadPage | undefined
   /** The last sample of an earlier run, so that brokers that are down now can be named. */
@@ -97,9 +97,9 @@ export class BrokerScraper implements AsyncDisposable {
   }
 
   /**
-   * Probes the brokers, and runs a full scrape if `isDue` is set or the cluster has changed or is unhealthy.
-   * Returns null if the scrape was skipped. With KRaft, `quorumLeader` is the id of the controller quorum's
-   * leader, or −1 if there is no leader.
+   * Probes the brokers. Also runs a full scrape if `isDue` is set, if the cluster has changed, or if the
+   * cluster is unhealthy. Returns null if the scrape was skipped. With KRaft, `quorumLeader` is the id of the
+   * controller quorum's leader, or −1 if there is no leader.
    */
   async scrape(isDue = true, quorumLeader?: number): Promise<BrokersRecord | null> {
     const ts = this.#clock.wallMs()
@@ -310,7 +310,8 @@ export class BrokerScraper implements AsyncDisposable {
     for (const id of down) this.#cluster.suspect(id)
     const read = async () => {
       const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length)
-      // While a broker is down, the controller may not respond, and replicas are missing in any case.
+      // List reassignments only if all brokers are up. While a broker is down, the controller may not
+      // respond, and partitions are under-replicated whether or not they are being reassigned.
       const mayBeReassigning = lagging.length > 0 && down.length === 0
       this.#addingReplicas = mayBeReassigning ? await this.#readAddingReplicas() : new Map()
       const topicsOf = (list: readonly Partition[]) => new Set(list.map(({ topic }) => topic))

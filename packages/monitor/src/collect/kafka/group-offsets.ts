@@ -37,7 +37,8 @@ export async function readGroups(
   let hasFailed = false
   const read = async (groupId: string) => {
     const entry = listed.get(groupId)
-    // After one failure, skip the unlisted groups: their coordinator is known to be down.
+    // A group that ListGroups did not return probably has a coordinator that is down. Once a request has
+    // failed, skip the remaining unlisted groups.
     if (entry === undefined && hasFailed) return
     const group =
       entry?.state === 'Empty'

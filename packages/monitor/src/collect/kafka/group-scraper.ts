@@ -14,8 +14,9 @@ const minuteMs = 60_000
 const maxStuckNamed = 5
 const maxLaggingNamed = 20
 /**
- * When a group is first sampled, the monitor looks up the end offsets that its partitions had at these times
- * in the past, to estimate how long its records have waited: 1, 2, 4, 8 … minutes ago, up to about 6 days.
+ * The ages at which the monitor looks up past end offsets: 1, 2, 4, 8 … minutes, up to about 6 days. When a
+ * group is first sampled, the past end offsets of its partitions show roughly how long its unconsumed records
+ * have waited.
  */
 const earlierMs = Array.from({ length: 14 }, (_, power) => 2 ** power * minuteMs).reverse()
 
@@ -157,10 +158,10 @@ export class GroupScraper {
   }
 
   /**
-   * Returns a group's committed offsets. If an assigned partition has no committed offset, its end offset
-   * when it was first seen is used instead, so that a member that fails on its very first record shows lag.
-   * This fallback does not apply to a group that never commits, because such a group keeps its offsets
-   * elsewhere.
+   * Returns a group's committed offsets. An assigned partition may have no committed offset yet. In that
+   * case, the end offset at which the monitor first saw the partition is used, so that a member that fails on
+   * its very first record shows lag. This fallback does not apply to a group that never commits, because such
+   * a group keeps its offsets elsewhere.
    */
   #positionsOf({ groupId, type, committed, members }: GroupOffsets, ends: Ends['ends']): PartitionOffset[] {
     if (committed.length === 0 || type === 'share') return [...committed]
@@ -234,7 +235,8 @@ export class GroupScraper {
     const { pages: configured = [], discoveredPages, tls = {}, readPage: read = readPage } = this.#options
     const urls = [...configured, ...(discoveredPages?.() ?? [])]
     const answers = await Promise.allSettled(urls.map(url => read(`${url}?${jobsQuery}`, tls, pageTimeoutMs)))
-    // Ignore brokers that do not respond: members cannot hold any records of such a broker.
+    // Ignore brokers that do not respond, because share group members cannot hold unacknowledged records from
+    // such a broker.
     const pages = answers.flatMap(answer => (answer.status === 'fulfilled' ? answer.value : []))
     return pages.some(countsJobs) ? jobCounts(pages) : null
   }

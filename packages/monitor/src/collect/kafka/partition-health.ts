@@ -67,8 +67,8 @@ export function healthOf(
 }
 
 /**
- * Counts the affected partitions, and names some of them. The users' topics come first, because they show who
- * is affected.
+ * Counts the affected partitions, and names some of them. Partitions of user topics are named before
+ * partitions of system topics, because user topics show which applications are affected.
  */
 export function trouble(partitions: readonly { name: string }[]): Trouble {
   const { user = [], system = [] } = Object.groupBy(partitions, ({ name }) =>
@@ -77,10 +77,7 @@ export function trouble(partitions: readonly { name: string }[]): Trouble {
   return { count: partitions.length, names: [...user, ...system].slice(0, maxNamed).map(({ name }) => name) }
 }
 
-/**
- * Finds partitions whose leader has records that it cannot acknowledge, while their metadata still looks
- * healthy.
- */
+/** Finds partitions whose metadata looks healthy, but whose leader has records that it cannot acknowledge. */
 export class StalledPartitions {
   #waiting = new Map<string, { highWatermark: number | null; sinceMs: number }>()
 

@@ -8,7 +8,8 @@ const silenceMs = 10 * minuteMs
 /** Six days contain a Saturday or a Sunday, so a topic that is idle at weekends is not reported. */
 const days = 6
 /**
- * If the topic had fewer records than this at the same time on any of those days, its silence may be chance.
+ * A silent topic is reported only if it received at least this many records at the same time of day on each
+ * of the last `days` days. With less traffic, the silence may be chance.
  */
 const usualRecords = 10
 /** Limits the requests of one scrape. */
@@ -25,8 +26,8 @@ interface Topic {
 
 /**
  * Finds topics that receive no records now, although they received records at this time of day on each of the
- * last few days. The baseline is read from the topics themselves, so it is available as soon as the monitor
- * starts.
+ * last few days. The past traffic is read from the topics themselves, so detection works as soon as the
+ * monitor starts.
  */
 export class SilentTopics {
   readonly #cluster: Cluster

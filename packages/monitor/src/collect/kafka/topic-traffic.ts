@@ -14,8 +14,9 @@ type Field = keyof typeof metricNames | 'records'
 export const trafficMetrics: readonly string[] = Object.values(metricNames)
 
 /**
- * How long an idle topic stays in the samples. A one-week chart has a point every 63 minutes, and at least
- * one point must include the topic's last change.
+ * How long a topic stays in the samples after it has become idle. A one-week chart uses one sample every 63
+ * minutes. The topic must stay for longer than that interval, or the chart could miss the topic's last
+ * traffic.
  */
 const listedForMs = 70 * 60_000
 /** Keeps a sample below the default `max.message.bytes`, even with the longest names. */
@@ -44,8 +45,8 @@ interface Listed {
 }
 
 /**
- * Adds up the traffic of each topic over all brokers, across their restarts. Idle topics are left out, so
- * they cost no storage.
+ * Adds up the traffic of each topic over all brokers, and keeps counting across broker restarts. Idle topics
+ * are left out, so they cost no storage.
  */
 export class TopicTraffic {
   readonly #sinceMs: number

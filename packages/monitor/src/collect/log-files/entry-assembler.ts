@@ -28,8 +28,8 @@ const carriageReturn = 0x0d
 /** The number of characters of a line that are enough to recognise its layout. */
 const maxProbeLength = 1_000
 /**
- * The number of bytes decoded into one string. Messages are slices of that string, and retaining a single
- * message keeps the whole string in memory, so this size is kept small.
+ * The maximum number of bytes that are decoded into one string. Messages are slices of that string, so
+ * retaining a single message keeps the whole string in memory. This limit is therefore small.
  */
 const pieceBytes = 8 * 1024
 
@@ -37,12 +37,13 @@ const pieceBytes = 8 * 1024
  * Assembles the bytes of a log file into entries, and parses each line once. The bytes arrive in order, in
  * chunks that may end anywhere.
  *
- * An entry ends where the next begins, or when `finish` is called because nothing followed for a while. An
- * unterminated line is never part of an entry, because its writer has not finished it. Memory is bounded by
- * twice `maxEntryBytes`.
+ * An entry ends where the next entry begins. It also ends when the caller calls `finish`, because no bytes
+ * have arrived for a while. An unterminated line is never part of an entry, because the writer may still
+ * append to that line. Memory use is at most twice `maxEntryBytes`.
  *
- * Lines end in LF or CRLF. A lone CR is treated as part of the message, unless the text before the file's
- * first LF has a lone CR that is followed by the start of an entry.
+ * Lines normally end in LF or CRLF, and a lone CR is part of the message. In some files, however, lines end
+ * in a lone CR. Such a file is recognised by a lone CR that comes before the first LF and is followed by the
+ * start of an entry.
  */
 export class EntryAssembler {
   readonly #parser: LineParser
@@ -76,7 +77,10 @@ export class EntryAssembler {
     return this.#open !== null
   }
 
-  /** The fields of the latest entry, which may still receive continuation lines. */
+  /**
+   * The fields of the latest entry. That entry is not complete yet, because continuation lines may still
+   * follow.
+   */
   get openFields(): LogLine | null {
     return this.#open?.fields ?? null
   }
@@ -106,8 +110,8 @@ export class EntryAssembler {
   }
 
   /**
-   * Completes and returns the open entry. Call it when no bytes have arrived for a while. An unterminated
-   * last line stays buffered.
+   * Treats the latest entry as complete, and returns it. Call this method when no bytes have arrived for a
+   * while. An unterminated last line stays buffered.
    */
   finish(): Entry[] {
     const open = this.#open
@@ -161,8 +165,9 @@ export class EntryAssembler {
   }
 
   /**
-   * Skips the zero bytes before a line, and returns the index after them. A power loss can leave such a hole,
-   * and so can `copytruncate` if the writer keeps its offset.
+   * Skips the zero bytes before a line, and returns the index of the first byte that is not zero. A power
+   * loss can leave such a run of zeros. So can `copytruncate`, if the writer continues at its old file
+   * offset.
    */
   #skipHole(chunk: Buffer, from: number): number {
     let end = from

@@ -1,6 +1,6 @@
 /**
- * Recognises a log file by its inode and its first bytes: renaming keeps both, and rewriting changes the
- * bytes.
+ * Recognises a log file by its inode and its first bytes. A renamed file keeps both, whereas a rewritten file
+ * has different first bytes.
  */
 import type { LogFile } from '@vivarium/platform/internal'
 import { hashOf } from '../../rules/hash.ts'

@@ -1,8 +1,9 @@
 /**
  * Follows one log through growth, rotation, compression, truncation and rewriting in place.
  *
- * The follower reads one file to its end through a descriptor. Only then, or when the file turns out to have
- * other content, does it search the log's files for its place (`log-search.ts`):
+ * The follower reads one file to its end through a file descriptor. Only after reaching the end, or after
+ * finding that the file was rewritten, does the follower search the log's files for where to continue
+ * (`log-search.ts`). In this table of outcomes, "its file" is the file that the follower was reading.
  *
  *     its file or a copy has unread bytes     continue there, at the same offset
  *     a later file has a line                 report a gap if the source knows of one, and begin that file
@@ -10,13 +11,15 @@
  *     its file is gone                        report the loss, and begin the current file
  *
  * Invariants:
- * - Bytes are used only if the file still has its first line after they were read. So a truncation never
- *   mixes the lines of two files.
- * - A file keeps its id when the follower moves to a copy, so an entry has one position wherever it was read.
- * - The follower never skips lines without calling `onGap`, or `onNote` where it cannot know whether there
- *   were any.
+ * - After each read, the follower checks that the file still begins with the same line, and discards the
+ *   bytes otherwise. So a truncation never mixes old and new content.
+ * - If the follower continues in a copy of its file, the file id stays the same. So an entry has the same
+ *   position in the original and in the copy.
+ * - The follower never skips lines silently. It calls `onGap` if lines were lost, and `onNote` if it cannot
+ *   know whether lines were lost.
  *
- * The cost is per chunk, not per line, and a log that does not change costs one `stat` per poll.
+ * The follower's work grows with the number of chunks, not lines, and a log that does not change costs one
+ * `stat` per poll.
  */
 import type { LogFile, LogFiles, TrackedLog } from '@vivarium/platform/internal'
 import type { LineParser } from '../../parse/line-parser.ts'
@@ -52,8 +55,8 @@ interface FollowerOptions {
   files: LogFiles
   parser: LineParser
   /**
-   * The position at which to resume. If null, reading starts at the beginning of the file, but at most
-   * `maxBacklogBytes` before its end.
+   * The position at which to resume. If null, the follower reads the last `maxBacklogBytes` of the file, or
+   * the whole file if the file is shorter.
    */
   position: Position | null
   maxBacklogBytes?: number
@@ -91,14 +94,14 @@ export class LogFollower {
   /** Whether the latest poll found the end of the log, while its source was reachable. */
   #wasAtEnd = false
   /**
-   * Whether the last byte read was zero. Zero bytes in a log mean that lines were lost, and this flag keeps a
-   * run of zeros that spans several chunks from being reported more than once. It starts as true, so that
-   * zeros at the start of a file are not reported.
+   * Whether the last byte read was zero. Zero bytes in a log mean that lines were lost. A run of zeros can
+   * span several chunks, and this flag ensures that the run is reported only once. The flag is initially
+   * true, so that zeros at the start of a file are not reported.
    */
   #isInHole = true
   /**
-   * True while the follower reads the rotated copies of a truncated log, until it returns to the current
-   * file.
+   * True while the follower reads the rotated copies of a truncated log. Cleared when the follower returns to
+   * the current file.
    */
   #isAmongCopies = false
   /** The state of the current log file during the most recent search through the log's files. */
@@ -114,8 +117,8 @@ export class LogFollower {
    */
   #caughtUpVersion: string | null = null
   /**
-   * Inode, size and modification time of the current file when a search last found no file newer than the
-   * open file.
+   * The inode, size and modification time of the file at the log's path, as of the last search that found no
+   * successor to the open file. While these values stay the same, the search is not repeated.
    */
   #searchedVersion: string | null = null
   /** Whether the last attempt to open the log found no file. */
@@ -154,14 +157,15 @@ export class LogFollower {
     }
     if (count > 0) return { batch: this.#take(this.#buffer.subarray(0, count)), isCaughtUp: false }
     // The read returned nothing although the file has more bytes, so try again later. Either the file has
-    // just grown, or it is a remote file whose replacement has not been reported yet.
+    // just grown, or the file is remote and was replaced, and the source has not reported the replacement
+    // yet.
     if (sizeBytes > position) return pollLater
     const currentInode = stat === undefined ? (await look(this.#files, path, null))?.inode : stat?.inode
     this.isMissing = currentInode === undefined
     if (currentInode === file.inode) return this.#wait(version)
-    // The open file was renamed by a rotation, so look for its successor, unless the file at `path` is
-    // unchanged since the last search. Passing null to `#wait` makes later polls keep reading, because the
-    // renamed file can still grow.
+    // A rotation has renamed the open file, so search for its successor. Skip the search if the file at
+    // `path` is unchanged since the last search. In that case, pass null to `#wait`, so that later polls keep
+    // reading the renamed file, which can still grow.
     return version !== null && version === this.#searchedVersion ? this.#wait(null) : this.#moveOn(version)
   }
 
@@ -210,8 +214,9 @@ export class LogFollower {
   }
 
   /**
-   * Counts a poll that found no new bytes. After enough such polls, completes the open entry. Later polls
-   * then skip reading until the current file differs from `version`.
+   * Counts a poll that found no new bytes. After enough such polls, assumes that the log's last entry will
+   * get no more lines, and returns that entry. `version` encodes the current file's inode, size and
+   * modification time. Later polls skip reading until one of these values changes.
    */
   #wait(version: string | null): Polled {
     this.#wasAtEnd = this.#options.files.problem == null
@@ -220,7 +225,7 @@ export class LogFollower {
     return { batch: this.#batch(this.#assembler.finish()), isCaughtUp: true }
   }
 
-  /** Opens the first file of a follower that has no position. */
+  /** Chooses and opens the first file to read, if there is no saved position from which to resume. */
   async #start(version: string | null): Promise<Polled> {
     const { files, path, maxBacklogBytes = Number.POSITIVE_INFINITY } = this.#options
     // A spool (the files in which a server buffers its log for monitors) is read from its oldest file. For
@@ -262,8 +267,8 @@ export class LogFollower {
     this.#seenCurrent = current
     if (own === null) return this.#skipVanishedFile(place, version)
     const isOpen = own.inode === this.#file?.inode
-    // Resume only if the file reaches our offset. It can be shorter after a power loss, or if it is an older
-    // copy.
+    // Resume only if the file is at least as long as the offset that we have reached. The file can be shorter
+    // after a power loss, or if it is an older copy.
     if (!isOpen && own.sizeBytes >= wanted.offset) return this.#resume(own)
     const [next] = later
     if (next === undefined) {
@@ -282,8 +287,8 @@ export class LogFollower {
   }
 
   /**
-   * Whether the current file was truncated: it has the same inode as before, but no longer its earlier
-   * content.
+   * Whether the current file was truncated, that is, whether it has the same inode as before but no longer
+   * has its earlier content.
    */
   #showsTruncation({ current, own }: Place): boolean {
     if (current === null) return false
@@ -311,7 +316,10 @@ export class LogFollower {
     })
   }
 
-  /** Continues at the same offset, so that a partly read line or entry is not split. */
+  /**
+   * Opens the file `seen`, and continues at the current offset, so that a partly read line or entry is not
+   * split.
+   */
   async #resume(seen: Seen): Promise<Polled> {
     const file = await this.#open(seen)
     if (file === null) return pollLater

@@ -39,9 +39,10 @@ const liveMs = 5_000
 /**
  * Turns one log file into records, each with its position in the file.
  *
- * The age of an entry never depends on a time zone or on the clock of its server. An entry that appears while
- * the reader waits at the end of the file is new. In a backlog, the last entry is as old as the file's
- * modification time, and the others are older by the difference of their timestamps.
+ * The reader computes the age of an entry without relying on a time zone or on the clock of the entry's
+ * server. An entry that appears while the reader waits at the end of the file counts as new. In a backlog,
+ * the last entry is assumed to have been written at the file's modification time. Each earlier entry is older
+ * by the difference between its own timestamp and the last entry's timestamp.
  */
 export class LogReader {
   /**
@@ -62,7 +63,7 @@ export class LogReader {
   #hasParsed = false
   /** The last entry of the backlog: its timestamp, and when it was written on the monotonic clock. */
   #anchor: { writtenMs: number; atMs: number } | null = null
-  /** The file's modification time when its newest entry (the anchor) was last read. */
+  /** The file's modification time when `#anchor` was last updated. */
   #anchoredMs: number | undefined
   #caughtUpMs = Number.NEGATIVE_INFINITY
 
@@ -145,8 +146,9 @@ export class LogReader {
   }
 
   /**
-   * Updates `#anchor` to the log's newest entry if the file has been modified. While the reader is catching
-   * up, it computes the age of each entry relative to that newest entry.
+   * If the file has been modified, reads the log's newest entry into `#anchor`. The reader needs that entry
+   * to date a backlog: the age of an older entry follows from the difference between the two entries'
+   * timestamps.
    */
   async #moveAnchor(): Promise<void> {
     const modifiedMs = this.#world.files.stat?.(this.#source.path)?.modifiedMs

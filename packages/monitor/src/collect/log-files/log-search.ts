@@ -20,8 +20,8 @@ export interface Seen {
 }
 
 /**
- * The file that a reader read last. If the reader has moved on to a copy of the file, `inode` is the copy's
- * inode, while `id` still has the original's.
+ * The file that a reader read last. If the reader has moved on to a copy of the file, `inode` is the inode of
+ * the copy, while `id` still contains the inode of the original.
  */
 export interface Wanted {
   id: string

@@ -72,8 +72,8 @@ export class LogWatcher {
       }
       if (polled.entries.length === 0) continue
       onGrowth()
-      // Yield to the event loop. Reading lines that are already in memory never waits, and would delay probes
-      // and notifications.
+      // Yield to the event loop. If the lines are already in memory, this loop never waits for I/O, so it
+      // would otherwise delay probes and notifications.
       await new Promise<void>(resolve => clock.soon(resolve))
     }
     if (files.problem != null) this.#setProblem(files.problem)

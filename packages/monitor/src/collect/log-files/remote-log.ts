@@ -11,13 +11,16 @@ import {
   type LogKind,
 } from '@vivarium/platform/internal'
 
-/** The end of the current file is kept, so that a server's last lines can be published after it has died. */
+/**
+ * This many bytes at the end of the current file are cached, so that a server's last lines can be published
+ * after the server has died.
+ */
 const maxTailBytes = 8 * 2 ** 20
 const maxTailParts = 2_000
 /**
- * The number of rotated files whose last bytes are also kept in memory. This applies to a spool, the files in
- * which a server buffers its log for monitors. A server in a crash loop creates a new spool file at every
- * start.
+ * The number of rotated spool files whose last bytes are also cached. A spool is the set of files in which a
+ * server buffers its log for monitors. Several files are cached because a server in a crash loop creates a
+ * new spool file at every start.
  */
 const keptFiles = 8
 const keptBytes = 2 ** 19
@@ -85,8 +88,8 @@ export class RemoteLog implements LogFiles {
       try {
         const after = this.#version
         const { value, bytes } = await this.#ask<'follow'>({ ask: 'follow', after, waits })
-        // A server that is about to exit waits only until our next `follow` request acknowledges its last
-        // lines. So fetch the ends of its rotated files now, while the server is still running.
+        // A server that is about to exit stays up only until our next `follow` request acknowledges its last
+        // lines. So fetch the last bytes of its rotated files now, before sending that request.
         if (value.isSpool && (!waits || !this.#isCurrent(value.current))) await this.#list(true)
         this.#apply(value, bytes)
         waits = true
@@ -127,9 +130,9 @@ export class RemoteLog implements LogFiles {
   async rotated(): Promise<string[]> {
     if (!this.isSpool && this.#disk !== null) {
       await this.#list(false)
-      // Check whether the file cached as current has just been rotated, and if so, mark it as replaced.
-      // Otherwise a reader would get the same lines twice: from the cache, and from the rotated copy in the
-      // new list.
+      // The file that we have cached as the current file may just have been rotated. If so, mark it as
+      // replaced. Otherwise a reader would get the same lines twice: from the cache, and from the rotated
+      // copy in the new list.
       const current = this.#current
       if (current !== null && current.sizeBytes > 0 && (await this.#fetch(current, 0, 0)).sizeBytes === 0)
         this.#replaced = current

@@ -61,10 +61,10 @@ export function textsIn(value: Buffer): ShippedText[] | { problem: string } {
 }
 
 /**
- * Whether the JSON object comes from the server's own JSON layout, and not from a shipper. Both have a
- * `message`, but the server's layout also has a level. Some shippers, such as OpenShift's, add a level that
- * they have guessed. Their records can still be recognised, because `text` is then a whole line of the log or
- * a line of a stack trace.
+ * Whether the JSON object comes from the server's own JSON layout, and not from a shipper. Both kinds of
+ * object have a `message`, but normally only the server's layout has a level. Some shippers, such as
+ * OpenShift's, add a guessed level. A record from such a shipper can still be recognised, because its `text`
+ * is a whole log line or a line of a stack trace.
  */
 function isOwnLayout(json: JsonObject, text: string): boolean {
   if (valueAt(json, 'level') === undefined && valueAt(json, 'log.level') === undefined) return false

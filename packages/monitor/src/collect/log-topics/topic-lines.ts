@@ -1,10 +1,10 @@
 /**
  * Assembles the records of a shipper's topic into the log entries of servers and brokers. Pure.
  *
- * A topic mixes the files of many machines, and a stack trace comes as one record per line, possibly in other
- * partitions than its entry. So each line is assigned to a stream (one file of one log) and is buffered, or
- * "held", briefly. When the oldest line has been held long enough, `parse/line-order.ts` finds the
- * continuation lines of the held entries.
+ * A topic mixes the files of many machines. A stack trace arrives as one record per line, and these records
+ * may be in different partitions from the entry's first line. So each line is assigned to a stream (one file
+ * of one log), and is buffered ("held") for a short time. When the oldest line has been held long enough,
+ * `parse/line-order.ts` finds the continuation lines of the held entries.
  *
  * Invariants:
  * - The entries of a partition are returned in offset order, because readers resume at the offset of the last
@@ -56,7 +56,7 @@ interface Stream {
   state: LogState
   /** The buffered lines, in order of arrival. */
   held: Fifo<Held>
-  /** The number of held lines that do not begin an entry. */
+  /** The number of buffered lines that do not begin an entry. */
   heldContinuations: number
   /** The line that has arrived last in each partition. */
   latest: Map<number, Held>
@@ -200,16 +200,16 @@ export class TopicLines {
   }
 
   /**
-   * Removes and returns the log entries that are complete. An entry's `ageMs` is the larger of two values:
-   * the age of its Kafka record, and how long before the log's newest entry it was written. The second value
-   * matters when a shipper sends old lines in new Kafka records.
+   * Removes and returns the log entries that are complete. An entry's `ageMs` is the larger of two values.
+   * The first value is the age of the entry's Kafka record. The second value is the time between this entry
+   * and the log's newest entry, and matters when a shipper sends old lines in new Kafka records.
    */
   takeDue(nowMs: number, wallMs: number): ShippedEntry[] {
     const due: ShippedEntry[] = []
     const assignments = new Map<Stream, Assignment>()
     const hasWaited = (line: Held) => line.arrivedMs + holdMs <= nowMs
-    // When too many bytes are held, release a quarter of the limit at once, because each call sorts the held
-    // lines.
+    // If the buffer exceeds its limit, shrink it to three quarters of the limit. Releasing lines requires
+    // sorting the buffer, so releasing only a few lines per call would be slow.
     const maxBytes = this.#heldBytes > maxHeldBytes ? maxHeldBytes * 0.75 : maxHeldBytes
     for (let line = this.#held.peek(); line !== undefined; line = this.#held.peek()) {
       if (!line.isTaken) {
@@ -221,8 +221,9 @@ export class TopicLines {
         const more = continuations.get(head) ?? []
         const isComplete = hasWaited(head) && more.every(hasWaited) && !isAhead(more.at(-1) ?? head, nowMs)
         if (!isOverdue && !isComplete) break
-        // If a continuation line arrived before the first line of its entry, only attach it now. The entry is
-        // returned later, when its first line reaches the front of the queue.
+        // If this is a continuation line that arrived before the first line of its entry, attach it to the
+        // entry, but do not return the entry yet. The entry is returned when its first line reaches the front
+        // of the queue.
         if (head !== line) this.#moveInto(head, more)
         else due.push(this.#take(head, more, wallMs))
         continuations.delete(head)
@@ -235,8 +236,8 @@ export class TopicLines {
 
   /** Returns null if the record belongs to no monitored log, or if its log cannot be determined. */
   #streamOf(shipped: ShippedText, first: Unwrapped, key: Buffer | null): Stream | null {
-    // Prefer the host and tag in the syslog prefix. The shipper only reports the syslog daemon's file and
-    // machine.
+    // Prefer the host and tag in the line's syslog prefix. For such a line, the shipper's metadata names only
+    // the file and machine of the syslog daemon, not the origin of the line.
     const hosts = first.host === null ? shipped.hosts : [first.host]
     const sources = first.tag === null ? shipped.sources : [first.tag, ...shipped.sources]
     if (sources.some(source => gcFile.test(source))) return null
@@ -258,10 +259,10 @@ export class TopicLines {
   }
 
   /**
-   * Reports a `source` setting that probably drops every line of a log. The OpenTelemetry Collector names a
-   * file without its directory, and syslog names only a tag, so a `source` that names a directory never
-   * matches. This mistake is likely if a log has never had a line, although its machine ships Java log
-   * entries.
+   * Reports a `source` setting that probably drops every line of a log. The OpenTelemetry Collector reports a
+   * file name without its directory, and syslog reports only a tag. With these shippers, a `source` that
+   * contains a directory never matches. The monitor assumes this mistake if no line has ever matched the log,
+   * although the log's machine ships Java log entries.
    */
   #checkSource(logs: readonly ShippedLog[], sources: readonly string[], line: Unwrapped): void {
     if (sources.some(source => /[/\\]/.test(source))) return

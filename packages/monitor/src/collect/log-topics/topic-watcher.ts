@@ -9,7 +9,7 @@ import { entriesIn, type LogTopic } from './topic-logs.ts'
 const maxBacklogRecords = 5_000
 const retryMs = 2_000
 
-/** Reads a shipper's topic for the rules, and tracks whether its lines can be parsed. */
+/** Reads a shipper's topic for the alert rules, and tracks whether the topic's lines can be parsed. */
 export class TopicWatcher {
   readonly #topic: LogTopic
   readonly #cluster: Cluster

@@ -41,9 +41,9 @@ export function parseResponses({
 }
 
 /**
- * Parses the metrics in a `mntr` response, and strips their `zk_` prefix. Omits per-namespace metrics,
- * summaries that have no samples, and the medians and minima of summaries. What remains is about a fifth of
- * the response, and covers everything that charts and rules use.
+ * Parses the metrics in a `mntr` response, and strips their `zk_` prefix. Three kinds of metrics are omitted:
+ * per-namespace metrics, summaries without samples, and the median and minimum of each summary. The remaining
+ * metrics are about a fifth of the response, and include everything that charts and rules use.
  */
 export function readMntr(text: string): Record<string, number> {
   const all = new Map<string, number>()

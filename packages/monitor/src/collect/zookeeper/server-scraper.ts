@@ -22,8 +22,8 @@ interface World {
 }
 
 /**
- * Samples one ZooKeeper server. Between scrapes, a cheap probe with `srvr` shows whether it still has the
- * same role.
+ * Samples one ZooKeeper server. Between full scrapes, a cheap probe with `srvr` shows whether the server
+ * still has the same role.
  */
 export class ServerScraper {
   readonly #server: Server
