@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The `vivarium` command of an installed package. In a clone, bin/vivarium starts main.ts with the pinned
-// runtime instead.
+// The entry point of the `vivarium` command in an installed package. A clone of the repository uses
+// bin/vivarium instead, which runs main.ts with the pinned version of Node.
 import * as module from 'node:module'
 import { howToGetOne, runWithNewerNode } from './newer-node.ts'
 

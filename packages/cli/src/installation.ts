@@ -4,8 +4,8 @@ import { getRawAsset, isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
 import { isWindows } from '@vivarium/platform/internal'
 
-// Installed packages hold compiled files. A clone runs the sources (.ts), or bundles of them (.mjs) at the
-// same directory depth.
+// The file extension distinguishes an installed package from a clone. A package holds compiled files (.js). A
+// clone runs the sources (.ts), or bundles (.mjs) that are at the same directory depth as the sources.
 const kind = isSea() ? 'executable' : import.meta.url.endsWith('.js') ? 'package' : 'clone'
 const clone = kind === 'clone' ? fileURLToPath(new URL('../../../', import.meta.url)) : ''
 const configFolder =

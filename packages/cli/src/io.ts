@@ -7,13 +7,13 @@ export interface CommandIo {
   readonly isTty: boolean
   /**
    * Whether the command was called by its short name, such as `topics` for `kafka-topics`. The command then
-   * has friendlier defaults than Apache's tool. Most importantly, it connects to the cluster on this machine
-   * if no address is given.
+   * has friendlier defaults than Apache's tool. Most importantly, the command connects to the cluster on this
+   * machine if no address is given.
    */
   readonly isShortName?: boolean
   /**
-   * Makes the process exit once the pipe on `stdout` is closed, as in `… | head`. A command that does not
-   * call this method runs to completion even then, and returns its usual exit code.
+   * Makes the process exit once the pipe on `stdout` is closed, as in `… | head`. If a command does not call
+   * this method, it runs to completion even after the pipe has closed, and returns its usual exit code.
    */
   endWithReader?(): void
 }

@@ -21,7 +21,7 @@ const io: CommandIo = {
 
 // The reader of a pipe may stop early, as in `… | head`. That must not change a command's exit code, which
 // may carry a result such as "not safe to stop". So a command keeps running after its output pipe has closed,
-// unless it is a command that would print forever.
+// unless the command would otherwise print forever.
 for (const stream of [process.stdout, process.stderr])
   stream.on('error', (error: NodeJS.ErrnoException) => {
     // Windows reports a closed pipe as EOF, and a pipe that is a socket may be reset.

@@ -10,8 +10,8 @@ const nodePackage = `node-${process.platform}-${process.arch}`
   .replace('darwin-arm64', 'bin-darwin-arm64')
 
 /**
- * Runs this program with another Node that is installed here, and returns its exit code. Returns null if
- * there is none.
+ * Runs this program again with a newer Node that is installed on this machine, and returns the exit code.
+ * Returns null if no installed Node is new enough.
  */
 export async function runWithNewerNode(): Promise<number | null> {
   const newer = installedNodes().find(isNewEnough)
@@ -30,8 +30,9 @@ export async function runWithNewerNode(): Promise<number | null> {
 }
 
 /**
- * Advice for users who have no newer Node installed. It includes `--no-save` because the Node package is
- * specific to one platform, and so must not become a dependency that colleagues on other platforms install.
+ * Advice for users who have no newer Node installed. The command has `--no-save` because the npm package of
+ * Node is specific to one platform. If the package were saved as a dependency, colleagues on other platforms
+ * would install it too.
  */
 export const howToGetOne = `Fix: upgrade Node, or run: npm install --no-save ${nodePackage}@26`
 

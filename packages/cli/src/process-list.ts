@@ -1,5 +1,5 @@
-// Small systems have no `ps`, but Linux always lists its processes in /proc. Other Unix systems always have
-// `ps`.
+// Inspects processes through /proc on Linux, because minimal Linux systems have no `ps`. On other Unix
+// systems, uses `ps`, which they always have.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 

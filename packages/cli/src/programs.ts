@@ -4,8 +4,8 @@ import { isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
 
 /**
- * Few of a server's new objects survive, so a 4 MB semi-space is as fast as Node's default of 16 MB, and
- * saves memory.
+ * Shrinks V8's semi-space from Node's default of 16 MB to 4 MB, to save memory. The servers are no slower,
+ * because few of their new objects survive a garbage collection.
  */
 const memoryFlag = '--max-semi-space-size=4'
 

@@ -1,5 +1,5 @@
-// Every command calls a broker `broker-1` and a ZooKeeper server `server-1`, as the monitor and the dashboard
-// do.
+// All commands use the same names as the monitor and the dashboard: `broker-1` for a broker, and `server-1`
+// for a ZooKeeper server.
 import { existsSync } from 'node:fs'
 import { nearest } from '@vivarium/platform'
 import { type Options, UsageError } from './tool/options.ts'
@@ -8,7 +8,7 @@ import { ToolError } from './tool/tool-error.ts'
 
 /**
  * Resolves the user's `word` to one of `names`. A bare number such as `2` matches `broker-2` or `server-2`.
- * Throws a UsageError if both exist, and a ToolError with `exitCode` if nothing matches.
+ * Throws a UsageError if both of these names exist. Throws a ToolError with `exitCode` if nothing matches.
  */
 export function resolveName(word: string, names: readonly string[], what: string, exitCode = 1): string {
   if (names.includes(word)) return word
@@ -38,10 +38,10 @@ function isAddress(word: string): boolean {
 }
 
 /**
- * Returns the option that a positional address stands for. Probing the server would leave an error in a
- * broker's log, so the decision is made from the address alone. The address means ZooKeeper if it has a
- * chroot, or a port from 2181 to 2189 or from 2281 to 2289. Such a port may have one more leading digit, as
- * in 22181.
+ * Decides whether a positional address stands for `--bootstrap-server` or for `--zookeeper`. Probing the
+ * server would leave an error in a broker's log, so the decision is made from the address alone. The address
+ * means ZooKeeper if it has a chroot, or a port from 2181 to 2189 or from 2281 to 2289. These ports also
+ * count with one extra leading digit, as in 22181.
  */
 function optionOfAddress(word: string): 'bootstrap-server' | 'zookeeper' {
   return /:\d?2[12]8[1-9]([,/]|$)|:\d+\//.test(word) ? 'zookeeper' : 'bootstrap-server'

@@ -51,8 +51,8 @@ export async function zooKeeperSettings(file: string | null): Promise<ZooKeeperC
 }
 
 /**
- * Returns the TLS properties as the `stores` setting if they refer to files, so that renewed certificates can
- * be reloaded from these files.
+ * If the TLS properties refer to files, returns the properties as the `stores` setting, so that renewed
+ * certificates can be reloaded from those files. Otherwise returns an empty object.
  */
 function storesIn(properties: (readonly [string, string])[], tlsKey: RegExp) {
   const isPath = (key: string) => /(location|path)$/i.test(key)
@@ -62,8 +62,9 @@ function storesIn(properties: (readonly [string, string])[], tlsKey: RegExp) {
 }
 
 /**
- * Converts Kerberos options into settings, which accept only explicit paths for the keytab and the ticket
- * cache. If neither is set, the default ticket cache is used. Tickets are renewed on the default schedule.
+ * Converts Kerberos options into the `kerberos` setting. That setting accepts the keytab and the ticket cache
+ * only as explicit paths. If neither path is set, the client uses the default ticket cache. The client renews
+ * tickets on the default schedule.
  */
 function kerberosSettings(options: object): KafkaClientSettings['kerberos'] {
   const { principal, keytab, ticketCache, serviceName, canonicalizeHostName, krb5Conf, kinitCommand } =

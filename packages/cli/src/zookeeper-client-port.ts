@@ -7,8 +7,8 @@ export interface ClientPort extends Address {
 
 /**
  * Finds the client port in the places where `zkServer.sh status` looks, in this order: `clientPort`, the
- * server's own line in the static or dynamic configuration, and `secureClientPort`. `read` returns null for a
- * missing file. Returns null if there is no client port.
+ * server's own line in the static or dynamic configuration, and `secureClientPort`. Returns null if there is
+ * no client port. The function `read` must return null for a missing file.
  */
 export function clientPortOf(
   settings: ReadonlyMap<string, Property>,

@@ -226,13 +226,13 @@ test('the number at the end of a host name determines the server id only in the 
     assert.deepEqual(idsIn(inKubernetes, { hostname }), { zookeeper: 1, broker: 0 }, hostname)
 })
 
-test('the id in the data directory has priority over the name of a pod', () => {
+test('a server id stored in the data directory has priority over the ordinal in the pod’s name', () => {
   const files = { '/var/lib/vivarium/myid': '7\n', '/second/meta.properties': 'version=0\nbroker.id=8\n' }
   const env = { ...inKubernetes, KAFKA_LOG_DIRS: '/first, /second' }
   assert.deepEqual(idsIn(env, { hostname: 'kafka-1', files }), { zookeeper: 7, broker: 8 })
 })
 
-test('a ZooKeeper server without an id takes the id of the member that has its host name', () => {
+test('a ZooKeeper server without an id takes the id of the ensemble member with the same host name', () => {
   const env = { ZOO_SERVERS: 'zoo-1.example:2888:3888,zoo-2.example:2888:3888,zoo-3.example:2888:3888' }
   assert.equal(idsIn(env, { hostname: 'zoo-2' }).zookeeper, 2)
 })

@@ -85,7 +85,7 @@ test('every declared command takes --json', () => {
   )
 })
 
-test('our own commands exit with 2 after invalid options, which they report on standard error', async () => {
+test('our own commands report invalid options on standard error, and exit with code 2', async () => {
   for (const [name, spec] of ownSpecs) {
     assert.equal(exitCodesOf(spec)[2], 'invalid options', name)
     const { exitCode, stdout, stderr } = await runCommand(name, ['--no-such-option'])

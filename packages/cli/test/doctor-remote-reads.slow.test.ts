@@ -11,7 +11,7 @@ import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
 import { until } from '../../test-support/src/until.ts'
 import { runCommand } from './run-command.ts'
 
-test('doctor and /health report an unreadable remote storage bucket, and the waiting consumer is told too', async t => {
+test('doctor and /health report an unreadable remote storage bucket, and a waiting consumer logs a warning', async t => {
   const folder = await mkdtemp(join(tmpdir(), 'unreadable-'))
   t.after(() => rm(folder, { recursive: true }))
   await unpack(await readFile(new URL('./fixtures/tiered-0.1.0.json.gz', import.meta.url)), folder)

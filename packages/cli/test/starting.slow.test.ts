@@ -191,7 +191,7 @@ test('options that send two processes to one port are refused', async () => {
   )
 })
 
-test('a data directory may have a comma in its path only if its path relative to the working directory has none', async t => {
+test('a data directory is rejected if both its absolute path and its relative path contain a comma', async t => {
   const clone = join(folder, 'Smith, Jones')
   mkdirSync(clone)
   const inside = await startIn(clone, '--data', 'data', '--no-dashboard', '--no-registry')

@@ -75,9 +75,9 @@ export async function openRepository(
 }
 
 /**
- * Connects to the ensemble that `--zookeeper` names, or else to the ensemble of `--cluster` or of the local
- * cluster. If the address has a chroot, as in `zk:2181/kafka`, the chroot is returned separately and is not
- * applied to the client, whose paths start at the ensemble's root.
+ * Connects to the ensemble that `--zookeeper` names. Without that option, connects to the ensemble of
+ * `--cluster` or of the local cluster. If the address has a chroot, as in `zk:2181/kafka`, this function
+ * returns the chroot separately. The client does not use the chroot: its paths start at the ensemble's root.
  */
 export async function openEnsemble(
   options: Options<EnsembleOption>,
@@ -119,7 +119,10 @@ export async function openConnections(
   }
 }
 
-/** Turns failures of ZooKeeper, disks and buckets into messages for the user. Bugs keep their stack. */
+/**
+ * Turns failures of ZooKeeper, disks and buckets into messages for the user. Rethrows programming errors
+ * unchanged, so that they keep their stack trace.
+ */
 export function explain(error: Error): never {
   if (
     error instanceof ToolError ||

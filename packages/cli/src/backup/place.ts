@@ -7,9 +7,9 @@ import { UsageError } from '../tool/options.ts'
 type Place = { directory: string } | { bucket: string; prefix: string }
 
 /**
- * Parses the location of a backup repository. Rejects the remote-location syntax of other tools, such as
- * `host:path`, because treating it as a relative path would silently store the backup on the local machine. A
- * local directory with such a name is accepted if it already contains backups.
+ * Parses the location of a backup repository. Other tools write a remote location as `host:path`. Treating
+ * such text as a relative path would silently store the backup on the local machine. So this function rejects
+ * the text, unless it names a local directory that already contains backups.
  */
 export function parsePlace(text: string, warn: (message: string) => void): Place {
   const [, bucket, prefix] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/.exec(text) ?? []

@@ -277,8 +277,8 @@ async function pruneOnly(options: Given<typeof spec>, io: CommandIo, out: Output
     return 0
   }
   await using connections = await connect(options, io)
-  // Make new files readable only by their owner. Pruning mostly deletes files, but it writes a backup's
-  // manifest back if it finds that another command is reading that backup.
+  // Make new files readable only by their owner. Pruning can create a file: if it finds that another command
+  // is reading a backup, it writes the deleted manifest of that backup again.
   process.umask(0o077)
   const pruned = await pruneBackups(connections, isExpired)
   for (const id of pruned) out.result({ id, isDryRun: false }, `Pruned backup ${id}.\n`)

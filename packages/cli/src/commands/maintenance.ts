@@ -41,7 +41,9 @@ const spec = {
 const maxMinutes = 43_200
 const maxNoteLength = 500
 
-/** Starts or ends a maintenance window, which is a silence in the monitor for one server or broker. */
+/**
+ * Starts or ends a maintenance window, during which the monitor silences the alerts of one server or broker.
+ */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const [word, ...more] = options.words
   if (word === undefined || more.length > 0)
@@ -103,8 +105,8 @@ async function setSilence(
     )
     return produce()
   }
-  // If the monitor runs as a pair, also write the silence to the topic, from which the second monitor reads
-  // it.
+  // If there is a pair of monitors, also write the silence to Kafka, because the second monitor reads
+  // silences from there.
   if (monitor.config?.pair === undefined) return
   await produce().catch(error => {
     if (!isKafkaUnavailable(error)) throw error

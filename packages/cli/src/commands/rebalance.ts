@@ -118,8 +118,9 @@ async function execute(
 }
 
 /**
- * Warns about deleted topics that can still be undeleted, but have a partition only on the drained brokers. A
- * drain does not move such partitions, so removing these brokers would lose the data.
+ * Warns about each deleted topic that can still be undeleted, if one of its partitions exists only on the
+ * drained brokers. A drain does not move the partitions of deleted topics, so removing the drained brokers
+ * would lose that data.
  */
 async function warnOfKeptTopics(cluster: Cluster, drained: readonly number[], io: CommandIo): Promise<void> {
   try {

@@ -137,8 +137,8 @@ async function isConnected(shell: Shell, given: Given, io: CommandIo): Promise<b
 async function runLines(shell: Shell, given: Given, io: CommandIo): Promise<number> {
   const isTyped = io.isTty && (io.stdin as NodeJS.ReadStream).isTTY === true
   if (!given.isJson) io.stdout.write('Welcome to ZooKeeper!\n')
-  // In a terminal, the prompt shows the state of the connection, and commands such as help or connect work
-  // without one.
+  // By default, an interactive shell does not wait for the connection: the prompt shows the connection's
+  // state, and commands such as help or connect work while disconnected.
   if ((!isTyped || given.waitsForConnection) && !(await isConnected(shell, given, io))) return 1
   const typed = isTyped
     ? createInterface({ input: io.stdin, output: io.stdout, completer: completer(shell), historySize: 500 })
@@ -261,8 +261,8 @@ function parse(argv: readonly string[]): Given | string {
 }
 
 /**
- * Parses `--json`, `--dry-run` and `--cluster` at the end of the command line, where all other vivarium
- * commands accept them too.
+ * Parses `--json`, `--dry-run` and `--cluster` at the end of the command line. All other vivarium commands
+ * accept these options in that position, so zk does too.
  */
 function takeTrailingOptions(given: Given): void {
   const { words } = given

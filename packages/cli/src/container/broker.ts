@@ -101,8 +101,9 @@ export function planBroker(container: Container): BrokerPlan {
     }
   }
   const isKraft = config.get('process.roles') !== undefined
-  // Choose an id if none is configured. With Bitnami's variables, the fallback is an id generated through
-  // ZooKeeper, as in Bitnami's image, so that several containers can share one configuration.
+  // Choose an id if none is configured. If the container uses Bitnami's variables, fall back to an id that is
+  // generated through ZooKeeper, as Bitnami's image does. Several containers can then share one
+  // configuration.
   if (config.get('node.id') === undefined && config.get('broker.id') === undefined)
     config.set('broker.id', String(defaultId(container, config, isBitnami && !isKraft)))
   addIdToPorts(config)
@@ -138,8 +139,8 @@ function defaultId(container: Container, config: PropertiesFile, generatesId: bo
   for (const directory of config.get('log.dirs')!.split(',')) {
     const properties = container.read(join(directory.trim(), 'meta.properties')) ?? ''
     const stored = /^broker\.id=(\d+)/m.exec(properties)?.[1]
-    // A stored id above 1000 was generated, and is not allowed as `broker.id`. Return -1 in that case, which
-    // makes the broker read its id from meta.properties.
+    // A stored id above 1000 was generated through ZooKeeper, and is not allowed as `broker.id`. Return -1 in
+    // that case, which makes the broker read its id from meta.properties.
     if (stored !== undefined) return Number(stored) > 1000 ? generated : Number(stored)
   }
   return ordinalOf(container) ?? (generatesId ? generated : 0)
@@ -164,9 +165,10 @@ function addIdToPorts(config: PropertiesFile): void {
 }
 
 /**
- * Chooses the default for `log.dirs`. If a volume is mounted where another vendor's Kafka image keeps its
- * data, the broker uses that volume. Vivarium's own directory takes precedence if it already exists, or if a
- * variable sets the data directory.
+ * Chooses the default for `log.dirs`. Uses Vivarium's own directory if that directory already exists, or if
+ * VIVARIUM_DATA, KAFKA_LOG_DIRS or KAFKA_CFG_LOG_DIRS is set. Otherwise, looks for a volume that is mounted
+ * where another vendor's Kafka image keeps its data. Without such a volume, falls back to Vivarium's own
+ * directory.
  */
 function logDirectory(container: Container, notes: string[]): string {
   // Not the root of the volume, which also holds the generated configuration.

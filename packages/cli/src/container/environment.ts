@@ -49,8 +49,8 @@ export function ordinalOf({ env, hostname }: Container): number | null {
 }
 
 /**
- * Replaces `{password}` in a JAAS configuration with VIVARIUM_SASL_PASSWORD, in quotes. Kubernetes can insert
- * a Secret into a variable by itself, but does not escape quotes and backslashes.
+ * Replaces `{password}` in a JAAS configuration with the value of VIVARIUM_SASL_PASSWORD, quoted and escaped.
+ * Kubernetes could insert the password from a Secret by itself, but would not escape quotes and backslashes.
  */
 export function withSaslPassword(
   { env }: Container,

@@ -1,5 +1,6 @@
-// The entry point of the container image: writes a server's configuration from the environment, and runs the
-// server in this process. Any other command, such as `bash -c …`, replaces this process.
+// The entry point of the container image. It writes a server's configuration from environment variables, and
+// runs the server in this process. If the container is given a command that is not a server, such as
+// `bash -c …`, that command replaces this process.
 import { setDefaultResultOrder } from 'node:dns'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -11,7 +12,7 @@ import { roleOf, roles } from './roles.ts'
 import { followTlsSecret } from './tls-secret.ts'
 
 // The first process of a container (PID 1) ignores signals for which it has no handler, so install handlers
-// that exit. The server replaces them with its own once it can shut down gracefully.
+// that exit. Once the server can shut down gracefully, it replaces these handlers with its own.
 for (const signal of ['SIGINT', 'SIGTERM']) {
   // An interrupted task has not done its work, so its Kubernetes Job must not count as complete.
   const stop = () => process.exit(process.argv[2] === 'task' ? 1 : 0)
@@ -22,7 +23,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 }
 
 // In Docker, `localhost` resolves to ::1 first, but clients without an IPv6 network try only 127.0.0.1. So a
-// listener with a host name must bind the IPv4 address, as it does in Java.
+// listener with a host name must bind the IPv4 address, as a Java server's listener does.
 setDefaultResultOrder('ipv4first')
 
 const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : null)
@@ -36,8 +37,8 @@ const container: Container = {
 }
 
 /**
- * Returns the server role that the command line names, or undefined if the command line is empty. Any other
- * command is run instead, and this function then never returns.
+ * Returns the server role that the command line names, or undefined if the command line is empty. If the
+ * command line holds some other command, this function runs that command and never returns.
  */
 async function roleOrRun([command, ...args]: string[]): Promise<string | undefined> {
   if (command === undefined || Object.hasOwn(roles, command)) return command

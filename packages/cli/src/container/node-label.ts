@@ -1,5 +1,5 @@
-// Reads a broker's rack from a label of its Kubernetes node. The downward API offers only the labels of the
-// pod.
+// Reads a broker's rack from a label of its Kubernetes node. This needs a request to the Kubernetes API,
+// because the downward API offers only the labels of the pod.
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
@@ -9,7 +9,10 @@ import { type Container, EnvironmentError } from './environment.ts'
 const serviceAccount = '/var/run/secrets/kubernetes.io/serviceaccount'
 const timeoutMs = 30_000
 
-/** Returns the value of the label VIVARIUM_RACK_NODE_LABEL on the node NODE_NAME. */
+/**
+ * Returns the broker's rack, which is the value of a node label. The variable NODE_NAME names the node, and
+ * VIVARIUM_RACK_NODE_LABEL names the label.
+ */
 export async function readRackOfNode(container: Container): Promise<string> {
   const { VIVARIUM_RACK_NODE_LABEL: label = '', NODE_NAME: node } = container.env
   const labels = await readLabels(container).catch((error: Error) => {

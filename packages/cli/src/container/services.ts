@@ -1,5 +1,5 @@
-// Configures the servers that are clients of a cluster: the schema registry as in Confluent's image, the
-// monitor and the dashboard.
+// Configures the servers that are clients of a cluster: the monitor, the dashboard and the schema registry.
+// The registry takes the same variables as in Confluent's image.
 
 import { createHmac } from 'node:crypto'
 import { join } from 'node:path'
@@ -73,8 +73,8 @@ export function planMonitor(container: Container, access: object = {}): Plan {
     stateDirectory: dataFolder(container),
     alertsFile: ALERTS_FILE,
     // The port is not 8080, because the dashboard may use that port in the same pod. The token gives access
-    // to the collected logs. If no secret is configured, anybody can compute the token. In that case, set the
-    // token only if the logs come from servers that serve them without authentication anyway.
+    // to the collected logs. If no monitoring secret is configured, anybody can compute the token. In that
+    // case, set the token only if the servers already serve the same logs without authentication.
     http: { host: '0.0.0.0', port: 9080, ...((isSecret || serverLogs.length > 0) && { token }) },
     ...(MONITOR_PAIR && { pair: { listen: ':9183', addresses: list(container, 'MONITOR_PAIR') } }),
     ...(DASHBOARD_URL && { dashboardUrl: DASHBOARD_URL }),
@@ -123,7 +123,10 @@ function monitorToken({ env }: Container): { token: string; isSecret: boolean } 
   }
 }
 
-/** Reads `0=value,1=value,*=value`. The keys of the result are the brokers' names. */
+/**
+ * Parses the variable `name`, which has the form `0=value,1=value,*=value`. Returns the values keyed by
+ * broker name, such as `broker-0`.
+ */
 function byBroker(container: Container, name: string, form: string): Map<string, string> {
   const entries = (container.env[name] ? list(container, name) : []).map(pair => {
     const [, id, value] = /^(\d+|\*)=(.+)$/.exec(pair) ?? []

@@ -1,5 +1,5 @@
 // Turns a mounted Kubernetes TLS Secret into a PEM key store. The Secret has the key and the certificate in
-// two files, but the settings of ZooKeeper and Kafka name one file with both.
+// two files, but the settings of ZooKeeper and Kafka expect a single file that contains both.
 import { realpathSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Container, EnvironmentError } from './environment.ts'

@@ -15,7 +15,10 @@ import {
 
 const clientPrefix = /^KAFKA_CLIENT_/
 
-/** Returns the client properties in the file COMMAND_CONFIG, overridden by the variables KAFKA_CLIENT_…. */
+/**
+ * Reads the client properties from the file that COMMAND_CONFIG names. Variables that begin with
+ * KAFKA_CLIENT_ override the file's properties.
+ */
 export async function clientPropertiesOf(container: Container): Promise<Map<string, string>> {
   const properties = await clientProperties(container.env.COMMAND_CONFIG || null)
   for (const { rest, value } of variablesIn(container, clientPrefix))

@@ -1,5 +1,5 @@
-// Configures a ZooKeeper server from the variables of Docker's official image (ZOO_…), Bitnami's (ZOO_…) and
-// Confluent's (ZOOKEEPER_…).
+// Configures a ZooKeeper server from environment variables. Accepts the variables of three images: Docker's
+// official image (ZOO_…), Bitnami's (ZOO_…) and Confluent's (ZOOKEEPER_…).
 import { join } from 'node:path'
 import { readJvmFlags } from '@vivarium/platform'
 import { findSetting } from '@vivarium/zookeeper-server'
@@ -139,9 +139,9 @@ export function planZooKeeper(container: Container): Plan {
 }
 
 /**
- * Chooses the data directories. If a volume is mounted where another vendor's ZooKeeper image keeps its data,
- * the server uses that volume. Vivarium's own directory takes precedence if it already has data, or if
- * `VIVARIUM_DATA` is set.
+ * Chooses the data directories. Uses Vivarium's own directory if that directory already has data, or if
+ * VIVARIUM_DATA is set. Otherwise, looks for a volume that is mounted where another vendor's ZooKeeper image
+ * keeps its data. Without such a volume, falls back to Vivarium's own directory.
  */
 function chooseFolders(container: Container, config: PropertiesFile, notes: string[]): void {
   const own = dataFolder(container)
@@ -156,9 +156,10 @@ function chooseFolders(container: Container, config: PropertiesFile, notes: stri
 
 /**
  * Parses a list of ensemble members, adds a `server.N` entry to `members` for each, and returns the values of
- * these entries. The list is either `server.1=host:2888:3888;2181 server.2=…`, as in the official image, or
- * `host:2888:3888` addresses separated by semicolons, commas or spaces. Such addresses are numbered from 1,
- * unless they end in `::id`.
+ * these entries. The list has one of two forms:
+ * - `server.1=host:2888:3888;2181 server.2=…`, as in the official image.
+ * - Addresses such as `host:2888:3888`, separated by semicolons, commas or spaces. An address that ends in
+ *   `::id` gets that id. Any other address is numbered by its position, starting at 1.
  */
 function addMembers(members: PropertiesFile, name: string, text: string): string[] {
   const entries = text.includes('=')

@@ -58,7 +58,10 @@ export const clusterOptions = {
   'command-config': { argument: '<file>', about: 'Client properties file.' },
 } as const
 
-/** `--bootstrap-server` for the tools that called it `--broker-list` before Kafka 2.5 (KIP-499). */
+/**
+ * The option `--bootstrap-server` with the alias `--broker-list`, which was the option's name in some tools
+ * before Kafka 2.5 (KIP-499).
+ */
 export const bootstrapServerOrBrokerList = {
   ...clusterOptions['bootstrap-server'],
   deprecatedNames: ['broker-list'],

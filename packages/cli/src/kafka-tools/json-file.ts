@@ -25,8 +25,8 @@ export async function readJsonFile(file: string): Promise<unknown> {
 export type PartitionEntry = TopicPartition & Readonly<Record<string, unknown>>
 
 /**
- * Returns the list `partitions` of `{"partitions":[{"topic":"orders","partition":0,…}],"version":1}`. Throws
- * a ToolError that shows `example` if the file has another form.
+ * Reads a JSON file such as `{"partitions":[{"topic":"orders","partition":0,…}],"version":1}`, and returns
+ * its `partitions` list. If the file has a different form, throws a ToolError that shows `example`.
  */
 export async function partitionsIn(file: string, example: string): Promise<PartitionEntry[]> {
   const content = await readJsonFile(file)

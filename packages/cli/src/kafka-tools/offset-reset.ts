@@ -15,8 +15,8 @@ export type ResetTarget =
 
 /**
  * Computes the new offset of each partition. An offset outside the log is replaced by the log's start or end
- * offset, with a warning. For partitions without a committed offset, `current` means the log end offset, and
- * `shift` is an error.
+ * offset, with a warning. If a partition has no committed offset, a reset to `current` uses the log end
+ * offset, and a reset by `shift` is an error.
  */
 export async function resetOffsets(
   cluster: Cluster,

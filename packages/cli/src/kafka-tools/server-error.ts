@@ -35,7 +35,7 @@ export function isFailure(error: unknown): error is ToolError | KafkaError {
   return error instanceof ToolError || error instanceof KafkaError
 }
 
-/** The message of an error, in the words of Apache's tools if it comes from a broker. */
+/** Returns the message of an error. An error from a broker gets the wording that Apache's tools use. */
 export function failureText(error: Error): string {
   return error instanceof ServerError ? error.detail || errorText(error.code) : error.message
 }

@@ -1,5 +1,6 @@
-// Prints tables in the exact layouts of Apache's tools, because scripts parse them. When a tool is called by
-// its short name (such as `vivarium groups`) in a terminal, Vivarium's own layout is used instead.
+// Prints tables for Apache's tools. If a tool is called by its short name (such as `vivarium groups`) in a
+// terminal, the tables have Vivarium's own layout. Otherwise they have exactly Apache's layout, because
+// scripts parse the output.
 import type { Output } from '../tool/output.ts'
 import type { Row } from '../tool/tables.ts'
 
@@ -39,7 +40,10 @@ export function paddedTable(
   for (const { data, cells } of rows) out.result(data, row(widths, cells))
 }
 
-/** A column has a fixed width, or grows from `min` to its widest cell. A null cell is printed as `-`. */
+/**
+ * A table column. `width` is either a fixed number, or `{ min }` for a column that grows from `min` to fit
+ * its widest cell. A null cell is printed as `-`.
+ */
 type Column<Item> = [
   title: string,
   width: number | { min: number },
@@ -47,8 +51,8 @@ type Column<Item> = [
 ]
 
 /**
- * Prints the items as a table that follows an empty line, or as JSON with `--json`. Columns given as `false`
- * are omitted.
+ * Prints an empty line and then the items as a table. With `--json`, prints the items as JSON instead.
+ * Columns given as `false` are omitted.
  */
 export function printTable<Item>(out: Output, items: readonly Item[], all: (Column<Item> | false)[]): void {
   const columns = all.filter(column => column !== false)

@@ -90,7 +90,8 @@ type Reassignments = ReadonlyMap<string, OngoingReassignment>
 const noReassignments: Reassignments = new Map()
 
 /**
- * Returns no reassignments if the brokers do not support the request, or do not allow this user to see them.
+ * Returns the reassignments in progress. The result is empty if the brokers do not support the request, or if
+ * this user may not list reassignments.
  */
 async function reassignments(cluster: Cluster, names: readonly string[]): Promise<Reassignments> {
   if (names.length === 0) return noReassignments

@@ -1,5 +1,6 @@
 /**
- * Counts latencies in steps of 0.1 ms below 1 s, and of 1 ms above, so that a long run needs little memory.
+ * A histogram of latencies, so that a long run needs little memory. The buckets are 0.1 ms wide below 1 s,
+ * and 1 ms wide above 1 s.
  */
 export class Latencies {
   readonly #counts = new Map<number, number>()

@@ -106,8 +106,8 @@ function lastCluster(dataDirectory: string): ClusterFile | null {
 }
 
 /**
- * Validates the content of cluster.json, and returns null if it is corrupt. The checks are written out,
- * because a validation library would take more time than all the rest of a command such as
+ * Validates the content of cluster.json, and returns null if it is corrupt. The checks use no validation
+ * library, because such a library would more than double the run time of a command such as
  * `vivarium topics list`.
  */
 function clusterIn(entry: Partial<ClusterFile> | null): ClusterFile | null {

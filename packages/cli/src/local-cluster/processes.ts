@@ -28,9 +28,10 @@ export function isSupervisor(dataDirectory: string, pid: number): boolean {
   if (access === 'none') return false
   const isHolder = isLocked(lockOf(dataDirectory, pid))
   if (isHolder !== null) return isHolder
-  // The lock file is unreadable or missing, so the supervisor belongs to another user, or to a release
-  // without that lock. Without /proc, the process cannot be identified. Accept it then only if we may not
-  // signal it, so that a mistake cannot kill an unrelated program.
+  // The lock file is unreadable or missing, so the supervisor belongs to another user, or to a release that
+  // did not take that lock. On a system without /proc, the process cannot be identified. In that case, treat
+  // the process as the supervisor only if we lack permission to signal it, because a wrong guess then cannot
+  // kill an unrelated program.
   if (!existsSync('/proc/self')) return access === 'denied'
   // Identify the supervisor by its child processes. Its command line is not enough: any program can have
   // "vivarium" in its path, and the supervisor of another cluster looks the same.

@@ -7,10 +7,11 @@
  * also known only from the settings. So a command looks for the settings first, in this order:
  *
  * 1. `--monitor` or `--data`;
- * 2. if a cluster is named, the `vivarium up` or `vivarium watch` on this machine that monitors this cluster;
+ * 2. if a cluster is named, the local `vivarium up` or `vivarium watch` that monitors that cluster;
  * 3. if no cluster is named, the cluster of `vivarium up`, or else the only `vivarium watch`.
  *
- * For a named cluster without local settings, the command uses the topics in that cluster.
+ * If a cluster is named but this machine has no settings for its monitor, the command reads the monitor's
+ * topics in that cluster.
  */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -48,7 +49,7 @@ export const monitorOptions = {
 type Given = Options<keyof typeof monitorOptions | 'cluster'>
 
 export interface FoundMonitor {
-  /** Null if the monitor's settings are not on this machine. */
+  /** The monitor's settings, or null if they are not on this machine. */
   config: MonitorConfig | null
   /**
    * Talks to the monitor without Kafka. Null if the monitor has no HTTP port, or if its settings are not on
@@ -56,7 +57,8 @@ export interface FoundMonitor {
    */
   client: MonitorClient | null
   /**
-   * Connects to the brokers that have the monitor's topics. Rejects with a ToolError if they lack `topic`.
+   * Connects to the brokers that have the monitor's topics. Rejects with a ToolError if `topic` does not
+   * exist there.
    */
   connect(topic: string): Promise<Cluster>
 }
@@ -91,8 +93,9 @@ export async function findMonitor(options: Given, io: CommandIo): Promise<FoundM
 }
 
 /**
- * The settings file that `--monitor` or `--data` names. The default is the settings file of the monitor that
- * is running on this machine, or that ran last.
+ * Returns the settings file that `--monitor` or `--data` names. Without these options, returns the settings
+ * file of the monitor that is running on this machine. If no monitor is running, returns the settings file in
+ * the default data directory.
  */
 export function settingsFileOf(options: Options<'monitor' | 'data'>): string {
   const [file, directory] = [options.filled('monitor'), options.filled('data')]

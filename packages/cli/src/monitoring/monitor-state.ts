@@ -23,7 +23,7 @@ export async function askStatus({ client }: FoundMonitor, out: Output): Promise<
   }
 }
 
-/** The alerts that are pending or firing, and the silences by their keys. */
+/** Returns the alerts that are pending or firing. Also returns the silences, indexed by their keys. */
 export async function openAlerts(monitor: FoundMonitor, out: Output) {
   const isOpen = ({ state }: AlertRecord) => state === 'firing' || state === 'pending'
   const status = await askStatus(monitor, out)
@@ -61,7 +61,10 @@ interface Samples {
   brokers: readonly BrokersRecord[]
 }
 
-/** The monitor samples each server once a second, so this many records include every server. */
+/**
+ * The number of recent sample records to read. The monitor samples each server once a second, so these
+ * records include every server.
+ */
 const recentSamples = 200
 
 async function newestSamples(cluster: Cluster): Promise<Samples> {

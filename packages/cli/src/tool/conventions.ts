@@ -17,15 +17,15 @@ export const takesSize = withKind({ kind: 'size' })
 export const takesRate = withKind({ kind: 'rate' })
 export const takesTime = withKind({ kind: 'time' })
 /**
- * Declares an option that takes a duration. The tool gets the value in `bareUnit`, which is also the unit of
- * a number that the user gives without a unit. If `bareUnit` is null, the tool gets milliseconds.
+ * Declares an option that takes a duration. The tool gets the value in `bareUnit`. If the user gives a plain
+ * number, that number is read in `bareUnit` too. If `bareUnit` is null, the tool gets milliseconds.
  */
 export const takesDuration = (bareUnit: DurationUnit | null = null) =>
   withKind({ kind: 'duration', bareUnit })
 
 /**
- * The `--dry-run` option for the Apache tools that delete or move data. `--execute` is not added, because
- * some of these tools already use it with another meaning.
+ * The `--dry-run` option for the Apache tools that delete or move data. These tools do not get Vivarium's
+ * `--execute`, because some of them already have an `--execute` with a different meaning.
  */
 export const dryRunOption = { 'dry-run': { about: 'Show what would change, and change nothing.' } } as const
 

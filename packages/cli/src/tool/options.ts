@@ -12,8 +12,8 @@ export interface OptionSpec {
   /** Older names of the option that Apache's tool still accepts. These names cannot be abbreviated. */
   deprecatedNames?: readonly string[]
   /**
-   * Set on a newer option whose name begins with the same letters as an older option. An abbreviation that
-   * matches both then still means the older option.
+   * Set on a newer option whose name begins with the same letters as an older option. If an abbreviation
+   * matches both options, it still means the older option.
    */
   yieldsAbbreviations?: boolean
   /** Name of the value in the help, such as `<host:port,…>`. */
@@ -35,7 +35,7 @@ export interface OptionSpec {
 
 /**
  * Declares positional arguments that stand for options, as in `topics list` for `topics --list`. If a tool
- * declares neither these nor `words`, any positional argument is an error.
+ * declares neither such arguments nor `words`, any positional argument is an error.
  */
 export interface PlainWords<Name extends string = string> {
   /** Switches that may be given as a word. The first such word counts. */
@@ -49,7 +49,10 @@ export interface ToolSpec<Name extends string = string> {
   name: string
   about: string
   options: Record<Name, OptionSpec>
-  /** Options of Apache's tool that this tool lacks, each with the reason or with what to do instead. */
+  /**
+   * Options of Apache's tool that this tool lacks, each mapped to a text that says why, or what to do
+   * instead.
+   */
   unsupported?: Readonly<Record<string, string>>
   /** The words that the tool takes besides options, such as `cluster-id | unregister`. */
   words?: string
@@ -72,17 +75,20 @@ export interface ToolSpec<Name extends string = string> {
   lastOptionWins?: boolean
   /** Exit code after invalid options. Default: 1, as for Apache's tools. */
   misuseExitCode?: number
-  /** Meanings of exit codes, where they differ from the usual ones or add to them. */
+  /**
+   * The meanings of this tool's additional exit codes, and of standard exit codes that mean something
+   * different here.
+   */
   exitCodes?: Readonly<Record<number, string>>
   /**
-   * Whether the tool looks for the cluster of `vivarium up` by itself, and exits with 3 if that is not
-   * running.
+   * Whether the tool itself looks for the cluster of `vivarium up`, and exits with code 3 if that cluster is
+   * not running.
    */
   findsLocalCluster?: boolean
   /**
-   * Whether the tool exits, with 0, when nobody reads its output any more, as in `… | head`. Only for tools
-   * that print until they are stopped. All other tools run to their end, because their exit code is a verdict
-   * or their work must not stop halfway.
+   * Whether the tool exits with code 0 when its output pipe closes, as in `… | head`. Set this only for tools
+   * that print until they are stopped. All other tools run to completion, because their exit code carries a
+   * result or because their work must not stop halfway.
    */
   endsWithReader?: boolean
   /** Three command lines to copy. */
@@ -158,7 +164,8 @@ export class Options<Name extends string = string> {
   }
 
   /**
-   * Returns the option's value as an integer, or null. Throws a UsageError if it is invalid or out of bounds.
+   * Returns the option's value as an integer, or null if the option was not given. Throws a UsageError if the
+   * value is not an integer or is out of bounds.
    */
   integer(name: Name, bounds: { min?: number; max?: number } = {}): number | null {
     const text = this.value(name)
@@ -172,7 +179,10 @@ export class Options<Name extends string = string> {
     return value
   }
 
-  /** Returns the value of an option with `takesTime` or `takesDuration`, or null. */
+  /**
+   * Returns the value of an option that is declared with `takesTime` or `takesDuration`, or null if the
+   * option was not given.
+   */
   number(name: Name): number | null {
     const text = this.value(name)
     return text === null ? null : Number(text)
@@ -194,14 +204,20 @@ export class Options<Name extends string = string> {
     throw new UsageError(`Command must include exactly one action: ${listed}${actionHint(words[0], names)}`)
   }
 
-  /** Returns the action of a tool whose only positional argument is the action. */
+  /**
+   * Returns the action that the user chose, for a tool whose only positional argument names the action.
+   * Throws a UsageError unless that argument is one of `words`.
+   */
   actionWord<Word extends string>(words: readonly Word[]): Word {
     const action = words.find(word => word === this.words.join(' '))
     if (action !== undefined) return action
     throw new UsageError(`Command must include exactly one action: ${words.join(', ')}`)
   }
 
-  /** Returns the option's value, or null. Throws a UsageError unless it is an HTTP or HTTPS URL. */
+  /**
+   * Returns the option's value, or null if the option was not given. Throws a UsageError if the value is not
+   * an HTTP or HTTPS URL.
+   */
   url(name: Name): string | null {
     const text = this.value(name)
     if (text === null || /^https?:$/.test(URL.parse(text)?.protocol ?? '')) return text
@@ -326,8 +342,8 @@ function fullWord(word: string, specs: Record<string, OptionSpec>): string {
 }
 
 /**
- * Expands an abbreviated option name. The tool's `own` options are matched first, so that the options that
- * Vivarium adds to every tool cannot make an abbreviation ambiguous that is unique in Apache's tool.
+ * Expands an abbreviated option name. The tool's `own` options are matched first. Otherwise, an abbreviation
+ * that is unique in Apache's tool could become ambiguous, because Vivarium adds options to every tool.
  */
 function fullName(given: string, own: object, specs: Record<string, OptionSpec>): string {
   if (Object.hasOwn(specs, given)) return given

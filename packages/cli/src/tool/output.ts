@@ -11,8 +11,8 @@ import { type Row, terminalTable } from './tables.ts'
 export class Output {
   readonly isJson: boolean
   /**
-   * Whether the results go to a terminal. Any other output may be read by a script, so its layout must never
-   * change.
+   * Whether the results go to a terminal. Output that goes anywhere else may be read by a script, so the
+   * layout of that output must never change.
    */
   readonly isForTerminal: boolean
   readonly #stream: CommandIo['stdout']
@@ -21,8 +21,8 @@ export class Output {
   readonly #results: unknown[] = []
   /**
    * Whether results are printed one by one as soon as they are known, instead of as one JSON array at the
-   * end. `event` sets this flag. A command that may produce no events sets it itself, so that no empty array
-   * is printed.
+   * end. The method `event` sets this flag. If a command might never call `event`, the command must set the
+   * flag itself, so that no empty array is printed.
    */
   printsEvents = false
 
@@ -46,8 +46,8 @@ export class Output {
   }
 
   /**
-   * Waits until a slow reader has caught up, so that a long output needs little memory. Does not wait for a
-   * reader that has gone.
+   * Waits until a slow reader has caught up, so that a long output needs little memory. Returns at once if
+   * the reader has closed the pipe.
    */
   async drained(): Promise<void> {
     if (this.#hasLostReader || !(this.#stream as Partial<NodeJS.WriteStream>).writableNeedDrain) return
@@ -61,7 +61,8 @@ export class Output {
   }
 
   /**
-   * Tells the user something that is not part of the answer. It goes to standard error, also with `--json`.
+   * Prints a message that is not part of the command's result. The message goes to standard error, even with
+   * `--json`.
    */
   notice(text: string): void {
     clearProgress(this.#notices)

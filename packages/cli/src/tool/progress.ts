@@ -9,17 +9,17 @@ const redrawEveryMs = 200
 const minSampleMs = 1_000
 const clearLine = '\r\x1b[K'
 
-/** The terminals whose last line shows progress. */
+/** The terminals that currently show a progress line. */
 const drawnOn = new WeakSet<object>()
 
-/** Removes the line of progress from a terminal, if it has one. `Output` calls this before it prints. */
+/** Removes the progress line, if the terminal shows one. `Output` calls this function before printing. */
 export function clearProgress(stderr: CommandIo['stderr']): void {
   if (drawnOn.delete(stderr)) stderr.write(clearLine)
 }
 
 /**
- * Shows the progress of a long operation on standard error. A terminal gets one line that is redrawn; a log
- * file gets a line now and then, and only for an operation that is slow.
+ * Shows the progress of a long operation on standard error. In a terminal, one line is redrawn in place. If
+ * standard error is not a terminal, only a slow operation prints progress, as an occasional new line.
  */
 export class Progress {
   readonly #stream: CommandIo['stderr']
@@ -35,7 +35,9 @@ export class Progress {
     this.#everyMs = this.isLive ? redrawEveryMs : logEveryMs
   }
 
-  /** Reports the present state, unless the last report was only a moment ago. */
+  /**
+   * Shows `text` as the current progress. Does nothing if the previous update was less than `#everyMs` ago.
+   */
   show(text: string): void {
     const nowMs = performance.now()
     if (nowMs - this.#shownMs < this.#everyMs) return
@@ -47,12 +49,15 @@ export class Progress {
     drawnOn.add(this.#stream)
   }
 
-  /** Says what the operation is waiting for, and for how long it has been running. */
+  /** Shows what the operation is waiting for, and how long the operation has been running. */
   waitFor(what: string): void {
     this.show(`Waiting for ${what} … ${formatDuration(performance.now() - this.#startedMs)}`)
   }
 
-  /** Awaits a step that is usually quick. If it is slow, a terminal shows what the command is waiting for. */
+  /**
+   * Awaits a step that is usually quick. If the step is slow and standard error is a terminal, shows what the
+   * command is waiting for.
+   */
   async during<T>(what: string, step: Promise<T>): Promise<T> {
     if (!this.isLive) return step
     const timer = setInterval(() => this.waitFor(what), 1_000)

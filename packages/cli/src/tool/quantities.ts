@@ -5,8 +5,8 @@ import { UsageError } from './usage-error.ts'
 const dayMs = 86_400_000
 
 /**
- * A month has 31 days and a year 366, so that a rule such as "keep for 6mo" never keeps less than the
- * calendar's six months.
+ * The length of each duration unit. A month counts as 31 days and a year as 366 days, so that a rule such as
+ * "keep for 6mo" always covers at least six calendar months.
  */
 const unitMs = {
   ms: 1,
@@ -38,7 +38,7 @@ export function parseDuration(text: string): number | null {
 
 /**
  * Reads a size such as `1000`, `50MB`, `50M` or `1.5GiB`. A kB has 1,000 bytes, and a KiB 1,024. Returns null
- * for other texts.
+ * if the text is not a size.
  */
 export function parseSize(text: string): number | null {
   const [, count, prefix, binary] = /^(\d{1,16}(?:\.\d{1,9})?) ?(?:([kmgt])(i)?)?b?$/i.exec(text) ?? []

@@ -26,8 +26,9 @@ export function ownTable(headings: readonly string[], rows: readonly Row[], io: 
 }
 
 /**
- * Formats a table with bold capital headings and two spaces between the columns. If it is too wide for the
- * terminal, the last column, which holds the longest texts, moves to separate lines.
+ * Formats a table with bold capital headings and two spaces between the columns. If the table is too wide for
+ * the terminal, each cell of the last column is printed below its row, because that column holds the longest
+ * texts.
  */
 export function terminalTable(
   headings: readonly string[],

@@ -27,7 +27,7 @@ export type Given<Spec extends ToolSpec> = Options<(keyof Spec['options'] & stri
 
 /**
  * Creates the command for a tool, and handles `--help`, `--version` and invalid options. `run` may return an
- * exit code. If it throws a UsageError, ToolError or KafkaError, the command prints the message and exits
+ * exit code. If `run` throws a UsageError, ToolError or KafkaError, the command prints the message and exits
  * with 1, as Apache's tools do.
  */
 export function tool<Name extends string>(

@@ -10,7 +10,10 @@ export class EndOfFile extends Error {
 /** Maximum length that a file may claim for a field. Servers accept far less. */
 const maxFieldBytes = 256 * 1024 * 1024
 
-/** Reads a transaction log from front to back. Allocates memory only for bytes that exist in the file. */
+/**
+ * Reads a transaction log from front to back. Allocates memory only for bytes that exist in the file, even if
+ * a read asks for more.
+ */
 export class ByteStream implements AsyncDisposable {
   readonly #source: AsyncIterator<Buffer>
   #chunks: Buffer[] = []

@@ -16,7 +16,9 @@ export interface Snapshot {
   nodes: SnapshotNode[]
 }
 
-/** Loads a snapshot file as a server does. Without a path, returns the tree of a new server. */
+/**
+ * Loads a snapshot file as a server does. If `path` is null, returns the initial data tree of a new server.
+ */
 export async function loadTree(
   path: string | null,
 ): Promise<{ tree: DataTree; sessions: Map<bigint, number> }> {

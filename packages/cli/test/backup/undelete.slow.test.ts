@@ -20,7 +20,7 @@ const keptFiles = ({ brokers, world }: Stage) =>
 const bringBack = async (on: Stage) =>
   on.run(undelete(on.cluster, (await on.run(listKept(on.cluster, 't')))[0]!))
 
-test('a tiered topic is undeleted with its remote records, and purged with them', async () => {
+test('undeleting a tiered topic brings back its remote records, and purging the topic erases them', async () => {
   const source = await stage({ settings: { ...tieredSettings, ...keeping } })
   await createTiered(source)
   const records = await source.read('t')

@@ -143,7 +143,7 @@ test('a repeated restore advances the sequence counter of a znode that an interr
   assert.equal(await enqueue(), '/queue/job-0000000002')
 })
 
-test('after a missing or damaged log, the history begins at a later snapshot, and says so', async () => {
+test('after a missing or damaged log, the history begins at a later snapshot, and a warning says so', async () => {
   await zk.create('/count', '0')
   let count = 0
   const logsIn = async (name: string) =>

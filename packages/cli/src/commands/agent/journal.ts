@@ -93,7 +93,7 @@ export class Journal {
     const text = Array.isArray(message) ? Buffer.from(message).toString() : String(message)
     const time = new Date(Number(microseconds) / 1000).toISOString()
     // The messages that systemd itself logs about the unit, such as its exit code, have no timestamp or
-    // level. Add both so that the monitor can parse them.
+    // level. Add both so that the monitor can parse these messages.
     const lines =
       entry._TRANSPORT === 'journal' && !/^[[{\d]/.test(text) ? [`${time} INFO ${text}`] : text.split('\n')
     // Write the lines in Docker's JSON log format, which the monitor can already parse.

@@ -26,8 +26,8 @@ const otherFiles: readonly (readonly [hex: string, problem: string])[] = [
 ]
 
 /**
- * Opens a log file, or standard input if the path is `-`. The input may be compressed with gzip or encoded in
- * UTF-16, which PowerShell uses.
+ * Opens a log file, or standard input if the path is `-`. The input may be compressed with gzip and may be
+ * encoded in UTF-16, as PowerShell's output is.
  */
 export async function openLog(path: string, stdin: NodeJS.ReadableStream): Promise<LogInput> {
   if (path === '-') return { modifiedMs: Date.now(), chunks: textOf('Standard input', stdin) }
@@ -78,7 +78,9 @@ async function* textOf(name: string, stream: AsyncIterable<string | Buffer>): As
   }
 }
 
-/** Returns the first bytes of a stream, and all its chunks. */
+/**
+ * Returns the first bytes of a stream, and an iterator over the whole stream, including those first bytes.
+ */
 async function peek(stream: AsyncIterable<string | Buffer>) {
   const iterator = stream[Symbol.asyncIterator]()
   let first = Buffer.alloc(0)

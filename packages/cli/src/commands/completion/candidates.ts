@@ -73,8 +73,8 @@ function valuesOf(name: string, option: OptionSpec | undefined): Candidates {
 }
 
 /**
- * Returns the alternatives in a usage text such as `<preferred|unclean>`. A placeholder among the
- * alternatives, such as `number` in `<a|number>`, is returned like a literal word, but such placeholders are
+ * Returns the alternatives in a usage text such as `<preferred|unclean>`. A placeholder, such as `number` in
+ * `<a|number>`, is returned as if it were a literal word. That is acceptable because such placeholders are
  * rare.
  */
 function wordsIn(usage: string): string[] {

@@ -8,8 +8,9 @@ import { namesOf, zkWords } from './values.ts'
 type Catalog = Pick<typeof import('../index.ts'), 'commands' | 'findCommand'>
 
 /**
- * Returns the command that prints the completions of a command line, one per line, or `:file` for names of
- * files. The scripts of `vivarium completion` call it as `complete <shell> <line>`.
+ * Creates the command `complete <shell> <line>`, which the scripts of `vivarium completion` call. The command
+ * prints the completions of `<line>`, one per line. It prints `:file` if the shell should complete file
+ * names.
  */
 export const complete =
   (catalog: Catalog): Command =>

@@ -1,6 +1,6 @@
 /**
- * Shell scripts that get completions from `vivarium complete`. `vivarium` is the command to run, already
- * quoted for the shell.
+ * Shell scripts that get completions from `vivarium complete`. Each function returns the script for one
+ * shell. The parameter `vivarium` is the command that the script runs, already quoted for the shell.
  */
 export const scripts: Readonly<Record<string, (vivarium: string, names: readonly string[]) => string>> = {
   bash: (vivarium, names) => `# Completion for bash. To use it, add this line to ~/.bashrc:

@@ -20,8 +20,8 @@ interface Needs {
 }
 
 /**
- * Examines a zoo.cfg or a server.properties: the settings, the directories and ports that they name, and
- * contradictions between them.
+ * Examines a zoo.cfg or a server.properties. Looks for invalid settings, for settings that contradict each
+ * other, and for problems with the configured directories and ports.
  */
 export async function examineConfiguration(
   path: string,
@@ -150,8 +150,9 @@ async function examinePort({ host, port, key }: Needs['listens'][number]): Promi
 }
 
 /**
- * Examines the hosts in the server.N lines of a zoo.cfg. `own` identifies this server if it listens only at
- * the address in its own server.N line. It is null for a standalone server, and with quorumListenOnAllIPs.
+ * Examines the hosts in the server.N lines of a zoo.cfg. If this server listens only at the address in its
+ * own server.N line, `own` holds the server's id. `own` is null if the server is standalone or if
+ * quorumListenOnAllIPs is set.
  */
 async function examineMembers(path: string, own: { sid: bigint } | null): Promise<Finding[]> {
   const hosts = new Map<string, string>()

@@ -5,8 +5,9 @@ import type { ClientSecurity } from '../../kafka-tools/client-security.ts'
 import { type Finding, problem, some, warning } from './finding.ts'
 
 /**
- * Limits of the search. In each of up to `maxPartitions` partitions, it examines the oldest `maxRecords`
- * records, whose schemas are the most likely to be gone, and the newest `maxRecords` records.
+ * Limits of the search for missing schemas. The search covers up to `maxPartitions` partitions. In each
+ * partition, it reads the oldest `maxRecords` records and the newest `maxRecords` records. The oldest records
+ * are the most likely to have lost their schemas.
  */
 const maxPartitions = 1_000
 const maxRecords = 100
@@ -90,9 +91,9 @@ async function missingIn(
 }
 
 /**
- * Returns the schema id at the start of a key or value if the registry once assigned that id but no longer
- * has the schema; otherwise null. Data that was written without a schema rarely begins with such an id by
- * chance.
+ * Reads the schema id at the start of a key or value. Returns the id if the registry once assigned it but no
+ * longer has the schema, and otherwise null. False alarms are rare, because data without a schema seldom
+ * begins with an assigned id.
  */
 function missingId(bytes: Buffer | null, { ids, highest }: StoredIds): number | null {
   // 8-byte numbers often start with zeros.

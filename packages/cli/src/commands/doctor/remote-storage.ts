@@ -49,8 +49,8 @@ const requestsMetric = 'vivarium_remote_storage_requests_total'
 const timeoutMs = 2_000
 
 /**
- * Reads from the brokers' metrics how many requests the brokers have sent to remote storage. Returns null if
- * the metrics of any broker cannot be read from this machine.
+ * Returns how many requests the brokers have sent to remote storage, according to their metrics. Returns null
+ * unless this machine can read the metrics of every broker.
  */
 export async function askRemoteRequests(cluster: Cluster): Promise<number | null> {
   const { brokers } = await metadataOf(cluster, [])

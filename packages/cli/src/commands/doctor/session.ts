@@ -6,8 +6,8 @@ const timeoutMs = 4_000
 const refusals: readonly number[] = [errorCode.AUTHFAILED, errorCode.NOAUTH]
 
 /**
- * Examines the znodes of an ensemble. If no server answers, or this client may not read the znodes, returns a
- * finding about `subject`.
+ * Connects to an ensemble, and runs `examine` with the connected client. If no server answers, or if this
+ * client may not read the znodes, returns a finding that reports this problem under the name `subject`.
  */
 export async function examineZnodes(
   connect: string,

@@ -26,8 +26,8 @@ interface Position extends TopicPartition {
 }
 
 /**
- * Finds consumer groups that are stuck because their next records are invalid, so that no consumer can read
- * them. Brokers now reject such records, but earlier releases stored them.
+ * Finds consumer groups that are stuck at invalid records, which no consumer can read. Brokers now reject
+ * invalid records, but brokers of earlier releases stored them.
  */
 export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
   try {

@@ -4,8 +4,8 @@ import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 
 /**
- * One part of a quota entity: `user`, `client-id` or `ip`. A null name means the default entity, undefined
- * means any.
+ * One part of a quota entity: `user`, `client-id` or `ip`. A null `name` means the default entity. An
+ * undefined `name` matches every name.
  */
 export interface ClientEntity {
   readonly type: 'user' | 'client-id' | 'ip'

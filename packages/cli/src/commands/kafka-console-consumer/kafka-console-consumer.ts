@@ -50,8 +50,9 @@ export const run = tool<Name>(spec, async (options, io, out) => {
 })
 
 /**
- * Returns the topics to read. If the topic of `--topic` does not exist, waits until it does. Fetching it
- * right away could make a broker auto-create a topic with a misspelt name.
+ * Returns the topics to read. If the topic that `--topic` names does not exist, waits until the topic is
+ * created. The name may be misspelt, and fetching right away could make a broker auto-create a topic with
+ * that name.
  */
 async function topicsOf(
   cluster: Cluster,

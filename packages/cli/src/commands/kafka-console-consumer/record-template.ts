@@ -20,8 +20,8 @@ const pieces: Readonly<Record<string, Piece>> = {
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '\\': '\\' }
 
 /**
- * Prints records as a template says, such as `%o %k: %s\n`. Throws a UsageError if the template has an
- * unknown letter.
+ * Prints records in the format of a template such as `%o %k: %s\n`. Throws a UsageError if an unknown letter
+ * follows a `%`.
  */
 export class RecordTemplate {
   readonly #pieces: readonly Piece[]

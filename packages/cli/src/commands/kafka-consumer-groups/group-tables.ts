@@ -52,7 +52,7 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
  */
 async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]): Promise<Map<string, number>> {
   const ends = new Map<string, number>()
-  // Skip deleted topics: if we asked for their offsets, the client would keep retrying until they exist
+  // Skip deleted topics: if we asked for their offsets, the client would keep retrying until the topics exist
   // again.
   const existing = new Set(await new Admin(cluster).listTopics({ listInternal: true }))
   for (const [topic, list] of Map.groupBy(rows, row => row.topic)) {

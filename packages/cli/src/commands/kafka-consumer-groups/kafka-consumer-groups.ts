@@ -227,8 +227,8 @@ const handlers: Record<
     const group = options.required('group')
     const partitions = await namedPartitions(cluster, options.values('topic'))
     if (options.has('dry-run')) {
-      // Only check that the group exists. Even a group with active members can have its offsets deleted for
-      // topics to which it does not subscribe.
+      // Check only that the group exists, not that it is empty. A group with active members still allows
+      // deleting the offsets of topics to which it does not subscribe.
       const problem = (await describeGroup(cluster, group)) === null ? obstacleOf(null) : null
       return printDryRun([{ group, topics: options.values('topic'), problem }], out)
     }

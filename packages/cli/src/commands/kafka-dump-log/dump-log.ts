@@ -22,8 +22,8 @@ export interface DumpOptions {
 }
 
 /**
- * Prints the batches of a log segment as Apache's kafka-dump-log does. Returns pairs of non-consecutive
- * offsets.
+ * Prints the batches of a log segment as Apache's kafka-dump-log does. Returns a pair of offsets for each
+ * batch that is out of order: the last offset of the previous batch, and the base offset of this batch.
  */
 export async function dumpLog(file: string, options: DumpOptions, out: Output): Promise<[number, number][]> {
   const gaps: [number, number][] = []
@@ -135,8 +135,8 @@ function printRecords(batch: BatchCursor, { skipsMetadata, decode }: DumpOptions
 }
 
 /**
- * A control record contains the outcome of a transaction. Its key holds a version and 0 for ABORT or 1 for
- * COMMIT.
+ * A control record contains the outcome of a transaction. The record's key holds a version, followed by a
+ * type: 0 for ABORT or 1 for COMMIT.
  */
 function markerIn({ key, value }: DecodedRecord): Record<string, string | number> {
   const type = key !== null && key.length >= 4 ? key.readInt16BE(2) : -1

@@ -7,8 +7,8 @@ import { ToolError } from '../../tool/tool.ts'
 import type { DirectoryMove } from './plan.ts'
 
 /**
- * Moves replicas to the requested log directories. A broker rejects the move of a replica that it does not
- * know yet, so each move is retried for up to `timeoutMs`.
+ * Moves replicas to the requested log directories. A broker rejects the move if it has not learned of the
+ * replica yet, so each move is retried for up to `timeoutMs`.
  */
 export async function moveDirectories(
   cluster: Cluster,

@@ -25,9 +25,9 @@ interface Stored {
 }
 
 /**
- * Reads the next batches from every replica and compares their checksums. Advances the offset of each entry
- * in `partitions` past the batches that all its replicas have. Returns the differences, and the partition
- * with the most records still to be compared.
+ * Reads the next batches from every replica and compares the checksums of the batches. For each partition in
+ * `partitions`, advances the offset past the batches that all replicas have. Returns the differences, and the
+ * partition with the most records still to be compared.
  */
 export async function compareReplicas(cluster: Cluster, partitions: ReplicatedPartition[], maxBytes: number) {
   const differences: Difference[] = []

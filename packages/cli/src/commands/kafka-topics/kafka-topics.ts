@@ -100,8 +100,8 @@ const actions = ['list', 'describe', 'create', 'alter', 'delete'] as const
 const filterOptions = partitionFilters.map(filter => `${filter}-partitions` as const)
 
 /**
- * Apache's kafka-topics, also with the option --zookeeper that Kafka 3.0 removed. Like Apache's, it prints
- * errors to stdout.
+ * Implements Apache's kafka-topics, including the option --zookeeper, which Kafka 3.0 removed. Prints errors
+ * to standard output, as Apache's tool does.
  */
 export const run = tool<Name>(
   spec,

@@ -4,8 +4,8 @@ import { ToolError } from '../../tool/tool.ts'
 const maxPartitions = 100_000
 
 /**
- * Parses an assignment such as `1:2,2:3`: partitions separated by commas, their brokers by colons. Throws a
- * UsageError.
+ * Parses a replica assignment such as `1:2,2:3`. Commas separate the partitions, and colons separate the
+ * broker ids of one partition. Throws a UsageError if the text is invalid.
  */
 export function parseReplicaAssignment(text: string): number[][] {
   const partitions = text.split(',')

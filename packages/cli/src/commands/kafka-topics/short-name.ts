@@ -9,7 +9,8 @@ import { formatDuration } from '../../tool/quantities.ts'
 type Topics = Awaited<ReturnType<typeof listTopics>>
 
 /**
- * Prints the topics for a terminal. `hidesSystem` omits system topics, as the dashboard's Topics page does.
+ * Prints the topics as a table for a terminal. If `hidesSystem` is true, omits the system topics, as the
+ * dashboard's Topics page does.
  */
 export async function printTopicTable(all: Topics, hidesSystem: boolean, out: Output): Promise<void> {
   // Import this module lazily, so that the actions that do not need it start faster.

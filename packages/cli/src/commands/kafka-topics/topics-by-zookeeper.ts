@@ -27,14 +27,14 @@ const sessionTimeoutMs = 30_000
 const connectTimeoutMs = 15_000
 
 /**
- * Manages topics through ZooKeeper, as the tools before Kafka 3.0 did: it writes znodes that the controller
- * watches. It does not connect to brokers.
+ * Manages topics through ZooKeeper, as the tools before Kafka 3.0 did. This class writes znodes that the
+ * controller watches, and does not connect to brokers.
  */
 export class ZooKeeperTopics {
   readonly #zk: ZooKeeper
   /**
-   * Whether new znodes are protected by ACLs for the authenticated user, as the brokers' znodes are with
-   * zookeeper.set.acl. Apache's tools set these ACLs whenever they authenticate.
+   * Whether new znodes get ACLs that protect them for the authenticated user. Brokers set the same kind of
+   * ACLs if zookeeper.set.acl is enabled. Apache's tools set these ACLs whenever the tools authenticate.
    */
   readonly #isSecure: boolean
 
@@ -44,8 +44,8 @@ export class ZooKeeperTopics {
   }
 
   /**
-   * Connects to `host:port,…[/chroot]`, with the credentials and TLS settings from the environment and the
-   * properties in `configFile`. Rejects with a ToolError.
+   * Connects to `host:port,…[/chroot]`. Takes the credentials and TLS settings from the environment and from
+   * the properties file `configFile`. Rejects with a ToolError if the connection fails.
    */
   static async connect(connect: string, configFile: string | null = null): Promise<ZooKeeperTopics> {
     const access = await zooKeeperAccess(configFile)

@@ -2,9 +2,9 @@ import { Admin, type Cluster, type ProducerInfo, type TopicPartition } from '@vi
 import { byTopicAndPartition } from '../../kafka-tools/offsets.ts'
 
 /**
- * Finds hanging transactions: those that are open in a partition although their coordinator has forgotten
- * them (KIP-664). Such a transaction never ends, so `read_committed` consumers are stuck at its first record
- * forever.
+ * Finds hanging transactions (KIP-664). A transaction hangs if it is still open in a partition, but the
+ * transaction coordinator has forgotten it. Such a transaction never ends, so `read_committed` consumers are
+ * stuck at its first record forever.
  */
 export async function hangingTransactions(
   cluster: Cluster,

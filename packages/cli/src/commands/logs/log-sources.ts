@@ -1,5 +1,5 @@
-// Reads the log entries that the monitor has collected: from its topics, or from its memory while Kafka is
-// down.
+// Reads the log entries that the monitor has collected. The entries come from the monitor's topics, or from
+// the monitor's memory while Kafka is down.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
 import type { LogRecord } from '@vivarium/monitor'

@@ -92,7 +92,7 @@ function minRankOf(level: string | null): number {
   return rank
 }
 
-/** A level that we do not know counts as INFO. */
+/** Returns the severity rank of a log level. An unknown level counts as INFO. */
 function rankOf(level: string): number {
   return levels.indexOf(levels.includes(level) ? level : 'INFO')
 }

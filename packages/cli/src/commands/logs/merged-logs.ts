@@ -1,13 +1,14 @@
 /**
- * Combines the monitor's topics with the monitor's memory, because each alone may lack entries.
+ * Reads log entries from two sources, the monitor's topics and the monitor's memory, because either source
+ * may lack entries.
  *
- * The memory holds only the newest entries. The topics reach far back, but they stop growing while too few
- * brokers are up for a write, which is when the newest entries matter most. So both are read, and an entry
- * that both have is shown once.
+ * The memory holds only the newest entries. The topics hold older entries too, but get no new entries while
+ * too few brokers are up to accept a write. During such an outage, the newest entries matter most. An entry
+ * that is in both sources is shown once.
  *
- * Entries have no ids, and a server may log the same message twice in a millisecond. So equal entries are
- * counted for each source, and an entry is shown as often as the source with the higher count has delivered
- * it.
+ * Entries have no ids, and a server may log the same message twice in a millisecond. So this module counts
+ * how many times each source has delivered an entry, and shows the entry as many times as the higher of the
+ * two counts.
  */
 import { hash } from 'node:crypto'
 import type { LogRecord } from '@vivarium/monitor'
@@ -22,8 +23,8 @@ const maxRemembered = 200_000
 export class MergedLogs {
   readonly #sources: readonly LogSource[]
   /**
-   * Counts how often each source has delivered each entry. To bound memory, there are two maps: when `#newer`
-   * is full, it replaces `#older`.
+   * Counts how many times each source has delivered each entry. To bound memory, there are two maps: when
+   * `#newer` is full, it replaces `#older`.
    */
   #newer = new Map<string, number[]>()
   #older = new Map<string, number[]>()

@@ -116,9 +116,9 @@ function chooseTopicId(
 }
 
 /**
- * Plans the restore of one partition. `live` holds the lineages (versions of the partition's log in remote
- * storage) that the source topic still uses. `end` is the log end offset of the target partition, or null if
- * that partition does not exist.
+ * Plans the restore of one partition. A lineage is one version of the partition's log in remote storage, and
+ * `live` holds the lineages that the source topic still uses. `end` is the log end offset of the target
+ * partition, or null if that partition does not exist.
  */
 function planPartition(
   { partition, lineages, unreadable }: RemoteLog,

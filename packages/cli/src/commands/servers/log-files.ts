@@ -1,7 +1,7 @@
-// The log files of a server that a start command runs. They have the names that Apache's scripts and logging
-// configuration give them, so that log shippers and runbooks keep working after a migration. Unlike Apache's
-// `.out` files, all of them are appended to and rotated: a restart must not erase the log of the crash before
-// it.
+// Defines the log files that a server writes when a start command runs it. The files have the same names as
+// under Apache's scripts and logging configuration, so that log shippers and runbooks keep working after a
+// migration. Apache's scripts overwrite the `.out` files. Here, every file is appended to and rotated,
+// because a restart must not erase the log of the preceding crash.
 import { accessSync, constants, existsSync, lstatSync, mkdirSync, renameSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type Appender, appendersVariable } from '@vivarium/platform/internal'
@@ -49,8 +49,8 @@ export function logFilesOf(server: Server, directory: string): LogFiles {
 }
 
 /**
- * Creates the log directory, and throws a ToolError if the directory or its log files are not writable.
- * `variable` names the environment variable that sets the directory, for the error message.
+ * Creates the log directory, and throws a ToolError if the directory or its log files are not writable. The
+ * error message tells the user to set the environment variable `variable` to another directory.
  */
 export function prepareLogDirectory(directory: string, files: readonly string[], variable: string): void {
   try {
@@ -70,9 +70,9 @@ export function appenderEnvironment(appenders: readonly Appender[]): NodeJS.Proc
 }
 
 /**
- * Earlier releases named the console file after the package, such as broker.out. Makes that former name a
- * symbolic link to the present console file. An existing file with the former name is renamed to end in
- * `.old`. Throws if the system has no symbolic links.
+ * Creates a symbolic link to the console file, under the name that earlier releases gave that file, such as
+ * broker.out. If a file with that name exists, `.old` is first appended to its name. Throws if the system has
+ * no symbolic links.
  */
 export function linkFormerName(server: Server, consoleFile: string): void {
   const former = join(dirname(consoleFile), `${server}.out`)

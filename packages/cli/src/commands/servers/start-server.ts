@@ -29,8 +29,8 @@ export function startServer(name: string, server: Server, usage: string): Comman
     } catch (error) {
       if (!(error instanceof ToolError)) throw error
       io.stderr.write(`${error.message}\n`)
-      // The log files are not writable. A daemon would have no log at all, so it fails. A server in the
-      // foreground still logs to the terminal, so it starts without log files.
+      // The log files are not writable. A daemon would have no log at all, so its start fails. A server in
+      // the foreground still logs to the terminal, so it starts without log files.
       return isDaemon ? 1 : runInForeground(server, serverArgv, [])
     }
     warnOfLog4jOptions(directory, io)

@@ -45,14 +45,14 @@ export function zkEnvironment(directory: string | null, file: string | undefined
 }
 
 /**
- * Runs zookeeper-env.sh and java.env, and returns the resulting environment. A script that cannot be run is
- * an error, because these scripts often enable authentication.
+ * Runs zookeeper-env.sh and java.env, and returns the resulting environment. Throws if a script cannot be
+ * run, because these scripts often enable authentication, and the server must not start without it.
  */
 function environmentAfterScripts(configDirectory: string): NodeJS.ProcessEnv {
   const paths = scripts.map(name => join(configDirectory, name)).filter(path => existsSync(path))
   if (paths.length === 0) return { ...process.env }
-  // `set -a` exports the variables that the scripts only assign. The scripts' own output must not mix with
-  // the list of variables.
+  // `set -a` exports every variable that the scripts assign, even without `export`. The scripts' own output
+  // goes to standard error, so as not to mix with the variables that `env` prints.
   const program = 'set -a; for script; do bash -n "$script" || exit; . "$script" >&2; done; exec env -0'
   const { stdout, stderr, status, error } = spawnSync('bash', ['-c', program, 'bash', ...paths], {
     env: { ...process.env, ZOOCFGDIR: configDirectory, ZOOKEEPER_PREFIX: zooKeeperHome },

@@ -1,6 +1,6 @@
-// ZooKeeper's zkServer.sh. Init scripts, health checks and tutorials depend on its messages and exit codes,
-// and on its pid file. The pid file is in the same place as Apache's, so this command also stops a server
-// that Apache's script has started.
+// Implements ZooKeeper's zkServer.sh. Init scripts, health checks and tutorials depend on that script's
+// messages, exit codes and pid file. This command keeps the pid file where Apache's script does, and so can
+// also stop a server that Apache's script has started.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -116,15 +116,15 @@ async function start(instance: Instance, out: Output, io: CommandIo): Promise<nu
     io.stderr.write(`${reason}\n`)
     return 1
   }
-  // If another program already listens on the client port, the open port would later be mistaken for a sign
-  // that this server has started.
+  // Fail if another program already listens on the client port. Otherwise, this command would later take the
+  // open port as a sign that this server has started.
   if (clientPort !== null && (await isListening(clientPort)))
     return fail(
       `Another program listens at ${clientPort.host}:${clientPort.port}. Fix: stop it, or choose another client port in ${configFile}`,
     )
   prepareFiles(instance, io)
-  // Create the pid file before starting the server. If the file cannot be written, this command could never
-  // stop the server.
+  // Create the pid file before starting the server. If writing the file failed only after the start, the
+  // server would be running, and this command could never stop it.
   writePidFile(pidFile, '')
   const child = runInBackground('zookeeper-server', [configFile], logFiles, env)
   writePidFile(pidFile, `${child.pid}`)
@@ -243,8 +243,9 @@ function writePidFile(path: string, text: string): void {
 }
 
 /**
- * Returns the process id in the pid file if that process is a ZooKeeper server, and otherwise null. The pid
- * file remains after a crash or a reboot, and another program may have got the same id since.
+ * Returns the process id in the pid file if that process is a ZooKeeper server, and otherwise null. The check
+ * is needed because the pid file remains after a crash or a reboot, and the system may since have given the
+ * id to another program.
  */
 function runningPid(pidFile: string): number | null {
   const pid = Number(readIfPresent(pidFile))

@@ -16,9 +16,8 @@ const names = ['zoo.cfg', 'server.properties', 'alerts.json'] as const
 
 /**
  * Reads the user's configuration files from the directory that `--config` names, or else from the default
- * directory. A file that is missing there is read from the installation instead, including any edits that
- * were made to the installed file. If the `--config` directory does not exist, it is created with copies of
- * the installed files.
+ * directory. If a file is missing there, reads the installation's version of that file, including any edits.
+ * If the `--config` directory does not exist, creates it and copies the installation's files into it.
  */
 export function readBaseConfigs(chosen: string | null, say: (text: string) => void): BaseConfigs {
   const directory = chosen ?? defaultConfigDirectory

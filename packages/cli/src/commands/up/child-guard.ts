@@ -1,6 +1,6 @@
 // The supervisor loads this file into every process that it starts. To stop a process, the supervisor closes
-// the IPC channel, because Windows has no SIGTERM. The channel also closes if the supervisor dies, so that no
-// orphaned process keeps running and holds its ports.
+// the IPC channel, because Windows has no SIGTERM. The channel also closes if the supervisor dies, so no
+// orphaned process is left behind to occupy ports.
 import { isMainThread } from 'node:worker_threads'
 
 function stop(): void {

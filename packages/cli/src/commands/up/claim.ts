@@ -33,8 +33,8 @@ export async function claimDirectory(dataDirectory: string): Promise<void> {
     throw inUse(pid === undefined ? error.holder.replace('pid', 'process') : `process ${pid}`)
   }
   // Supervisors of earlier releases did not lock the directory, so also check the process id in cluster.json.
-  // That check needs /proc, to distinguish such a supervisor from an unrelated program that has reused its
-  // id.
+  // That check needs /proc, to distinguish such a supervisor from an unrelated program that has since been
+  // given the same process id.
   const running = existsSync('/proc/self') ? readClusterFile(dataDirectory) : null
   if (running !== null) throw inUse(`process ${running.supervisorPid}`)
   // Requests that an earlier supervisor has not seen are out of date.

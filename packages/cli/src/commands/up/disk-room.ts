@@ -17,9 +17,9 @@ const problems: Readonly<Record<string, readonly [problem: string, fix: string]>
 }
 
 /**
- * Returns the reason why a directory is not writable, and the fix; null if it is writable. Writes a file to
- * find out, because the free space that the system reports ignores quotas and disks that have become
- * read-only.
+ * Checks whether a directory is writable. Returns null if it is, and otherwise a message with the reason and
+ * the fix. The check writes a file, because the reported free space does not reveal an exhausted quota or a
+ * disk that has become read-only.
  */
 export function writeProblem(folder: string): string | null {
   const path = join(folder, '.room')

@@ -48,7 +48,7 @@ export async function portProblem(
 
 /**
  * Returns the first port, starting at `wanted`, that is free and that none of the planned processes will use.
- * Use it for ports that no command-line option sets.
+ * Use this function for ports that no command-line option sets.
  */
 export async function sparePort(
   host: string,

@@ -23,9 +23,9 @@ export interface OwnAccess {
 }
 
 /**
- * Whether a process is ready. A ZooKeeper server is ready when it has finished its leader election, and a
- * broker when it knows all `brokers`. The monitor is ready when its records can be read through each broker.
- * The registry and the dashboard are ready when they respond.
+ * Whether a process is ready. A ZooKeeper server is ready when it has finished its leader election. A broker
+ * is ready when it knows all `brokers`. The monitor is ready when the log records that it has published can
+ * be read through each broker. The registry and the dashboard are ready when they respond.
  */
 export async function isReady(
   process: PlannedProcess,

@@ -54,9 +54,9 @@ export async function protectionIn(dataDirectory: string, host: string): Promise
 }
 
 /**
- * Decides whether the cluster runs with TLS and authentication. `isSecure` is null if neither `--secure` nor
- * `--open` was given. In that case, throws a ToolError if the cluster was secured before, because security
- * must be turned off only on explicit request.
+ * Decides whether the cluster runs with TLS and authentication. `isSecure` is null if the user gave neither
+ * `--secure` nor `--open`. Throws a ToolError if `isSecure` is null and the cluster was secured before,
+ * because security may be turned off only on explicit request.
  */
 export async function chosenProtection(
   { dataDirectory, host }: { dataDirectory: string; host: string },

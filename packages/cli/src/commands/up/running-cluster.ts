@@ -34,8 +34,8 @@ export function dataFlag(directory: string): string {
 }
 
 /**
- * Returns the cluster that runs on the directory of `--data`. Throws a ToolError with exit code 3 if there is
- * none.
+ * Returns the running cluster whose data directory `--data` names. Throws a ToolError with exit code 3 if no
+ * cluster is running there.
  */
 export function runningCluster(options: Options<'data'>): ClusterFile {
   const directory = dataDirectoryOf(options)
@@ -81,8 +81,8 @@ export function resume(name: string, pid: number, io: CommandIo): void {
 }
 
 /**
- * Finds a process by its name or number, or the ensemble's leader by the name `leader`. Throws a ToolError if
- * there is none.
+ * Finds a process by its name or number. The name `leader` means the leader of the ensemble. Throws a
+ * ToolError if no process matches.
  */
 export async function processNamed(name: string, cluster: ClusterFile, tls: ClientTls): Promise<Process> {
   const { processes } = cluster

@@ -17,8 +17,8 @@ export interface SupervisorEvents {
 export interface SupervisorOptions {
   restartDelayMs: number
   /**
-   * Returns whether a crashed process may be restarted now. While it returns false, the supervisor calls it
-   * again once a second.
+   * Returns whether a crashed process may be restarted now. If the result is false, the supervisor asks again
+   * once a second.
    */
   mayRestart?: () => boolean
 }
@@ -152,9 +152,9 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
       process.execPath,
       [...serverArguments(planned.package, true), planned.configFile],
       // `detached` puts the process into its own process group, so that Ctrl-C reaches only the supervisor,
-      // which then stops the servers gracefully. Standard input is the log file: servers read no input, and
-      // 'ignore' would need /dev/null, which minimal systems lack. VIVARIUM_LOG_FILE makes the server write
-      // and rotate its log file itself.
+      // which then stops the servers gracefully. Standard input is connected to the log file, because
+      // 'ignore' would need /dev/null, which minimal systems lack. That is harmless, because servers read no
+      // input. VIVARIUM_LOG_FILE makes the server write and rotate its log file itself.
       {
         stdio: [log, log, log, 'ipc'],
         detached: true,
@@ -170,7 +170,8 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
 }
 
 /**
- * Each consecutive crash doubles the backoff, up to half a minute or the initial delay, whichever is longer.
+ * Returns the backoff before a restart, which doubles with each consecutive crash. The backoff is at most 30
+ * seconds, or `firstMs` if that is longer.
  */
 export function restartDelay(firstMs: number, crashesBefore: number): number {
   return backoff({ initialMs: firstMs, maxMs: Math.max(firstMs, longestDelayMs) }, crashesBefore)

@@ -75,8 +75,8 @@ async function supervise(
   io: CommandIo,
   out: Output,
 ): Promise<number> {
-  // The cluster must keep running when its output goes to a file on a full disk, or to a program that has
-  // exited.
+  // Ignore write errors, because the cluster must keep running even if its output goes to a file on a full
+  // disk, or to a program that has exited.
   for (const stream of [io.stdout, io.stderr]) stream.removeAllListeners('error').on('error', () => {})
   const say = (text: string) => io.stderr.write(`${text}\n`)
   const paint = (style: 'red' | 'green' | 'yellow' | 'bold' | 'dim', text: string) =>
@@ -137,8 +137,8 @@ async function supervise(
 
   const stop = new AbortController()
   onStopSignal(signal => {
-    // A second Ctrl-C kills all processes at once. Other repeated signals do not, because several programs
-    // may each send one, for example when the machine shuts down.
+    // A second Ctrl-C kills all processes at once. Repeating another signal does not kill them, because
+    // several programs may each send that signal, for example when the machine shuts down.
     if (stop.signal.aborted && signal === 'SIGINT') supervisor.killAll()
     stop.abort()
   })

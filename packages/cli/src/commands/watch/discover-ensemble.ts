@@ -56,8 +56,8 @@ export async function discoverEnsemble(
   const distinct = new Set(members.map(formatAddress)).size
   const found =
     members.length > 1 && distinct === members.length ? await Promise.all(members.map(examine)) : []
-  // The host names in the ensemble's configuration may resolve only inside the ensemble's own network. So
-  // keep the addresses that the user gave if more servers respond at those than at the configured addresses.
+  // The host names in the ensemble's configuration may resolve only inside the ensemble's own network. So if
+  // more servers respond at the user's addresses than at the configured addresses, keep the user's addresses.
   const responding = (servers: readonly FoundServer[]) => servers.filter(({ error }) => error === null).length
   if (responding(found) >= responding(known)) return { servers: found, missing: 0 }
   return { servers: known, missing: Math.max(0, members.length - known.length) }
@@ -87,15 +87,15 @@ export function membersIn(config: string, usualPort: number, source?: Reached): 
   return members.map(member => {
     if (!relative.includes(member)) return member
     // This member is listed as 0.0.0.0 or localhost, so use the host of `source`, the server that gave us the
-    // list. If the member is `source` itself, also use the port at which we reached it, because a container
-    // may publish the configured port under another number.
+    // list. If the member is `source` itself, also use the port at which we reached `source`, because a
+    // container may publish the configured port under another number.
     return { ...member, host: source.host, port: member.myid === ownId ? source.port : member.port }
   })
 }
 
 /**
- * Whether a host is a wildcard or loopback address, which refers to a different machine depending on where it
- * is used.
+ * Whether a host is a wildcard or loopback address. Such an address means the local machine, so it is useless
+ * on any other machine.
  */
 export function isOwnMachine(host: string): boolean {
   return isWildcard(host) || isLoopback(host)

@@ -56,7 +56,9 @@ export async function targetOf(options: Options): Promise<Target> {
   }
 }
 
-/** The first address of a list, without a protocol such as `PLAINTEXT://` before it or a chroot behind it. */
+/**
+ * Returns the first address in a list. Strips any protocol prefix, such as `PLAINTEXT://`, and any chroot.
+ */
 function firstAddressIn(addresses: string): string {
   const [first = ''] = splitList(addresses, /[,;]/)
   return first.replace(/^\w+:\/\//, '').replace(/\/.*/, '')
@@ -68,9 +70,9 @@ export function clusterNameOf(addresses: string): string {
 }
 
 /**
- * Returns the default data directory for a cluster. If the address began with a protocol such as
- * `PLAINTEXT://`, earlier releases named the directory after that protocol. Such a directory stays in use if
- * its settings are for this cluster.
+ * Returns the default data directory for a cluster. For an address that begins with a protocol such as
+ * `PLAINTEXT://`, earlier releases named the directory after the protocol. If only such an old directory
+ * exists, and its settings are for this cluster, returns the old directory.
  */
 export function dataDirectoryFor(addresses: string, root = watchesDirectory): string {
   const directoryOf = (address: string) => watchDirectoryOf(address, root)

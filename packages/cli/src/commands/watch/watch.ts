@@ -115,7 +115,7 @@ async function supervise(
       started: () => record.write(),
       exited: ({ name, logFile }, how, restartInMs) => {
         record.write()
-        // A restart delay of 0 means that the user ran `vivarium restart`, so that exit is not a startup
+        // A restart delay of 0 means that the user ran `vivarium restart`. Such an exit is not a startup
         // failure.
         const isFatal = restartInMs === null || (restartInMs > 0 && performance.now() - startedMs < startupMs)
         say(

@@ -43,8 +43,8 @@ export interface History {
   /** The last transaction that was read; null if the source is a backup. */
   lastZxid: bigint | null
   /**
-   * The recursive deletions that were in progress at `untilMs`. Each includes the znodes that match the query
-   * and had already been deleted.
+   * The recursive deletions that were in progress at `untilMs`. Each deletion lists the znodes that it had
+   * removed by then and that match the query.
    */
   unfinishedDeletions: Deletion[]
   /** Whether the source of the history includes this path. A backup may exclude some paths. */

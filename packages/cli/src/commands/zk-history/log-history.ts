@@ -69,8 +69,9 @@ async function replay(
   const unfinished = new Set<Deletion>()
   let isPastTarget = false
   let [lastZxid, fromMs, toMs] = [base?.zxid ?? 0n, newestMs, newestMs]
-  // Detects a gap in the logs: when a follower receives a snapshot from its leader, the transactions in that
-  // snapshot never appear in the follower's log.
+  // Throws if the logs lack transactions between `lastZxid` and `nextZxid`. Such a gap arises when a follower
+  // receives a snapshot from its leader, because the transactions in that snapshot never appear in the
+  // follower's log.
   const checkNoneBefore = async (nextZxid: bigint) => {
     const isBetween = (zxid: bigint) => zxid > lastZxid && zxid < nextZxid
     for (const file of snapshots)
@@ -152,8 +153,9 @@ async function* entriesFrom(folder: string, fromZxid: bigint): AsyncGenerator<En
 const partsOf = (txn: Entry['txn']) => (txn.type === 'multi' ? txn.txns.map(part => part.txn) : [txn])
 
 /**
- * Tracks consecutive deletions by a session, in order to detect recursive deletions. Any other write by the
- * session ends the sequence. Returns the deletions of this transaction by path.
+ * Tracks consecutive deletions by a session, in order to detect recursive deletions. A write that is not a
+ * deletion ends the session's sequence of deletions. Returns the deletions that this transaction makes, keyed
+ * by path.
  */
 function noteDeletions(
   runs: DeletionRuns,

@@ -3,10 +3,11 @@
  *
  * ZooKeeper has no such operation. `deleteall` and its equivalents in client libraries delete the descendants
  * in several transactions, and the root last. Just before the root's deletion, most of the subtree is
- * therefore already gone, which is never the state that someone who undoes the deletion wants.
+ * therefore already gone. A user who undoes the deletion never wants that partial state back.
  *
  * A run is a sequence of deletions by one session, without another write by that session and without a long
- * pause. When a run deletes a znode, its earlier deletions below that znode count as one recursive deletion.
+ * pause. When a run deletes a znode, that deletion and the run's earlier deletions below the znode count as
+ * one recursive deletion.
  */
 import type { SavedZnode } from '@vivarium/backup/internal'
 import { pushTo } from '@vivarium/platform/internal/base'
@@ -35,7 +36,7 @@ interface Run {
 export class DeletionRuns {
   readonly #runs = new Map<bigint, Run>()
 
-  /** Ends a session's sequence of deletions. Called when the session makes any other kind of write. */
+  /** Ends a session's sequence of deletions. Called when the session makes a write that is not a deletion. */
   end(session: bigint): void {
     this.#runs.delete(session)
   }

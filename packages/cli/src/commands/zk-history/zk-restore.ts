@@ -73,8 +73,8 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   if (!options.has('exact')) undoUnfinishedDeletions(history, reporter.warn)
   if (root !== '/' && !tree.has(root)) throw new ToolError(`The history has no znode ${root} at ${iso(toMs)}`)
   const live = await zk.walk(root, znodePath => isWanted(znodePath) && covers(znodePath))
-  // Never restore Kafka's own znodes: epochs and producer ids must not decrease, and running brokers would
-  // not notice changes to the other znodes.
+  // Never restore Kafka's own znodes. Some hold epochs and producer ids, which must not decrease. Restoring
+  // Kafka's other znodes would not work either, because running brokers would not notice the change.
   const chroots: string[] = []
   for (const chroot of new Set([...live.keys()].flatMap(znodePath => kafkaFolder.exec(znodePath)?.[1] ?? [])))
     if ((await zk.exists(chroot + paths.controllerEpoch)) !== null) chroots.push(chroot)
@@ -107,9 +107,9 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
         await zk.setAcl(path, after.acl, aversion)
     }
     const created = changes.flatMap(({ before, after }) => (before === undefined ? [after!] : []))
-    // Find the existing znodes whose counter for naming sequential children is lower than at the target time,
-    // so that the counter is advanced. An interrupted restore or an application may have recreated such a
-    // znode, which resets the counter.
+    // Each znode has a counter that numbers its sequential children. Recreating a znode, as an interrupted
+    // restore or an application may have done, resets that counter. Find the existing znodes whose counter is
+    // lower than at the target time, so that `createZnodes` can advance the counter.
     const withLowCounter = [...tree.values()].filter(({ path, sequence }) => {
       const znode = live.get(path)
       if (znode === undefined || isEphemeral(znode.stat) || !isRestorable(path, chroots)) return false
@@ -121,7 +121,10 @@ async function restore(options: Given<typeof spec>, io: CommandIo, out: Output):
   return 0
 }
 
-/** Puts back the znodes that a recursive deletion had already removed at the target time. */
+/**
+ * Adds znodes back to `tree` if a recursive deletion was in progress at the target time and had already
+ * removed them.
+ */
 function undoUnfinishedDeletions(
   { tree, unfinishedDeletions }: History,
   warn: (message: string) => void,
@@ -136,7 +139,10 @@ function undoUnfinishedDeletions(
   }
 }
 
-/** The root, and the znodes of the Kafka clusters in `chroots`, are never restored. */
+/**
+ * Whether a znode may be restored. The root znode may not, nor may the znodes that belong to the Kafka
+ * clusters in `chroots`.
+ */
 function isRestorable(path: string, chroots: readonly string[]): boolean {
   return path !== '/' && chroots.every(chroot => kindOf(path, chroot) === 'application')
 }

@@ -1,4 +1,4 @@
-// Asks the cluster which brokers exist, on behalf of the tasks.
+// Functions with which the Helm chart's tasks ask the cluster which brokers exist.
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
@@ -29,7 +29,10 @@ export async function describeBrokers(cluster: Cluster): Promise<Brokers> {
   }
 }
 
-/** Waits until `count` brokers are registered. The Job's deadline bounds the wait. */
+/**
+ * Waits until `count` brokers are registered. There is no timeout here, because the Kubernetes Job has its
+ * own deadline.
+ */
 export async function untilRegistered(context: TaskContext, count: number): Promise<void> {
   for (let reported = ''; ; await delay(pollMs)) {
     let reason: string

@@ -1,9 +1,9 @@
 /**
  * Starts a rebalance after brokers were added to a StatefulSet of BROKER_COUNT brokers.
  *
- * Helm runs this task after every upgrade and rollback. PREVIOUS_BROKER_COUNT alone cannot tell which brokers
- * are new, because a rollback and `helm template` do not know that number. So a broker without any replica
- * also counts as new, unless an operator has drained that broker.
+ * Helm runs this task after every upgrade and rollback. PREVIOUS_BROKER_COUNT is not enough to identify the
+ * new brokers, because Helm does not know the previous count in a rollback or in `helm template`. So a broker
+ * without any replica also counts as new, unless an operator has drained that broker.
  */
 import { KafkaError } from '@vivarium/kafka-client'
 import { ToolError } from '../../tool/tool-error.ts'
@@ -22,8 +22,8 @@ export async function finishResize(context: TaskContext): Promise<void> {
 }
 
 /**
- * Returns false while the cluster is down, so that an upgrade that repairs the cluster does not count as
- * failed.
+ * Whether some broker has no replicas although it is not drained. Returns false while the cluster is down, so
+ * that this task does not fail an upgrade that is meant to repair the cluster.
  */
 async function hasEmptyBroker(context: TaskContext, count: number): Promise<boolean> {
   try {

@@ -3,12 +3,13 @@
  *
  * Kubernetes removes pods without regard to their data. Helm therefore runs this task before every upgrade
  * and rollback, and changes nothing if the task fails. The task asks the cluster which brokers exist, because
- * a rollback and `helm template` do not know the current size.
+ * Helm does not know the current size in a rollback or in `helm template`.
  *
  * Invariants:
  * - The task succeeds only if no broker that is about to be removed has a replica.
- * - An upgrade that removes no broker goes ahead while the cluster is down, because it may be the repair.
- *   The same applies while the certificate is missing, because the upgrade may be about to request it.
+ * - An upgrade that removes no broker goes ahead while the cluster is down, because the upgrade may repair
+ *   the cluster. Such an upgrade also goes ahead while the TLS certificate is missing, because the upgrade
+ *   may be about to request the certificate.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { KafkaError } from '@vivarium/kafka-client'
@@ -18,7 +19,7 @@ import { brokerCountIn, type TaskContext } from './task.ts'
 
 /**
  * The number of times to check that drained brokers have no replicas. One check is not enough, because the
- * brokers' metadata shows a reassignment only a moment after the controller has completed it.
+ * brokers' metadata lags briefly behind the controller when a reassignment completes.
  */
 const metadataAttempts = 30
 const metadataBackoffMs = 1_000

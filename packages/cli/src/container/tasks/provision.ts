@@ -40,7 +40,8 @@ export async function provision(context: TaskContext): Promise<void> {
     context.report(`Set the password of the user ${name}.`)
   }
   const existing = new Set(await admin.listTopics({ listInternal: true }))
-  // A mistake in the declaration of one topic must not leave the other applications without their topics.
+  // Collect the errors and continue, so that a mistake in one topic's declaration does not prevent the
+  // creation of the other topics.
   const problems: string[] = []
   for (const topic of topics) {
     try {
@@ -99,8 +100,8 @@ async function updateTopic(
   if (wanted > partitions.length) await admin.createPartitions(name, wanted)
   if (Object.keys(config).length > 0) await admin.alterConfigs({ type: 'topic', name }, config)
   context.report(`The topic ${name} has ${wanted} partitions and its declared settings.`)
-  // Only warn if the number of replicas differs from the declared replication factor, because a partition has
-  // additional replicas while it is being reassigned.
+  // If the number of replicas differs from the declared replication factor, warn instead of failing. The
+  // difference may be temporary, because a partition has additional replicas while it is being reassigned.
   const { length: replicas } = partitions[0]!.replicas
   if (topic.replicationFactor !== undefined && topic.replicationFactor !== replicas)
     context.report(

@@ -72,8 +72,9 @@ async function contextOf(container: Container): Promise<TaskContext> {
 }
 
 /**
- * Returns a function that writes the key store at its first successful call. A task may run before the
- * certificate is issued, and then treats the missing certificate like a cluster that does not respond.
+ * Returns a function that writes the TLS key store, unless an earlier call has already written it. A task may
+ * run before the certificate is issued. The function then throws a ToolError, which the task handles as if
+ * the cluster did not respond.
  */
 function keyStoreOnDemand(container: Container): () => void {
   let isWritten = false
@@ -98,7 +99,7 @@ async function runCommand(args: string[], properties: ReadonlyMap<string, string
 
 /**
  * Returns the option through which a command takes its client properties file. Apache's producer and consumer
- * tools use other options than `--command-config`.
+ * tools use their own options instead of `--command-config`.
  */
 function configOptionOf(command: string): string {
   if (/^produce$|-producer\b/.test(command)) return '--producer.config'

@@ -76,7 +76,10 @@ export type PathBelow = (...parts: string[]) => string
 /** Metrics and health of a server are served on a port higher by this. */
 export const metricsPortDistance = 1000
 
-/** Plans a singleton process. The option `--<role>-port` sets the port of its `address`. */
+/**
+ * Plans a process that runs only once per cluster. The command-line option `--<role>-port` sets the port in
+ * `address`.
+ */
 export function planSingle(
   role: 'registry' | 'monitor' | 'dashboard',
   address: PlannedProcess['address'],

@@ -85,8 +85,9 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
 }
 
 /**
- * Whether the dashboard requires its access token. It does if the cluster is secure or if other machines can
- * reach the dashboard. The token is never required if users log in with their own names.
+ * Whether the dashboard requires its access token. If users log in with their own names, no token is
+ * required. Otherwise, the token is required if the cluster is secure or if other machines can reach the
+ * dashboard.
  */
 export function asksForToken({ protection, host, asksForNames }: UpOptions): boolean {
   if (asksForNames) return false
