@@ -8,7 +8,8 @@ export function assert(condition: unknown, reason: string): asserts condition {
 }
 
 /**
- * Put this into the `default` of a switch over a union type. If a case is missing, the code does not compile.
+ * Call this function in the `default` of a switch over a union type. If a case is missing, the code does not
+ * compile.
  */
 export function unreachable(value: never): never {
   throw new AssertionError(`unexpected value ${String(value)}`)

@@ -5,8 +5,8 @@ export interface Clock {
   /** Milliseconds since an arbitrary moment. Never goes back. */
   monotonicMs(): number
   /**
-   * Calls `task` after all input that is ready now has been handled. Use it to send the responses to that
-   * input in one batch.
+   * Calls `task` after all input that is ready now has been handled. Use this method to send the responses to
+   * that input in one batch.
    */
   soon(task: () => void): void
   /** Calls `task` once after `delayMs`, however long that is. `Infinity` means never. */

@@ -249,8 +249,8 @@ function parseBoolean(text: string): boolean {
 }
 
 /**
- * Clamps a 64-bit integer to JavaScript's safe integer range. Returns any other text unchanged, including
- * integers that exceed 64 bits.
+ * If `text` is a 64-bit integer, clamps it to JavaScript's safe integer range. Returns any other text
+ * unchanged, including an integer that does not fit into 64 bits.
  */
 function nearestSafe(text: string): string {
   if (text.length < 16 || !/^[+-]?\d+$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text))

@@ -2,11 +2,12 @@
  * Keeps a server operable when its disk fills up.
  *
  * Freeing space needs space: to delete old data, a server must still write checkpoints and create files. The
- * disk therefore counts as full while a reserve is still free, so that the server can reject ordinary writes
- * in time. Other programs may use up that free space, so the server also keeps a ballast file.
+ * disk therefore counts as full while some space, called the reserve, is still free, so that the server can
+ * reject ordinary writes in time. Other programs may use up the reserve, so the server also keeps a ballast
+ * file, whose only purpose is to occupy space.
  *
- * When a write fails for lack of space, the ballast file is deleted and the write is retried. If the write
- * fails again, it either waits for space or fails, depending on `whenExhausted`.
+ * When a write fails for lack of space, the ballast file is deleted and the write is retried. If the retry
+ * also finds no space, `whenExhausted` decides whether the write waits for space or fails.
  *
  * Invariants:
  * - A failed fsync is never retried, because the kernel may already have dropped the unwritten pages (Rebello
@@ -111,8 +112,8 @@ export class DiskReserve {
   }
 
   /**
-   * Whether the disk is full and half of the reserve has been used up, or writes are already waiting for
-   * space.
+   * Whether the lack of space is critical. That is so in two cases: writes are already waiting for space, or
+   * the disk is full and half of the reserve has been used up.
    * @internal
    */
   get isCritical(): boolean {
@@ -141,8 +142,8 @@ export class DiskReserve {
   }
 
   /**
-   * Whether there is room to copy `sizeBytes` more of a replica to this disk. Copying stops well before the
-   * disk is so full that produce requests are rejected.
+   * Whether there is room on this disk for the next `sizeBytes` of a replica that is being copied. Copying
+   * stops well before the disk is so full that produce requests are rejected.
    * @internal
    */
   hasSpaceForCopy(sizeBytes: number): boolean {

@@ -1,8 +1,9 @@
 /**
  * Access to the file system. Errors are Node's, with a `code` such as ENOENT or ENOSPC.
  *
- * Written bytes survive a crash of the process immediately, but a power loss only after `sync`. A created,
- * renamed or removed file survives a power loss only after `syncDirectory` on its folder.
+ * Once bytes are written, they survive a crash of the process. They survive a power loss only after `sync`.
+ * The creation, renaming or removal of a file survives a power loss only after `syncDirectory` on the file's
+ * folder.
  */
 export interface Disk {
   /**
@@ -51,15 +52,15 @@ export interface Disk {
    */
   fileSystemId?(path: string): Promise<string>
   /**
-   * Locks a file exclusively; creates it if it is missing. Rejects with FileLockedError if it is already
-   * locked, by this process or another one. The lock is released by `release`, or when the process exits or
-   * crashes.
+   * Locks a file exclusively, and creates the file if it is missing. Rejects with FileLockedError if this
+   * process or another process already holds the lock. The lock is released by `release`, or when the process
+   * exits or crashes.
    */
   lock(path: string): Promise<FileLock>
   /**
    * Returns file operations for a file system that may hang, such as a network mount. These operations do not
-   * block other disk I/O, and reject with ETIMEDOUT after `timeoutMs`. Implementations whose calls do not
-   * compete for threads omit this method.
+   * block other disk I/O, and reject with ETIMEDOUT after `timeoutMs`. An implementation omits this method if
+   * its file operations do not compete for threads.
    */
   isolated?(timeoutMs: number): FileAccess
   /**
@@ -97,15 +98,15 @@ export interface DiskFile {
    */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>
   /**
-   * Like `write`, but resolves when the bytes survive a power loss. If it rejects, do not use the file any
-   * more.
+   * Like `write`, but resolves only when the bytes would survive a power loss. If the call rejects, do not
+   * use the file any more.
    */
   writeDurably(buffers: readonly Uint8Array[], position: number): Promise<void>
   /** Reads up to `into.length` bytes at `position`, and returns how many it has read. */
   read(into: Uint8Array, position: number): Promise<number>
   /**
-   * Resolves when all written bytes survive a power loss (fdatasync). If it rejects, do not use the file any
-   * more.
+   * Resolves when all written bytes would survive a power loss (fdatasync). If the call rejects, do not use
+   * the file any more.
    */
   sync(): Promise<void>
   truncate(sizeBytes: number): Promise<void>

@@ -16,7 +16,8 @@ export interface JaasEntry {
 
 /**
  * Parses a login module such as `org.apache…PlainLoginModule required username="a" password="b";`. Error
- * messages are phrased to follow the name of the setting, as in "contains more than one login module".
+ * messages have no subject, as in "contains more than one login module", so that the caller can put the
+ * setting's name in front.
  */
 export function parseJaas(text: string): JaasEntry {
   const tokens = tokensOf(text)
@@ -123,8 +124,8 @@ function expect(tokens: Fifo<Token>, sign: string): void {
 }
 
 /**
- * Matches spaces or a comment, a punctuation mark, quoted text, or a word. The address in `a=https://b` is
- * not a comment.
+ * Matches the next token: white space, a comment, a punctuation mark, quoted text, or a word. The `//` in
+ * `a=https://b` does not start a comment.
  */
 const next =
   /[\0- ]+|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)|(?<=(?:^|[\r\n])[\t ]*)#[^\r\n]*|([{};=])|(["'])((?:\\.|(?!\2)[^\\])*)\2|((?::\/\/|(?!\/[/*])[^\0- {};="'])+)/sy

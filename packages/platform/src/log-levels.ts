@@ -1,8 +1,8 @@
 import { getOrInsert } from './base/index.ts'
 
 /**
- * `error`: someone must act. `warn`: someone may have to. `info`: a state has changed. `debug`: everything
- * else.
+ * `error`: someone must act. `warn`: someone may have to act. `info`: a state has changed. `debug`:
+ * everything else.
  */
 export type Level = 'error' | 'warn' | 'info' | 'debug'
 
@@ -17,9 +17,9 @@ export interface Threshold {
 }
 
 /**
- * The levels of a program's loggers, which can change while it runs. A logger without its own level inherits
- * that of its nearest ancestor: `kafka.server` is the parent of `kafka.server.KafkaServer`, and `root` the
- * ancestor of all.
+ * The levels of a program's loggers. The levels can change at run time. A logger without its own level
+ * inherits the level of its nearest ancestor. For example, `kafka.server` is the parent of
+ * `kafka.server.KafkaServer`. `root` is an ancestor of every logger.
  */
 export class LogLevels {
   readonly #given = new Map<string, Level>()

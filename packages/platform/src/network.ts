@@ -53,8 +53,8 @@ export interface Connection {
   readonly remote: Address
   readonly local: Address
   /**
-   * Name in the client's certificate, such as `CN=app,O=Example`, if it was signed by a trusted CA. Undefined
-   * without TLS, or without a certificate.
+   * The name in the client's certificate, such as `CN=app,O=Example`, provided that a trusted CA has signed
+   * the certificate. Undefined if the connection does not use TLS, or if the client has no certificate.
    */
   readonly peerName?: string | undefined
   /**
@@ -66,7 +66,8 @@ export interface Connection {
   onData: (chunk: Buffer) => void
   /**
    * Reads into the memory of `receiver` from now on, instead of calling `onData`. Not every implementation
-   * has this method, so call the function `receiveInto` below, which has a fallback.
+   * has this method, so callers should use this module's exported function `receiveInto`, which has a
+   * fallback.
    */
   receiveInto?(receiver: Receiver): void
   /** Called once when the connection has closed, with an error if it broke. */
@@ -85,10 +86,10 @@ export interface Connection {
    */
   writeNow(bytes: Uint8Array): boolean
   /**
-   * Sends `head` and then a part of a file. Sends only as much as the kernel accepts without blocking and has
-   * in the page cache. Returns the number of bytes sent, which may be 0; send the rest with `write`. The file
-   * may be deleted immediately afterwards, but the sent part must not change until the receiver has it. Not
-   * every implementation has this method.
+   * Sends `head` and then a part of a file. Stops when the socket would block, or at the first bytes that are
+   * not in the page cache. Returns the number of bytes sent, which may be 0; send the rest with `write`. The
+   * file may be deleted immediately afterwards, but the sent part must not change until the peer has received
+   * it. Not every implementation has this method.
    */
   sendFile?(head: Uint8Array, part: FilePart): number
   /**

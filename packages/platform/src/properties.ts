@@ -7,9 +7,9 @@ export interface Property {
   /** File and line, such as `server.properties:41`. */
   where: string
   /**
-   * The value as it is read by servers that assume a different encoding. Apache's servers read every file as
-   * Latin-1, and earlier Vivarium releases read every file as UTF-8. Undefined if the encoding makes no
-   * difference.
+   * The value that a server would get if it read the file in the wrong encoding. Apache's servers read every
+   * file as Latin-1, and earlier Vivarium releases read every file as UTF-8. Undefined if the encoding makes
+   * no difference.
    */
   misread?: string
 }
@@ -29,7 +29,8 @@ export function parseProperties(content: string | Buffer, fileName: string): Map
 }
 
 /**
- * Writes a properties file from which `parseProperties` reads these values, including paths with backslashes.
+ * Formats values as a properties file. The values are escaped so that `parseProperties` reads them back
+ * unchanged, even paths with backslashes.
  */
 export function formatProperties(values: Readonly<Record<string, string | number | boolean>>): string {
   const escaped = (value: string) =>
@@ -46,12 +47,12 @@ export function formatProperties(values: Readonly<Record<string, string | number
 const sourceComment = '#vivarium:source '
 
 /**
- * Reads the syntax of Java: `=`, `:` or a space between key and value, comments after `#` or `!`, backslash
- * escapes (`\t \n \r \f \uXXXX`), and a backslash at the end of a line to continue it. Later entries replace
- * earlier ones.
+ * Parses Java's properties syntax. `=`, `:` or a space separates key and value, and `#` or `!` starts a
+ * comment. A backslash starts an escape (`\t \n \r \f \uXXXX`). A backslash at the end of a line continues
+ * the entry on the next line. Later entries replace earlier ones.
  *
- * In a generated file, the comment `#vivarium:source NAME` says where the next entry comes from, for messages
- * about it.
+ * In a generated file, the comment `#vivarium:source NAME` says where the next entry comes from. Messages
+ * about that entry can then name its source.
  */
 function parse(text: string, fileName: string): Map<string, Property> {
   const properties = new Map<string, Property>()

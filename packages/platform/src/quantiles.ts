@@ -2,7 +2,8 @@
 const windowMs = 60_000
 
 /**
- * Eight buckets for each power of two, so that a quantile is wrong by at most 7 %. The smallest step is 1 µs.
+ * The number of histogram buckets. There are eight buckets for each power of two, so a quantile is wrong by
+ * at most 7 %. The narrowest bucket is 1 µs wide.
  */
 const bucketCount = 232
 

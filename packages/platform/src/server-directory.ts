@@ -50,12 +50,13 @@ export async function lockDirectory(disk: Disk, setting: DirectorySetting): Prom
 }
 
 /**
- * Rejects an empty data directory if a sibling directory with the same name in a different encoding has data.
- * The server would otherwise start empty, as if all data were lost.
+ * Rejects an empty data directory if the data is in a sibling directory whose name differs only in its
+ * encoding. The server would otherwise start empty, as if all data were lost.
  *
- * `misread` is the path as other servers read it from the configuration file (`Property.misread`). From
- * `bröker` in a UTF-8 file, Apache's servers created the directory `brÃ¶ker`, or `br??ker`, because Java
- * writes `?` for non-ASCII letters unless the locale is UTF-8. macOS writes `ö` as two code points.
+ * `misread` is the path that a server would get if it read the configuration file in the wrong encoding
+ * (`Property.misread`). For example, from `bröker` in a UTF-8 file, Apache's servers created the directory
+ * `brÃ¶ker`. If the locale was not UTF-8, they created `br??ker`, because Java then writes `?` for non-ASCII
+ * letters. A third variant comes from macOS, which writes `ö` as two code points.
  */
 export async function refuseMisreadDirectory(
   disk: Disk,
@@ -91,8 +92,8 @@ export function pathWarning({ key, path, where }: DirectorySetting): string | nu
 }
 
 /**
- * Names the directory, its setting and the fix if `error` is a disk problem. Returns any other error
- * unchanged.
+ * If `error` is a disk problem, returns an error that names the directory, the setting that configures the
+ * directory, and the fix. Returns any other error unchanged.
  */
 export function explainDiskError(error: Error, settings: readonly DirectorySetting[]): Error {
   const { code = '', path, syscall } = error as NodeJS.ErrnoException

@@ -4,8 +4,8 @@ const utf16: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-1
 
 /**
  * Decodes a file that a user has edited. The encoding is UTF-16 if the file has a UTF-16 byte order mark,
- * UTF-8 if the whole file is valid UTF-8, and otherwise Latin-1. A byte order mark, which some editors also
- * write before UTF-8, is removed.
+ * UTF-8 if the whole file is valid UTF-8, and otherwise Latin-1. Any byte order mark is removed, including
+ * the mark that some editors write at the start of a UTF-8 file.
  */
 export function decodeText(bytes: Buffer): string {
   const wide = utf16[bytes.toString('hex', 0, 2)]

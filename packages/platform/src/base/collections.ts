@@ -1,5 +1,5 @@
 /**
- * Returns the value for `key`, after creating and storing it if it is missing. Replaces
+ * Returns the value for `key`. If the map has no such key, first creates the value and stores it. Replaces
  * `Map.prototype.getOrInsertComputed`, which Node 22 lacks.
  */
 export function getOrInsert<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<V>): V {

@@ -12,7 +12,8 @@ export function isJsonObject(value: unknown): value is JsonObject {
 }
 
 /**
- * Parses JSON so that `JSON.stringify` writes each number unchanged, including 1.0 and integers beyond 2⁵³.
+ * Parses JSON, and preserves the exact text of each number. `JSON.stringify` then writes every number
+ * unchanged, even 1.0 or an integer beyond 2⁵³.
  */
 export function parseLossless(text: string): unknown {
   if (!/\d[.eE]|\d{16}|-0/.test(text)) return JSON.parse(text)

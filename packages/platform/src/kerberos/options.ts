@@ -3,8 +3,8 @@ import type { JaasEntry } from '../jaas.ts'
 import type { Property } from '../properties.ts'
 
 /**
- * Kerberos credentials for SASL/GSSAPI. Without `keytab`, they are the ticket that `kinit` has put into the
- * ticket cache.
+ * Kerberos credentials for SASL/GSSAPI. If `keytab` is not set, the client uses the ticket that `kinit` has
+ * put into the ticket cache.
  */
 export interface KerberosOptions {
   /** Such as `app@EXAMPLE.COM`. Required with `keytab`. `_HOST` stands for the name of this machine. */
@@ -18,8 +18,8 @@ export interface KerberosOptions {
   readonly ticketCache?: string | boolean | undefined
   /**
    * The first component of the servers' principals. Default: `kafka` for brokers, `zookeeper` for ZooKeeper
-   * servers. It may also be a whole principal such as `kafka/_HOST@EXAMPLE.COM`, where `_HOST` stands for the
-   * name of each server.
+   * servers. The value may also be a whole principal such as `kafka/_HOST@EXAMPLE.COM`, where `_HOST` stands
+   * for the name of each server.
    */
   readonly serviceName?: string | undefined
   /**

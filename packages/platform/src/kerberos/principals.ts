@@ -19,9 +19,10 @@ const ruleSyntax =
   /\s*(?:DEFAULT|RULE:\[(\d+):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?\/?([LU])?)\s*/y
 
 /**
- * Reads `auth_to_local` rules, separated by white space: `DEFAULT`, or
- * `RULE:[components:format](pattern)s/from/to/g`, optionally followed by `/L` or `/U` for lower or upper
- * case. The first rule that applies decides. Errors continue the sentence "setting …".
+ * Parses `auth_to_local` rules, which are separated by white space. A rule is either `DEFAULT` or
+ * `RULE:[components:format](pattern)s/from/to/g`. The second form may end in `/L` or `/U`, to convert the
+ * result to lower or upper case. The first rule that applies to a principal is used. Error messages have no
+ * subject, so that the caller can put the setting's name in front.
  */
 export function parseAuthToLocal(text: string): AuthToLocal {
   const rules: AuthToLocal[] = []

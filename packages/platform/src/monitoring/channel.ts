@@ -15,7 +15,7 @@ export interface Reply<T = unknown> {
 
 /**
  * Creates the function that answers the requests of one connection. `closed` is aborted when the connection
- * ends. If the function rejects, the error message is sent to the client.
+ * ends. If the created function rejects, the error message is sent to the client.
  */
 export type ChannelHandler = (closed: AbortSignal) => (request: unknown) => Promise<Reply>
 
@@ -114,7 +114,7 @@ export class ChannelClient {
 
   close(): void {
     this.#isClosed = true
-    // A connection error is reported to the request that opened the connection, so it is not reported here.
+    // Ignore a failure to connect, because the request that opened the connection already gets that error.
     this.#session?.then(
       ({ connection }) => connection.destroy(),
       () => {},

@@ -44,14 +44,14 @@ export type FeedRequest = { log: LogKind } & (
 
 export interface FeedResponses {
   /**
-   * The response to a `follow` request. Its binary payload holds the newest bytes of the current log file
-   * that the monitor has not seen, up to a size limit.
+   * The response to a `follow` request. The binary payload holds the bytes of the current log file that the
+   * monitor has not seen. If they exceed a size limit, the payload holds only the newest of them.
    */
   follow: {
     current: FileState | null
     /**
-     * The modification time of the current log file and the time elapsed since, both by the clock of the
-     * machine that serves the log.
+     * `modifiedMs` is the modification time of the current log file, and `ageMs` is the time that has passed
+     * since then. Both are measured by the clock of the machine that serves the log.
      */
     modifiedMs: number | null
     ageMs: number
@@ -62,9 +62,9 @@ export interface FeedResponses {
   /** The rotated files, oldest first. */
   list: FileState[]
   /**
-   * The payload of this response is the requested bytes. `sizeBytes` is 0 if the file no longer exists.
-   * `head` lets the monitor check that the inode still has the expected content; earlier releases do not send
-   * it.
+   * The response to a `read` request. The binary payload holds the requested bytes. `sizeBytes` is 0 if the
+   * file no longer exists. `head` holds the file's first bytes, so that the monitor can check that the inode
+   * still has the expected content. Earlier releases do not send `head`.
    */
   read: { sizeBytes: number; head?: string }
 }

@@ -14,7 +14,7 @@ export interface LogFiles {
   /** Calls `onChange` when the file may have changed, until the returned function is called. */
   watch?(path: string, onChange: () => void): () => void
   /**
-   * Whether the files are a spool, which is a copy of the log that a server writes only for monitors. A
+   * Whether the files are a spool, which is a second copy of a server's log, written only for monitors. A
    * monitor reads a spool from the beginning instead of skipping old lines.
    */
   readonly isSpool?: boolean

@@ -11,7 +11,7 @@ export const nodeClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   soon: task => void setImmediate(task),
-  // Round the delay up. Node rounds it down, which would wake a caller just before its deadline.
+  // Round the delay up. Node would round the delay down, which would wake a caller just before its deadline.
   after: (delayMs, task) =>
     delayMs > maxDelayMs ? inParts(delayMs, task, false) : cancellable(setTimeout(task, Math.ceil(delayMs))),
   every: (intervalMs, task) =>

@@ -28,8 +28,8 @@ const { read, readdirSync, readSync, statSync, writev, writevSync } = process.ge
 const { performance } = globalThis
 
 /**
- * Writes of up to this size run in the event loop, too: the kernel copies them to the page cache sooner than
- * another thread could start.
+ * Like small reads, writes of up to this size run synchronously on the event loop. Copying such a small write
+ * to the page cache is faster than handing it to another thread.
  */
 const smallWriteBytes = 16 * 1024
 
@@ -82,8 +82,8 @@ export const nodeDisk: Disk = {
     try {
       await mkdir(path, { recursive: true })
     } catch (error) {
-      // Node's recursive mkdir reports ENOENT in place of errors such as EROFS. A plain mkdir of the
-      // directory that could not be created reveals the cause.
+      // Node's recursive mkdir reports ENOENT in place of errors such as EROFS. To find the real cause,
+      // repeat the failed mkdir without `recursive`.
       const { code, path: failedPath } = error as NodeJS.ErrnoException
       if (code !== 'ENOENT' || failedPath === undefined) throw error
       await mkdir(failedPath).catch((cause: NodeJS.ErrnoException) => {
@@ -247,8 +247,8 @@ function readInBackground(fd: number, into: Uint8Array, position: number): Promi
 }
 
 /**
- * Writes all buffers with the callback API of node:fs, as `readInBackground` does, because the overhead of
- * fs.promises exceeds the cost of writing or reading a small record.
+ * Writes all buffers. Like `readInBackground`, this function uses the callback API of node:fs, because the
+ * overhead of fs.promises exceeds the cost of writing or reading a small record.
  */
 function writeAll(
   { fd }: FileHandle,

@@ -9,9 +9,9 @@ import { nodeRandom } from './random.ts'
 /** SQLITE_BUSY: somebody else has locked the file. */
 const busy = 5
 /**
- * Attempts to lock are retried, because they can fail although no process keeps the lock. SQLite takes a lock
- * in several steps, so two simultaneous attempts can both fail. A concurrent `isLocked` call also blocks an
- * attempt for a moment.
+ * The number of times to retry taking a lock. An attempt can fail even though no process ends up holding the
+ * lock. SQLite takes a lock in several steps, so two simultaneous attempts can both fail. A concurrent
+ * `isLocked` call also blocks an attempt for a moment.
  */
 const retries = 3
 const retrying = { initialMs: 20, maxMs: 100 }
@@ -28,12 +28,12 @@ const held = new Set<DatabaseSync>()
  *
  * Node has no API for record locks. But SQLite, which is part of Node, takes such locks on its databases, and
  * an empty file is a valid database. Nothing is ever written to the file. SQLite also works around two
- * weaknesses of record locks: two holders in one process exclude each other, and closing another descriptor
- * of the file does not release the lock.
+ * weaknesses of plain record locks: they do not exclude a second holder in the same process, and they are
+ * released when any descriptor of the file is closed.
  */
 export async function lockFile(path: string): Promise<FileLock> {
-  // Rejects with the system's own error for a folder that cannot be written. SQLite only says that it cannot
-  // open the file.
+  // Check first that the folder is writable, so that the caller gets the system's own error. SQLite would
+  // report only that it cannot open the file.
   await access(dirname(path), constants.W_OK)
   const sqlite = loadSqlite()
   if (sqlite === undefined) {
@@ -70,8 +70,8 @@ function tryLock({ DatabaseSync }: typeof import('node:sqlite'), path: string): 
 }
 
 /**
- * Whether some process holds the lock of `lockFile`; null if that is unknown, because the file is missing or
- * unreadable.
+ * Whether some process has locked the file with `lockFile`. Returns null if the file is missing or
+ * unreadable, because the answer is then unknown.
  */
 export function isLocked(path: string): boolean | null {
   const sqlite = loadSqlite()

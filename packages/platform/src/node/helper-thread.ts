@@ -58,7 +58,7 @@ export class HelperThread<Answer> {
 
   /**
    * Returns a promise for the thread's answer to one request. The caller sends the request itself, and must
-   * call this method once per request, in the same order.
+   * call this method once per request, in the order in which it sends the requests.
    */
   expect(): Promise<Answer> {
     const waiter = Promise.withResolvers<Answer>()

@@ -6,12 +6,13 @@ const { closeSync, existsSync, fstatSync, openSync, renameSync, rmSync, statSync
 const maxFileBytes = 10 * 1024 * 1024
 
 /**
- * Appends lines to a file, or to standard output for '-'. Each line is written immediately, so that a killed
- * process loses none. With the environment variable VIVARIUM_LOG_FILE, '-' means that file instead, which is
- * rotated by size.
+ * Returns a function that appends lines to the file at `path`. The path '-' means standard output, unless the
+ * environment variable VIVARIUM_LOG_FILE names a file. In that case, '-' means that file, which is rotated by
+ * size. Each line is written immediately, so that a killed process loses no lines.
  *
- * If a line cannot be written, because the disk is full or nobody reads the pipe, it is dropped: logging must
- * not stop a server. The next successful line is preceded by the number of missing ones.
+ * A write can fail because the disk is full or nobody reads the pipe. The line is then dropped, because
+ * logging must not stop a server. Before the next line that can be written, the sink logs how many lines it
+ * has dropped.
  */
 export function fileSink(path: string): (line: string) => void {
   const rotated = path === '-' ? process.env.VIVARIUM_LOG_FILE : undefined
@@ -55,12 +56,12 @@ function writerTo(descriptor: number): (text: string) => void {
 }
 
 /**
- * Returns a function that appends to a log file. The file is rotated by renaming, so that programs that tail
- * it miss no lines.
+ * Returns a function that appends to a log file. The file is rotated by renaming, so that a program such as
+ * `tail` misses no lines.
  *
- * Other processes may rotate or delete the same file: logrotate, or another server that shares LOG_DIR.
- * Before each line, the writer therefore checks that the path still refers to its open file, and reopens the
- * path if not.
+ * Another process, such as logrotate or a server that shares LOG_DIR, may rotate or delete the same file.
+ * Before each line, the function therefore checks that the path still refers to the open file. If not, the
+ * function opens the path again.
  */
 export function rotatingWriter(path: string, olderFiles: number, mode = 0o666): (text: string) => void {
   let file: { descriptor: number; inode: bigint } | null = null

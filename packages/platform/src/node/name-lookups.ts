@@ -1,14 +1,14 @@
 /**
  * Looks up host names for new connections, and keeps a slow name server from delaying a failover.
  *
- * A machine that fails may take a name server with it, as a Kubernetes node does. A lookup then waits 5 s for
+ * When a machine such as a Kubernetes node fails, a name server may fail with it. A lookup then waits 5 s for
  * each lost query, just when the other servers must connect to a new leader. Node cannot cancel a lookup, and
  * runs only a few at a time, so repeated attempts to connect would also queue up without bound.
  *
  * - Every connection asks the name service, so a new address is used as soon as it is known.
- * - There is one lookup of a name at a time. Its callers share the answer.
- * - If that lookup is slow or fails temporarily, the previous answer is used, as in RFC 8767. An answer that
- *   the name does not exist erases the previous answer.
+ * - Only one lookup per name runs at a time. All callers that ask for the name share that lookup's answer.
+ * - If that lookup is slow or fails temporarily, the previous answer is used, as in RFC 8767. If DNS reports
+ *   that the name does not exist, the previous answer is forgotten.
  */
 import type { LookupAddress } from 'node:dns'
 import type { LookupFunction } from 'node:net'
@@ -64,8 +64,8 @@ export function withPreviousAnswers(lookUp: LookupFunction, clock: Pick<Clock, '
     }
     const lookup: Lookup = { waiting: [callback], isSlow: false }
     // Call `lookUp` before adding the entry to `lookups`: `lookUp` throws for an invalid name, which would
-    // leave the entry there forever. The callback never runs synchronously, so the entry exists by the time
-    // it runs.
+    // leave the entry there forever. `lookUp` never calls its callback synchronously, so the entry exists by
+    // the time the callback runs.
     lookUp(host, options, (error, address, family) => {
       timer.cancel()
       lookups.delete(key)

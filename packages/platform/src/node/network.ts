@@ -25,8 +25,8 @@ import {
 
 /**
  * Idle time after which TCP keepalives begin. Without keepalives, firewalls and load balancers forget an idle
- * connection after a few minutes. They then drop its packets, including the reset that signals a crashed
- * peer.
+ * connection after a few minutes. These devices then drop the connection's packets, including the reset that
+ * signals a crashed peer.
  */
 const keepAliveMs = 15_000
 

@@ -5,8 +5,8 @@ import { maxOpenFiles } from './process-metrics.ts'
 
 const checkMs = 500
 /**
- * A shortage of file descriptors is still reported for this long after it has ended, because no health check
- * can connect during the shortage.
+ * How long health checks keep reporting a shortage of file descriptors after the shortage has ended. During
+ * the shortage itself, no health check can connect to see the report.
  */
 const rememberMs = 60_000
 

@@ -20,8 +20,8 @@ export function renewCertificates(
   const reload = async () => {
     const next = { ...tls, ...(await read()) }
     if (isDeepStrictEqual(next, { ...tls })) return
-    // Throws if key and certificate do not match, as happens when only one of two files has been replaced so
-    // far.
+    // Validate the new certificates before using them. `createSecureContext` throws if the key and the
+    // certificate do not match, which happens while only one of the two files has been replaced.
     const options = 'certificates' in next ? contextOptions(next as TlsIdentity) : next
     process.getBuiltinModule('node:tls').createSecureContext(options)
     Object.assign(tls, next)

@@ -4,9 +4,9 @@ import type { TlsServer } from '../tls/settings.ts'
 import { dispatchByProtocol, tlsServer } from './tls.ts'
 
 /**
- * Lets the HTTP server `secure` accept connections over TLS. Clients that do not use TLS are passed to the
- * server `plain`, which may redirect them, or are disconnected if `plain` is null. Listen on the returned
- * server, not on `secure`.
+ * Lets the HTTP server `secure` accept connections over TLS. A client that does not use TLS is passed to the
+ * server `plain`, which may redirect the client. If `plain` is null, such a client is disconnected. Listen on
+ * the returned server, not on `secure`.
  */
 export function secureHttp(secure: HttpServer, tls: TlsServer, plain: HttpServer | null = null): Server {
   const handshakes = tlsServer(tls, socket => secure.emit('connection', socket))

@@ -28,7 +28,7 @@ export function exitCodeFor(error: Error, env: NodeJS.ProcessEnv): number {
 /**
  * Notifies systemd (`Type=notify`) when the server is ready, which lets `systemctl start` return. After
  * `timeoutMs`, the notification is sent even if the server is not ready, because the server may be waiting
- * for peers that the same script starts later.
+ * for peers that a script starts only after `systemctl start` has returned.
  */
 export async function notifySystemd(
   notReadyBecause: () => readonly string[],

@@ -12,8 +12,8 @@ export function shareOfThreadPool(fraction: number): Semaphore['run'] {
 
 /**
  * Returns the environment in which to start a server. A broker gets a larger thread pool, because slow fsyncs
- * could occupy all four of Node's default threads and block appends. A process cannot reliably resize its own
- * pool.
+ * could occupy all four of Node's default threads and block appends. The size is set in the environment
+ * because a process cannot reliably resize its own pool.
  */
 export function serverEnvironment(name: string, env = process.env): NodeJS.ProcessEnv {
   return name === 'broker' ? { ...env, UV_THREADPOOL_SIZE: env.UV_THREADPOOL_SIZE || '16' } : env

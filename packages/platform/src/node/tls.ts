@@ -26,8 +26,8 @@ export function contextOptions(identity: TlsIdentity): SecureContextOptions {
 type TlsVersion = NonNullable<SecureContextOptions['minVersion']>
 
 /**
- * Returns a server that performs the TLS handshake on each socket that is passed to it in a `connection`
- * event. It then calls `onConnection`, unless the client has presented an invalid certificate.
+ * Returns a TLS server. Pass it sockets by emitting `connection` events. For each socket, the server performs
+ * the TLS handshake and then calls `onConnection`, unless the client has presented an invalid certificate.
  */
 export function tlsServer(
   tls: TlsServer,
@@ -90,8 +90,8 @@ export function dispatchByProtocol(socket: Socket, secure: Server, onPlain: (soc
 }
 
 /**
- * The address of a client whose socket has closed. Only the underlying TCP socket still knows it, through an
- * undocumented field.
+ * The address of a client whose socket has closed. Only the underlying TCP socket, which is in the
+ * undocumented field `_parent`, still knows that address.
  */
 function hostOf(socket: TLSSocket & { _parent?: Socket }): string {
   return socket.remoteAddress ?? socket._parent?.remoteAddress ?? ''

@@ -9,8 +9,9 @@ export const isWindows: boolean = process.platform === 'win32'
 const backoffsMs = [10, 20, 40, 80, 150, 200, 500, 1000, 1000, 1000, 1000]
 
 /**
- * Windows refuses to replace an open file, or to rename a folder that contains one. Virus scanners and
- * indexers open each new file for a moment, and so do our own readers.
+ * Whether an error may mean that a file is open elsewhere. Windows refuses to replace an open file, or to
+ * rename a folder that contains an open file. Virus scanners, indexers and our own readers all open new files
+ * briefly.
  */
 function isBusy(error: unknown): boolean {
   return ['EPERM', 'EACCES', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')

@@ -13,8 +13,8 @@ const keyEntry = 1
 const certificateEntry = 2
 
 /**
- * Reads all certificates and the first private key. Without a password, the digest is not checked, as in
- * Java.
+ * Reads all certificates and the first private key. As in Java, the store's integrity digest is checked only
+ * if a store password is given.
  */
 export function readJks(
   bytes: Buffer,

@@ -10,7 +10,7 @@ const jksMagic = 0xfeedfeed
 
 /**
  * Reads a key store. Detects JKS or PKCS12 from the content, as Java does, because settings often name the
- * wrong one. Throws an Error whose message continues the sentence "file …".
+ * wrong format. Error messages have no subject, so that the caller can put the file's name in front.
  */
 export async function readKeyStore(
   bytes: Buffer,
@@ -31,7 +31,8 @@ function inPem({ key, certificates }: { key: string | null; certificates: readon
 
 /**
  * Sorts the certificates into the order in which TLS sends them: first the certificate of the private key,
- * then its issuer, and so on up the chain. Throws an Error of the same form as `readKeyStore`.
+ * then its issuer, and so on up the chain. As with `readKeyStore`, error messages have no subject, so that
+ * the caller can put the file's name in front.
  */
 export function inOrder({ key, certificates }: KeyStore): KeyStore {
   if (key === null) return { key, certificates }

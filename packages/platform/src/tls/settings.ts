@@ -18,8 +18,8 @@ export interface TlsIdentity {
 
 export interface TlsServer extends TlsIdentity {
   /**
-   * Whether clients need a certificate. If it is `requested`, a client may have none, but an invalid one is
-   * rejected.
+   * Whether clients need a certificate. With `requested`, a client may connect without a certificate, but not
+   * with an invalid certificate.
    */
   readonly clientAuth: 'none' | 'requested' | 'required'
   /** Whether clients may connect without TLS, too: for a cluster that is migrating to or from TLS. */

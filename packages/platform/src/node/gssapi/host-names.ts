@@ -33,9 +33,9 @@ export async function servicePrincipal(
 }
 
 /**
- * Returns the host name to use in a service principal. As in Java, `host` is replaced by its canonical DNS
- * name if it is an IP address, or a short form of that name. Any other host name is replaced only if
- * `canonicalize` is set.
+ * Returns the host name to use in a service principal. As in Java, that is the canonical DNS name of `host`
+ * if `host` is an IP address or a short form of the canonical name. Any other host name is replaced by its
+ * canonical name only if `canonicalize` is set.
  */
 export async function kerberosHostName(host: string, canonicalize: boolean): Promise<string> {
   const name = host.toLowerCase().replace(/\.$/, '')

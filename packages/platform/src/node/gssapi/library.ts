@@ -16,7 +16,8 @@ export type Library = ReturnType<typeof bindLibrary>
 /**
  * Loads the first usable entry of `candidates`. Each entry names a GSSAPI library and the matching Kerberos
  * library. The bindings use only functions that both MIT Kerberos and Heimdal have, and never access the
- * fields of their structures, whose layouts differ. A bound function throws a Failure if it fails.
+ * fields of C structures, because the two implementations lay them out differently. If a call fails, the
+ * bound function throws a Failure.
  */
 export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi: string, krb5: string])[]) {
   const problems: string[] = []

@@ -49,8 +49,8 @@ export class KerberosLogin {
   }
 
   /**
-   * Returns a valid ticket. Rereads a user's ticket cache each time, because `kinit` and `kdestroy` change
-   * it.
+   * Returns a valid ticket. If the ticket comes from a user's ticket cache, each call rereads that cache,
+   * because `kinit` and `kdestroy` can change the cache.
    */
   async ticket(): Promise<Ticket> {
     const ticket = this.#ticket

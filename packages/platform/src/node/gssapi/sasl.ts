@@ -140,8 +140,8 @@ export class KerberosService {
 
   /**
    * Begins the authentication of one client. Call the returned function with each of the client's tokens in
-   * turn. It resolves to the reply token, or after the last token to the authenticated client. It rejects
-   * with a KerberosError.
+   * turn. Each call resolves to the token to send back, except for the last call, which resolves to the
+   * client's identity. If the authentication fails, the call rejects with a KerberosError.
    */
   exchange(): (token: Buffer) => Promise<Buffer | KerberosPeer> {
     const steps = this.#steps()

@@ -5,10 +5,10 @@ import { bindLibrary, type Failure } from './library.ts'
 import { defineOperations, type Operations } from './operations.ts'
 
 /**
- * GSSAPI calls block until the KDC answers, which takes half a minute if packets are dropped. They therefore
- * run in dedicated threads, and not in the four threads of Node's pool, which file I/O needs. Each purpose
- * has its own thread, so that waiting for the KDC delays neither the verification of clients' tickets, nor
- * new connections that can still use the old ticket.
+ * GSSAPI calls block until the KDC answers, which takes half a minute if packets are dropped. These calls
+ * therefore run in dedicated threads, and not in the four threads of Node's pool, which file I/O needs. Each
+ * of the three purposes has its own thread. A thread that waits for the KDC thus does not delay the
+ * verification of clients' tickets, or new connections that can still use the old ticket.
  */
 export type Purpose = 'accept' | 'initiate' | 'renew'
 

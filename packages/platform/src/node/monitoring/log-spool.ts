@@ -31,7 +31,7 @@ const spoolLimits = { maxFileBytes: 16 * 2 ** 20, maxTotalBytes: 256 * 2 ** 20, 
  */
 const reserveBytes = 2 ** 20
 
-/** Access to spool files, which are the copies of their logs that servers write for monitors. */
+/** Gives access to spool files. A spool is a second copy of a server's log, written for monitors to read. */
 export const spoolFiles: LogFiles = {
   ...nodeLogFiles,
   isSpool: true,
@@ -42,10 +42,10 @@ export const spoolFiles: LogFiles = {
 }
 
 /**
- * Opens the spool, which is a copy of the log that is kept for monitors, and returns its sink. Rotated files
- * get increasing numbers and are never renamed again. A process never appends to the file of an earlier
- * process: a power loss may have shortened that file, and new lines would then land at positions that a
- * monitor has already read.
+ * Opens the spool, which is a second copy of the log for monitors to read. Returns a function that appends to
+ * the spool. Rotated files get increasing numbers and are never renamed again. A process never appends to the
+ * file of an earlier process: a power loss may have shortened that file, and new lines would then land at
+ * positions that a monitor has already read.
  */
 export async function openLogSpool(
   path: string,
@@ -80,7 +80,10 @@ export async function openLogSpool(
   return countingDrops(write, onDrop)
 }
 
-/** Renames the current file unless it is empty, and deletes the oldest files beyond the limits. */
+/**
+ * Rotates the current spool file by renaming it, and then deletes the oldest files that exceed the limits.
+ * Does nothing if the current file is empty.
+ */
 function rotate(path: string, { maxFileBytes, maxTotalBytes, maxFiles }: SpoolLimits): void {
   const sizeBytes = existsSync(path) ? statSync(path).size : 0
   if (sizeBytes === 0) return

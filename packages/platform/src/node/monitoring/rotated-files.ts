@@ -25,7 +25,7 @@ export interface RotatedFile extends FileFacts {
 }
 
 /**
- * Maximum number of directory scans. A scan can miss a file that is renamed while it runs, so the directory
+ * Maximum number of directory scans. A scan can miss a file that is renamed during the scan, so the directory
  * is scanned until two results agree.
  */
 const maxScans = 5

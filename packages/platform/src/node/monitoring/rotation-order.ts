@@ -58,8 +58,8 @@ export function generationsOf(candidates: readonly Candidate[], current: Candida
         modifiedMs >= file.modifiedMs && (next === undefined || modifiedMs < next.modifiedMs),
     )
     // If `file` has been deleted, it was probably compressed, for example from `server.log.1` to
-    // `server.log.1.xz`. Assume that the first unreadable file is that copy, and do not report its lines as
-    // missing.
+    // `server.log.1.xz`. Assume that the first unreadable file is the compressed copy of `file`, and do not
+    // report the copy's lines as missing.
     const skipped = file.isNamed ? between : between.slice(1)
     if (skipped.length > 0) {
       const more = skipped.length > 1 ? ` and ${skipped.length - 1} more files` : ''

@@ -6,16 +6,17 @@
  *
  * - It opens each file as soon as it appears under the log's name, and holds the descriptor for some minutes
  *   after the rotation. The file stays readable whatever happens to its name.
- * - It searches the directory for the files that it has missed, for example while its process was down. It
- *   reads plain and gzipped files, and recognises a compressed copy by its first bytes.
+ * - It searches the directory for files that were rotated unobserved, for example while the tracker's process
+ *   was down. It reads plain and gzipped files, and recognises a compressed copy by its first bytes.
  *
  * Invariants:
- * - `rotated` lists each part of the log once, oldest first, however many copies of it exist.
- * - If lines may be missing between two listed files, the first has a `gapAfter`.
- * - A descriptor is closed only when no reader uses it. The number of held files and their time are bounded,
- *   because a deleted file occupies its disk space until it is closed.
+ * - `rotated` lists each part of the log once, oldest first, even if several copies of that part exist.
+ * - If lines may be missing between two listed files, the older file has a `gapAfter`.
+ * - A descriptor is closed only when no reader uses it. The tracker limits how many files it holds open and
+ *   for how long, because a deleted file occupies its disk space until it is closed.
  *
- * Names and descriptors are handled synchronously, so that a rotation has the least time to interfere.
+ * The tracker looks up and opens files synchronously, to leave as little time as possible for a rotation
+ * between the two steps.
  */
 import {
   accessSync,
@@ -152,7 +153,7 @@ export class RotationTracker implements TrackedLog {
     const file = stats === undefined ? null : (this.#open.get(String(stats.ino)) ?? this.#hold(this.#path))
     const nowMs = performance.now()
     const isCheckOnTime = nowMs - this.#checkedMs < maxCheckGapMs
-    // If this check is late and finds no file, a whole file may have come and gone unnoticed. Leave
+    // If this check is late and finds no file, a file may have been created and rotated away unnoticed. Leave
     // `#checkedMs` unchanged in that case, so that the next file is not treated as the direct successor of
     // the previous file.
     if (file !== null || isCheckOnTime) this.#checkedMs = nowMs
@@ -204,7 +205,8 @@ export class RotationTracker implements TrackedLog {
   }
 
   /**
-   * Closes idle files that have been held longer than `holdMs`, or that exceed the limit of `maxHeld` files.
+   * Closes the rotated files that have not been used for `holdMs`. Also closes idle files if more than
+   * `maxHeld` of them are open.
    */
   #release(): void {
     const nowMs = performance.now()
@@ -302,7 +304,7 @@ export class RotationTracker implements TrackedLog {
     const head = headOf(file)
     if (head === null) return null
     if (file.format === 'plain' && head.isReadable) return { ...file, ...about, head: head.text }
-    // A compressed file's modification time says when it was compressed, not when its last line was logged.
+    // A compressed file's modification time says when the compression ran, not when the last line was logged.
     // Sort by the modification time of the uncompressed original instead, if that is known.
     const original = this.#candidates.values().find(other => head.text !== '' && other.head === head.text)
     const modifiedMs = original?.modifiedMs ?? Math.min(file.modifiedMs, file.bornMs || file.modifiedMs)

@@ -20,8 +20,8 @@ const handshakeTimeout = 5_000
 /** Maximum number of open connections, including connections that have not finished their TLS handshake. */
 const maxSockets = 256
 /**
- * TLS settings with which both sides prove that they know the secret, and which use ephemeral keys. TLS 1.3
- * is excluded, because it lets a server present a certificate instead of proving that it knows the secret.
+ * TLS settings that use ephemeral keys, and that make both sides prove that they know the shared secret. TLS
+ * 1.3 is excluded, because it would let a server present a certificate instead of that proof.
  */
 const protocol = {
   minVersion: 'TLSv1.2',
@@ -52,8 +52,8 @@ export function readMonitorSecrets(env: NodeJS.ProcessEnv = process.env): string
 }
 
 /**
- * A network whose connections are authenticated in both directions, and encrypted, by TLS with a pre-shared
- * key.
+ * Returns a network that uses TLS with a pre-shared key, both to encrypt connections and to authenticate both
+ * ends.
  */
 export function secretNetwork(
   secrets: readonly string[],

@@ -62,8 +62,8 @@ export class ServedLog {
   }
 
   /**
-   * Opens the spool file that monitors read. Call this method before reading the configuration, so that
-   * configuration errors also reach the monitors, provided that a monitoring secret is set.
+   * Opens the spool file that monitors read. Call this method before reading the configuration. If a
+   * monitoring secret is set, configuration errors then also reach the monitors.
    */
   async open(log: Log): Promise<void> {
     const { [listenVariable]: listen, [spoolVariable]: folder = 'log-spool' } = process.env
@@ -105,8 +105,9 @@ export class ServedLog {
   }
 
   /**
-   * Call when the server has read its configuration. If no monitoring secret is set, this method starts
-   * serving the log, unless the server has security enabled (`isSecured`), in which case it logs an error.
+   * Call this method when the server has read its configuration. It has an effect only if no monitoring
+   * secret is set. If the server has security enabled (`isSecured`), the method logs an error. Otherwise, the
+   * method starts serving the log without a secret.
    */
   onConfigured({ isSecured }: { isSecured: boolean }): void {
     this.#serveWithoutSecret?.(isSecured)
