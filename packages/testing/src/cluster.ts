@@ -42,8 +42,8 @@ export interface ClusterOptions {
   /** Additional settings for every ZooKeeper server, as in `zoo.cfg`. */
   serverSettings?: Settings
   /**
-   * The variable KAFKA_OPTS of every broker, which can name credentials for ZooKeeper. The test cluster's own
-   * client uses them, too.
+   * The value of KAFKA_OPTS for every broker. It can name credentials for ZooKeeper, which the test cluster's
+   * own ZooKeeper client then uses too.
    */
   kafkaOpts?: string
 }
@@ -51,8 +51,8 @@ export interface ClusterOptions {
 /** `elapse` runs timers for at most this long. Any further time only moves the wall clock forward. */
 const maxElapseMs = 3 * 60_000
 /**
- * Time advances in steps shorter than any heartbeat interval, so that `elapse` does not expire sessions
- * between brokers and servers.
+ * `elapse` advances time in steps of this length. A step is shorter than any heartbeat interval, so the
+ * sessions between brokers and ZooKeeper servers do not expire.
  */
 const stepMs = 400
 const readyTimeoutMs = 30_000
@@ -357,7 +357,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Returns the text of a znode and of all its descendants, by path.
+   * Returns the data of a znode and of all its descendants as text, keyed by path.
    *
    * @example const colour = (await cluster.znodes('/app'))['/app/colour']
    */
@@ -415,8 +415,8 @@ export class TestCluster implements AsyncDisposable {
 
   /**
    * Advances the time of all brokers and servers without waiting. Sessions expire, groups rebalance and old
-   * records are deleted as if the time had passed. The clients' time does not change, so a long step expires
-   * their sessions and group memberships.
+   * records are deleted as if the time had passed. The clients' time does not change, so clients miss their
+   * heartbeats, and a large `ms` expires their sessions and group memberships.
    *
    * @example await cluster.elapse(8 * 24 * 3_600_000) // beyond the default retention of seven days
    */
@@ -431,8 +431,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Resets the cluster for the next test: members that were killed, paused or disconnected work again,
-   * injected faults are removed, and topics, groups, schemas and your znodes are deleted.
+   * Resets the cluster for the next test. Brokers and servers that were killed, paused or disconnected work
+   * again, and injected faults are removed. All topics, groups and schemas are deleted, as are the znodes
+   * that the test has created.
    *
    * @throws {Error} If a group still has members. Close all consumers first.
    */

@@ -2,8 +2,8 @@
 const headBytes = 12
 
 /**
- * Finds the first bytes of each frame in a stream. Keeps no reference to the bytes, because a server may
- * reuse their memory.
+ * Finds the first bytes of each frame in a stream. Keeps no reference to the stream's buffers, because a
+ * server may reuse them.
  */
 export class FrameHeads {
   /** Length and first bytes of the current frame. */

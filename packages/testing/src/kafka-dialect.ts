@@ -79,8 +79,8 @@ function hasErrorCodes(field: Field<unknown>): boolean {
 }
 
 /**
- * Finds the list in a request that corresponds to a list in the response. That is the request's first list of
- * structs or, if it has none, its first list of names.
+ * Finds the list in a request that corresponds to a list in the response. Chooses the request's first list of
+ * structs. If the request has no such list, chooses its first list of names.
  */
 function listFor(parts: Fields, asked: Struct): Struct[] {
   const lists = Object.values(asked).filter(value => Array.isArray(value) && value.length > 0) as unknown[][]

@@ -158,9 +158,9 @@ export class KafkaState {
    * Describes a group's lag, as in `orders-0 is 3 records behind`. Returns an empty string if the group has
    * caught up.
    *
-   * With `isExact`, a partition counts as caught up if only transaction markers and aborted records remain,
-   * which requires fetching them. A program that commits manually never sees such records, so its committed
-   * offset stays below the log end offset.
+   * With `isExact`, a partition counts as caught up if only transaction markers and aborted records remain.
+   * That check has to fetch the remaining records. It is needed for programs that commit manually: they never
+   * see markers or aborted records, so their committed offset stays below the log end offset.
    */
   async whyBehind(group: string, isExact = false): Promise<string> {
     const behind = await this.#behind(group, isExact)

@@ -122,7 +122,8 @@ export abstract class Member<Request extends string = string> implements Endpoin
   }
 
   /**
-   * Kills this member, like `kill -9`: connections break, and nothing is closed cleanly. Its data is kept.
+   * Kills this member, like `kill -9`: connections break, and nothing is closed cleanly. The member's data is
+   * kept.
    */
   async kill(): Promise<void> {
     const life = this.#life
@@ -138,7 +139,7 @@ export abstract class Member<Request extends string = string> implements Endpoin
 
   /**
    * Kills this member and deletes its data, like a machine whose disk is replaced. `start` or `restart`
-   * brings it back.
+   * brings the member back.
    */
   async erase(): Promise<void> {
     await this.kill()
@@ -164,7 +165,7 @@ export abstract class Member<Request extends string = string> implements Endpoin
   }
 
   /**
-   * Disconnects this member from the other members of the cluster. Clients can still reach it.
+   * Disconnects this member from the other members of the cluster. Clients can still reach this member.
    *
    * @example
    * const { leader } = cluster
@@ -182,8 +183,8 @@ export abstract class Member<Request extends string = string> implements Endpoin
   }
 
   /**
-   * Makes clients' requests fail or wait, or breaks the connection before or after processing them. Returns a
-   * function that removes the fault.
+   * Injects a fault into clients' requests. The fault can fail or delay a request, or break the connection
+   * before or after the request is processed. Returns a function that removes the fault.
    *
    * @throws {Error} If the name of the request or of the error is unknown. The message lists the valid names.
    * @example cluster.broker(1).inject('Produce', { error: 'NOT_ENOUGH_REPLICAS', times: 2 })

@@ -15,10 +15,11 @@ interface Planned {
 }
 
 /**
- * The clock of an embedded cluster. It follows the machine's time, and a test can move it forward.
+ * The clock of an embedded cluster. This clock follows the machine's time, and a test can move the clock
+ * forward.
  *
- * It stops while the process is stopped, for example at a breakpoint. Otherwise the servers would afterwards
- * consider each other dead, because they could not send heartbeats.
+ * The clock stands still while the process is suspended, for example at a breakpoint. Otherwise the servers
+ * would miss their heartbeats, and would consider each other dead when the process continues.
  */
 export class MovableClock implements Clock {
   /** Monotonic time at the last reading. */

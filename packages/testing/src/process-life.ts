@@ -2,7 +2,7 @@ import type { Clock, Disk, DiskFile, FileLock, Timer } from '@vivarium/platform'
 
 /**
  * `rest` returns after this many turns of the event loop without pending I/O, even if clients keep the
- * brokers and ZooKeeper servers busy. By then, they have handled their heartbeats.
+ * brokers and ZooKeeper servers busy. By then, the brokers and servers have handled their heartbeats.
  */
 const maxIdleTurns = 20
 /** Timeout for a hung disk or connection. */
@@ -19,8 +19,9 @@ export class Activity {
 
   /**
    * Resolves when the brokers and ZooKeeper servers are idle: no disk operation is pending, and no bytes are
-   * in flight between them. Idleness is measured in turns of the event loop instead of milliseconds, so that
-   * it does not depend on the machine's speed. Also resolves if the servers stay busy for too long.
+   * in flight between servers. Idleness is measured in turns of the event loop instead of milliseconds, so
+   * that the result does not depend on the machine's speed. Also resolves if the servers stay busy for too
+   * long.
    */
   async rest(isUnderWay: () => boolean): Promise<void> {
     const deadlineMs = performance.now() + idleTimeoutMs
@@ -84,8 +85,8 @@ export class ProcessLife {
     this.#state = 'over'
     this.#held = []
     for (const task of this.#onEnd.splice(0)) task()
-    // If a file were closed during a write, the remaining bytes could go to another file that reuses the
-    // descriptor.
+    // Wait for pending operations before closing the files. If a file were closed during a write, the
+    // remaining bytes could go to another file that reuses the descriptor.
     await Promise.allSettled(this.#operations)
     await Promise.all([...this.#files].map(file => file.close()))
     this.#files.clear()

@@ -92,8 +92,8 @@ export class RequestGate {
   readonly #requests = new FrameDecoder(maxFrameBytes)
   readonly #answers = new FrameHeads()
   /**
-   * The requests that are queued behind a request with an injected fault, or null if there is no such
-   * request.
+   * The requests that wait behind a request with an injected fault. Null while no fault is holding up
+   * requests.
    */
   #queue: Buffer[] | null = null
   /** Requests in flight. */

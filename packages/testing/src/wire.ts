@@ -17,8 +17,8 @@ export interface WireOptions {
 }
 
 /**
- * A member's end of a connection. It closes when the member exits, and transfers no data while the member is
- * paused or disconnected.
+ * A member's end of a connection. This end closes when the member exits, and transfers no data while the
+ * member is paused or disconnected.
  */
 export class Wire implements Connection {
   readonly owner: Endpoint

@@ -15,17 +15,17 @@ export interface Endpoint {
 }
 
 /**
- * The ports and connections of an embedded cluster, all of them real. A member keeps its port from its first
- * start to the end of the cluster, so that clients find it again after a restart. The links between members
- * can be cut.
+ * Manages the real TCP ports and connections of an embedded cluster. A member keeps its port from its first
+ * start until the cluster stops, so that clients find the member again after a restart. The links between
+ * members can be cut.
  */
 export class Wiring {
   readonly #network: Network
   readonly #ports = new Map<number, Port>()
   /**
-   * Maps the source and destination port of a connection to the name of the member that opened it, which
-   * distinguishes members from clients. The key needs both ports, because the system can give the same source
-   * port to connections with different destinations.
+   * For each connection that a member has opened, maps the source and destination port to that member's name.
+   * A connection that is not in this map comes from a client. The key needs both ports, because the system
+   * can give the same source port to connections with different destinations.
    */
   readonly #dialled = new Map<string, string>()
   readonly #wires = new Set<Wire>()
@@ -87,8 +87,8 @@ export class Wiring {
   }
 
   /**
-   * Removes a connection from `#dialled`, but only after both ends have closed, because the other end may
-   * still have to read the last bytes.
+   * Removes a connection from `#dialled`, but only after both ends have closed. When the first end closes,
+   * the other end may still have to read the last bytes.
    */
   #forget(source: number, destination: number): void {
     const key = `${source} ${destination}`

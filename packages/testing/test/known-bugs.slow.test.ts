@@ -35,7 +35,7 @@ for (const [name, bug] of all.filter(([name]) => twinRuns > 0 || sample.test(nam
     simulate({ brokers, runs: twinRuns || 5 }, sim => bug.test(sim, true)))
 }
 
-test('the seed whose rebalance exposes a stale cache passes once the program is fixed', async () => {
+test('a seed that exposes a stale cache after a rebalance passes once the program is fixed', async () => {
   const bug = consumerBugs['a cache outlives the assignment of its partition']!
   await assert.rejects(
     simulate({ seed: '6' }, sim => bug.test(sim, false)),

@@ -100,7 +100,7 @@ test('the restart fault runs the SIGTERM handler of a program, and the pause fau
   assert.deepEqual([...seen].sort(), ['exit 0', 'paused'])
 })
 
-test('the report says if the seed does not reproduce the failure', async () => {
+test('if the seed does not reproduce the failure, the report says so', async () => {
   let runs = 0
   const { message } = await failureOf(simulate({ brokers: 0 }, () => assert.notEqual(++runs, 2)))
   assert.match(message, /went differently.*state that outlives a run/s)

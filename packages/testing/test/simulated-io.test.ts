@@ -110,7 +110,7 @@ test('an upgraded connection carries bytes in both directions until the server e
     assert.equal(`${await socket.toArray()}`, 'hello')
   }))
 
-test('a request to upgrade the connection to a handler of sim.http is refused with advice', () =>
+test('a protocol upgrade request is refused with advice if a sim.http handler would receive it', () =>
   assert.rejects(
     simulate(calm, sim => {
       sim.http(origin, () => new Response())

@@ -10,7 +10,9 @@ import { seededCrypto } from './random.ts'
 import type { Run } from './run.ts'
 import type { Step } from './step.ts'
 
-/** Node's own global object. Jest gives each test file a copy. */
+/**
+ * Node's own global object. Under Jest, this differs from `globalThis`, because each test file gets a copy.
+ */
 export const realGlobal: typeof globalThis = runInThisContext('globalThis')
 
 /**
@@ -34,14 +36,14 @@ export function currentActor(): Actor | undefined {
 /** The wall-clock time of the simulated machines at the start of each run. */
 export const epochMs = 1_700_000_000_000
 /**
- * After this many reads of the clock without a wait, each read advances the time, so that a busy loop can
- * end.
+ * If code reads the clock this many times without waiting, each further read advances the time. A busy loop
+ * that waits for the clock can then end.
  */
 const maxClockReads = 100_000
 
 /**
- * Code with its own timers, connections and random numbers: one process from start to exit, or the test
- * itself.
+ * A unit of simulated code that has its own timers, connections and random numbers. An actor is either one
+ * process, from its start to its exit, or the test itself.
  */
 export class Actor implements SimulatedProcess {
   readonly name: string
@@ -64,7 +66,8 @@ export class Actor implements SimulatedProcess {
   readonly globals: Record<string | symbol, unknown> = Object.create(null)
   /**
    * The working directory, environment and arguments of the process, if `sim.process` was given a module. If
-   * it was given a function, they are undefined, and the process sees the test runner's values.
+   * `sim.process` was given a function, these fields are undefined, and the process sees the test runner's
+   * values.
    */
   cwd: string | undefined
   env: NodeJS.ProcessEnv | undefined
@@ -76,9 +79,12 @@ export class Actor implements SimulatedProcess {
   readonly retained: object[] = []
   /** Holds the listeners that the program adds to `process`. */
   readonly events = new EventEmitter()
-  /** Timers, connections and calls that have not finished. Each says whether it keeps the process alive. */
+  /**
+   * Timers, connections and calls that have not finished. `isAlive` says whether the handle keeps the process
+   * alive.
+   */
   readonly handles = new Set<{ isAlive(): boolean; close?(): void }>()
-  /** Called when the process has ended. */
+  /** Functions to call when the process has ended. */
   readonly cleanups: (() => void)[] = []
   /** The longest session timeout that the process has asked a server for. */
   sessionMs = 0
@@ -135,8 +141,8 @@ export class Actor implements SimulatedProcess {
   }
 
   /**
-   * Fails the run if the calling process uses a Kafka or ZooKeeper client that belongs to a different actor,
-   * namely this one. Killing or pausing the caller would not stop that client, so faults would be
+   * Called when code uses a Kafka or ZooKeeper client that belongs to this actor. Fails the run if that code
+   * is in a different process. Killing or pausing that process would not stop the client, so faults would be
    * unrealistic.
    */
   checkUser(): void {
@@ -181,8 +187,8 @@ export class Actor implements SimulatedProcess {
   }
 
   /**
-   * Calls `task` now if the process is running, or when it resumes if it is paused. Drops `task` if it has
-   * exited.
+   * Calls `task` now if the process is running. If the process is paused, calls `task` when the process
+   * resumes. If the process has exited, drops `task`.
    */
   whenRunning(task: () => void): void {
     if (this.isOver) return
@@ -228,8 +234,8 @@ export class Actor implements SimulatedProcess {
   }
 
   /**
-   * Stops the process, as SIGSTOP does. Returns a function that resumes the process, beginning with the
-   * interrupted task.
+   * Stops the process, as SIGSTOP does. Returns a function that resumes the process. On resuming, the task
+   * `interrupted` runs first.
    */
   pause(interrupted: () => void): () => void {
     const held = new Fifo<() => void>()
@@ -272,15 +278,16 @@ export class Actor implements SimulatedProcess {
     }
     this.run.history.add(this, 'life', () => `${this.name} crashed: ${firstLine(error)}`)
     // A crash fails the test only in the first run, which has no faults. In later runs, faults or the timing
-    // of a rebalance can cause errors, and crashing and being restarted is a valid way to handle them.
+    // of a rebalance can cause errors. A program may validly handle such an error by crashing and being
+    // restarted.
     if (this.run.plan.number === 0) this.run.fail(error)
     this.#end(1)
   }
 
   /** Exits if nothing keeps the process alive. */
   exitIfIdle(): void {
-    // Stay alive if the program's function has not returned or has added listeners: it may be waiting for a
-    // promise or an event from the test, and `handles` tracks neither.
+    // Stay alive if the program's function has not returned yet, or if it has added listeners. The program
+    // may then be waiting for a promise or an event from the test, and `handles` does not track such waits.
     if (!this.#isSignalled && this.exitCode === 0 && (!this.hasReturned || this.isListening)) return
     for (const handle of this.handles) if (handle.isAlive()) return
     this.exit(this.exitCode)

@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 
 const maxLength = 80
 
-/** Returns a short text of a value, on one line, for the timeline. */
+/** Formats a value as one short line for the timeline. */
 export function brief(value: unknown): string {
   const shown = Buffer.isBuffer(value) && isUtf8(value) ? `${value.subarray(0, 4 * maxLength)}` : value
   const options = {

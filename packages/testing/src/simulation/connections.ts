@@ -55,8 +55,8 @@ function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (tas
     inner.destroy()
   }
   /**
-   * Frames that have not been sent; null ends the connection. A fault that delays the first frame also delays
-   * the frames behind it.
+   * Frames that have not been sent yet. A null entry means that the connection is to be closed. A fault that
+   * delays the first frame also delays the frames behind it.
    */
   const unsent = new Fifo<Buffer | null>()
   // Send in a separate simulator event, not during the program's call of `write`. Sending may trigger a kill

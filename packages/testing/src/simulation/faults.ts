@@ -26,8 +26,9 @@ interface Strike {
  */
 const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = {
   async kill({ run, actor, step, chance, moment, tell }) {
-    // In most cases, delay the operation for a while before the kill. A program that forgot to await the
-    // operation runs ahead meanwhile, and may for example commit the offset of work that never happens.
+    // In most cases, delay the operation for a while before the kill. If the program forgot to await the
+    // operation, the program continues during the delay, and may for example commit the offset of work that
+    // the kill then prevents.
     if (step.phase === 'before' && step.name !== 'timer' && chance.happens(0.6))
       await run.sleep(chance.between(10, chance.pick([2_500, 8_000])))
     if (actor.isOver) return
@@ -114,8 +115,8 @@ const strikes: Readonly<Record<FaultName, (strike: Strike) => Promise<void>>> = 
 }
 
 /**
- * Chooses how long a process stays down, paused or disconnected. Most outages exceed its session timeout, so
- * that other processes take over its work.
+ * Chooses how long a process stays down, paused or disconnected. Most outages exceed the process's session
+ * timeout, so that other processes take over the work.
  */
 function outageMs({ sessionMs }: Actor, chance: Chance): number {
   return chance.happens(0.2) ? chance.between(200, 5_000) : sessionMs + chance.between(3_000, 15_000)
@@ -197,8 +198,8 @@ export class Faults {
       if (lastWork === null) return step.isWork ? `before it ${step.text()}` : 'while it was starting'
       return `after it ${lastWork()}${step.isWork ? `, and before it ${step.text()}` : ''}`
     }
-    // A fault has its own random numbers, so that it stays the same when other faults are removed from the
-    // plan.
+    // Each fault has its own random number generator, so that the fault behaves the same when other faults
+    // are removed from the plan.
     const chance = new Chance(crc32(`${run.plan.number} ${fault.name} ${fault.site} ${fault.nth}`))
     const tell = (text: () => string) => {
       // The text is computed now, because it must not include a response that arrives after the fault.

@@ -3,9 +3,10 @@ import { devNull, tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 
 /**
- * The disk of one instance of a program: a copy-on-write layer over the real file system. The instance reads
- * the real files until it writes them, and its writes go to a temporary directory. That directory survives
- * the restarts of the instance, as a persistent volume does, and is deleted at the end of the run.
+ * The disk of one instance of a program: a copy-on-write layer over the real file system. When the instance
+ * writes a file, the write goes to a copy in a temporary directory. Until then, the instance reads the real
+ * file. The temporary directory survives the restarts of the instance, as a persistent volume does, and is
+ * deleted at the end of the run.
  *
  * All methods must be called outside the simulation, because they use the real file functions.
  */
@@ -28,7 +29,10 @@ export class InstanceDisk {
     return copy === null || statOf(path)?.isDirectory() ? path : copy
   }
 
-  /** Returns the path at which the instance changes a file, after copying the real file to that path. */
+  /**
+   * Returns the path of the instance's writable copy of a file. If the copy does not exist yet, first copies
+   * the real file to that path.
+   */
   forWriting(path: string): string {
     const copy = this.#locate(path)
     if (fs.existsSync(copy)) return copy

@@ -30,7 +30,7 @@ export interface SimulationOptions {
   brokerSettings?: Settings
   /** Additional settings for every ZooKeeper server, as in `zoo.cfg`. */
   serverSettings?: Settings
-  /** How often to run the test, each time with other faults. Default: 100. */
+  /** How many times to run the test, each time with different faults. Default: 100. */
   runs?: number
   /** The kinds of faults that may strike. Default: all. */
   faults?: readonly FaultName[]

@@ -19,14 +19,14 @@ export interface PlannedFault {
  * All the inputs that determine a run. `formatSeed` turns a plan into the seed that a failure report shows.
  */
 export interface Plan {
-  /** The seed of latencies and random numbers. */
+  /** The number that seeds the run's latencies and random numbers. */
   readonly number: number
   readonly faults: readonly PlannedFault[]
 }
 
 /**
- * A place where faults can be injected, such as "billing, before OffsetCommit", and how often a run reached
- * it.
+ * A point in a program at which faults can be injected, such as "billing, before OffsetCommit". `count` is
+ * the number of times that a run has reached this point.
  */
 export interface Site {
   count: number
@@ -38,15 +38,16 @@ export interface Site {
 export type Sites = ReadonlyMap<string, Site>
 type SiteEntry = readonly [hash: string, site: Site]
 
-/** Returns a short hash that identifies a place for faults, such as "billing, before OffsetCommit". */
+/** Returns a short hash that identifies a fault injection site, such as "billing, before OffsetCommit". */
 export function siteOf(program: string, { name, phase }: Step): string {
   return (crc32(`${program} ${name} ${phase}`) >>> 6).toString(36)
 }
 
 /**
- * Successive runs cycle through these paces. Some bugs need a backlog of records, and other bugs need a
- * steady flow, or work that outlasts a rebalance.
- * `callMs`: longest latency of a wrapped call. `produceMs`: time over which `produce` spreads its records.
+ * A pace determines how long calls take in a run, and how quickly records arrive. Successive runs cycle
+ * through these paces. Some bugs need a backlog of records, and other bugs need a steady flow, or work that
+ * outlasts a rebalance. `callMs` is the longest latency of a wrapped call. `produceMs` is the time over which
+ * `produce` spreads its records.
  */
 const paces = [
   { callMs: 4, produceMs: 0 },
@@ -98,7 +99,7 @@ export class Planner {
    * For each entry of `paces`, the fault injection sites that the most recent run at that pace has reached.
    */
   readonly #sites: Sites[] = []
-  /** How often each kind of fault has been planned at each place. */
+  /** How many times each kind of fault has been planned at each injection site. */
   readonly #attempts = new Map<string, number>()
 
   learn({ number }: Plan, sites: Sites): void {
@@ -110,8 +111,9 @@ export class Planner {
     const sites = [...(this.#sites[number % paces.length] ?? this.#sites[0] ?? [])]
     const possible = faultNames.filter(name => sites.some(([, { faults }]) => faults.includes(name)))
     if (possible.length === 0) return { number, faults: [] }
-    // A position in the run, in thousandths, that each fault uses with a probability of 50%. Faults thus
-    // often come close together, so that one interrupts the recovery from another.
+    // `shared` is a position in the run, in thousandths. Each fault is placed at that position with a
+    // probability of 50%. Faults thus often come close together, so that one fault interrupts the recovery
+    // from another.
     const shared = chance.below(1_000)
     const faults = Array.from({ length: chance.pick(faultCounts) }, () => {
       const name = weighted(chance, possible, fault => weights[fault])
@@ -149,8 +151,9 @@ function weighted<T>(chance: Chance, items: readonly T[], weightOf: (item: T) =>
 }
 
 /**
- * Yields the plans to try when simplifying a failure: the proper subsets of its faults, smallest first. Each
- * non-empty subset comes with three random seeds, because fewer faults may need a different timing to fail.
+ * Yields the plans to try when simplifying a failure. Each plan has a proper subset of the failing plan's
+ * faults, and the smallest subsets come first. Each non-empty subset is tried with three random seeds,
+ * because a run with fewer faults may fail only with a different timing.
  */
 export function* simplerPlans({ number, faults }: Plan): Generator<Plan> {
   const subsets = Array.from({ length: 2 ** faults.length - 1 }, (_, bits) =>

@@ -10,7 +10,7 @@ import { checkNames } from './options.ts'
 export interface ProcessContext {
   readonly bootstrapServers: string[]
   readonly zookeeperConnect: string
-  /** Counts the instances of the program from 1. A restarted process keeps its number. */
+  /** The number of this instance of the program, starting at 1. A restarted process keeps its number. */
   readonly instance: number
 }
 
@@ -24,7 +24,7 @@ export interface ModuleOptions<Exports> {
   instances?: number
   /** The working directory. Default: the directory of the module's package.json, as under `npm start`. */
   cwd?: URL | string
-  /** Variables to add to `process.env`, of which each process has its own copy. */
+  /** Variables to add to `process.env`. Each process has its own copy of `process.env`. */
   env?: Environment | ((context: ProcessContext) => Environment)
   /**
    * Replacement exports for modules that the program imports, such as
@@ -32,8 +32,9 @@ export interface ModuleOptions<Exports> {
    */
   mocks?: Readonly<Record<string, unknown>>
   /**
-   * Starts the program, if its module only exports functions and runs nothing by itself. This function is
-   * called in each new process, with the exports of the freshly loaded module.
+   * A function that starts the program. Set it if the program's module only exports functions and runs
+   * nothing by itself. The function is called in each new process, with the exports of the freshly loaded
+   * module.
    */
   start?: (exports: Exports, context: ProcessContext) => unknown
 }

@@ -5,9 +5,10 @@ import { type Actor, context } from './actor.ts'
 const durationMs = 0.1
 
 /**
- * Makes real asynchronous work repeatable, such as reading a file or deriving a key. Simulated time stands
+ * Makes real asynchronous work, such as reading a file or deriving a key, repeatable. Simulated time stands
  * still until the work has finished, and the program gets the result in an event that was scheduled when the
- * work began. The speed of the real machine therefore changes neither the time nor the order of the results.
+ * work began. The speed of the real machine therefore affects neither when the results arrive nor in which
+ * order.
  */
 export class RealWork {
   #pending = 0
@@ -23,7 +24,8 @@ export class RealWork {
   }
 
   /**
-   * Runs work outside the simulation. It starts after all earlier work, so that file operations cannot race.
+   * Runs work outside the simulation. `work` starts only after all earlier work has finished, so that file
+   * operations cannot race.
    */
   perform<T>(actor: Actor, work: () => T | Promise<T>): Promise<T> {
     if (actor.isOver) return new Promise(() => {})

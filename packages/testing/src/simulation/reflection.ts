@@ -5,7 +5,8 @@ import { realGlobal } from './actor.ts'
 const slotName = '__vivariumReflected'
 
 /**
- * The URLs of scripts by their ids. Listing the scripts is slow, so it is repeated only for an unknown id.
+ * The URLs of scripts by their ids. Listing the scripts is slow, so they are listed again only when an id is
+ * unknown.
  */
 const scriptUrls = new Map<string, string>()
 
@@ -30,7 +31,9 @@ function variablesOf(chain: readonly Scope[]): Record<string, unknown>[] {
   return variables
 }
 
-/** Reads what JavaScript hides, through V8's inspector: the variables of closures, and private fields. */
+/**
+ * Uses V8's inspector to read values that JavaScript code cannot reach: closure variables and private fields.
+ */
 export class Reflection {
   readonly #session: Session
   readonly #slot: { value?: unknown } = {}
@@ -45,8 +48,8 @@ export class Reflection {
   }
 
   /**
-   * Returns the URL of the file that defines a function, and the variables of its scopes, the outermost scope
-   * last.
+   * Returns the URL of the file that defines a function. `scopes` returns the variables of each scope around
+   * the function, from the innermost scope to the outermost.
    */
   closureOf(target: object): { url: string; scopes: () => Record<string, unknown>[] } {
     const { internalProperties = [] } = this.#propertiesOf(target)
@@ -98,7 +101,10 @@ export class Reflection {
     }).result
   }
 
-  /** A session in the same thread answers before `post` returns. */
+  /**
+   * Calls an inspector method synchronously. This works because an inspector session in the same thread
+   * answers before `post` returns.
+   */
   #post<T = { result: Runtime.RemoteObject }>(method: string, params: object): T {
     let outcome: [error: Error | null, result?: object | undefined] = [
       new Error(`the inspector did not answer ${method}`),

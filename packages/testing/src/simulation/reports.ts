@@ -24,8 +24,9 @@ export function randomPackagesNote(names: ReadonlySet<string>): string {
 }
 
 /**
- * Returns the error for a fault-free first run that passed, but failed when it was repeated as `control`.
- * This means that state leaks between runs, so a failure does not prove a bug in the programs.
+ * Returns the error to report when the fault-free first run has passed, but its repetition (`control`) has
+ * failed. That outcome means that state leaks between runs, so a failure does not prove a bug in the
+ * programs.
  */
 export function cannotJudge(control: Run, variables: readonly string[]): Error {
   return errorOf(control, [

@@ -12,7 +12,7 @@ import { Supervisor } from './supervisor.ts'
 import { History } from './timeline/history.ts'
 import { Losses } from './timeline/losses.ts'
 
-/** The longest simulated time for which a test may wait outside the methods of `sim`. */
+/** The maximum simulated time that a test may spend waiting for anything other than a method of `sim`. */
 const idleLimitMs = 15 * 60_000
 const startLimitMs = 60_000
 
@@ -28,7 +28,10 @@ export class Run {
   readonly http = new HttpServices()
   readonly realWork = new RealWork()
   readonly losses = new Losses()
-  /** The latest output of the programs in the first run, where a logged error often explains a failure. */
+  /**
+   * The last lines that the programs have printed in the first run. An error that is logged there often
+   * explains a failure.
+   */
   readonly lastOutput: string[] = []
   /** Tasks that release real resources. They run outside the simulation when the run has ended. */
   readonly cleanups: (() => unknown)[] = []
@@ -45,7 +48,10 @@ export class Run {
    * Simulated time does not advance while this is true.
    */
   isReadingFiles = false
-  /** Whether a program was given as a function, so that its processes share their modules. */
+  /**
+   * Whether some program was passed to `sim.process` as a function. The processes of such a program share
+   * their modules.
+   */
   sharesModules = false
   /**
    * The number of pending calls such as `sim.until`. They have their own timeouts, so `idleLimitMs` does not
@@ -133,8 +139,9 @@ export class Run {
   }
 
   /**
-   * Runs events until an actor has run. The next call begins with a turn of the real event loop, in which
-   * Node finishes that actor's `nextTick` callbacks and reports its unhandled rejections.
+   * Runs simulator events until one of them has run an actor's code. The next call of this method begins with
+   * a turn of the real event loop, in which Node finishes that actor's `nextTick` callbacks and reports its
+   * unhandled rejections.
    */
   #advance(): Promise<void> {
     const { exitCode } = process

@@ -9,8 +9,8 @@ import type { CheckedOptions } from './options.ts'
 const ports = { kafka: 9092, zookeeper: 2181 }
 const settingsFile = '/settings.properties'
 /**
- * The minimum interval of the brokers' periodic timers. Without it, brokers would check group deadlines ten
- * times a second, which would be a quarter of all simulated events.
+ * The minimum interval of the brokers' periodic timers. Without this minimum, brokers would check group
+ * deadlines ten times a second, which would be a quarter of all simulated events.
  */
 const minBrokerTickMs = 500
 
@@ -24,8 +24,9 @@ function brokerDefaults(brokers: number): Settings {
   return {
     'zookeeper.session.timeout.ms': 12_000,
     'zookeeper.connection.timeout.ms': 120_000,
-    // Heartbeats between brokers would be about half of all events. They only detect a frozen broker, and no
-    // fault freezes a broker. The other brokers still notice a crash at once, because its connections close.
+    // Disable fast failover, because its heartbeats between brokers would be about half of all events. The
+    // heartbeats serve only to detect a frozen broker, and no fault freezes a broker. A crash is still
+    // noticed at once, because the crashed broker's connections close.
     'vivarium.fast.failover.timeout.ms': 0,
     'default.replication.factor': replicas,
     'min.insync.replicas': minIsr,
@@ -103,8 +104,8 @@ export class Server {
 export class Servers {
   readonly all: Server[] = []
   /**
-   * Whether a server is down because of a fault. A well-configured cluster survives the loss of one server at
-   * a time.
+   * Whether a server is down because of a fault. Faults take down only one server at a time, because that is
+   * the loss that a well-configured cluster survives.
    */
   isDegraded = false
   readonly #world: World

@@ -2,14 +2,14 @@
  * Finds the top-level module variables that a simulation has changed.
  *
  * A program that is given as a function shares its modules with all processes of all runs. A cache in such a
- * module survives a simulated crash, which hides bugs. It also survives the run, which makes correct programs
- * fail. To fix that, the user needs the name of the cache variable. So a survey follows the closures from the
- * test's function through the user's own files, and takes a fingerprint of each top-level variable. Surveys
- * before and after the runs are compared.
+ * module survives a simulated crash, which hides bugs. The cache also survives the run, which makes correct
+ * programs fail. To fix that, the user needs the name of the cache variable. So a survey follows the closures
+ * from the test's function through the user's own files, and takes a fingerprint of each top-level variable.
+ * Surveys before and after the runs are compared.
  *
  * The survey is a bounded heuristic, and affects only the wording of messages: it never decides whether a
- * test passes. Of a library's objects, it reads only public counters such as `size`, because the lazy
- * initialization inside libraries is harmless.
+ * test passes. In an object of a library, the survey reads only public counters such as `size`. Other changes
+ * in such an object are usually lazy initialization, which is harmless.
  */
 import { relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -49,7 +49,7 @@ export class SharedState {
     return this.#before.randomPackages
   }
 
-  /** Returns texts such as `cache in src/prices.ts`. */
+  /** Lists the top-level variables that have changed, each in a form such as `cache in src/prices.ts`. */
   changedVariables(): string[] {
     const now = new Survey(this.#test).fingerprints
     return [...this.#before.fingerprints]

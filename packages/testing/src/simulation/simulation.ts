@@ -20,7 +20,7 @@ import { Waits } from './waits.ts'
 import { type Wrapped, wrap } from './wrap.ts'
 
 interface WaitOptions {
-  /** Simulated time to wait after the last fault has ended. Default: 5 minutes. */
+  /** The maximum simulated time to wait, counted from the end of the last fault. Default: 5 minutes. */
   timeoutMs?: number
 }
 
@@ -44,15 +44,15 @@ export interface Simulation {
   // biome-ignore lint/suspicious/noExplicitAny: the exports have no type unless the caller passes `typeof import(…)`
   process<Exports = any>(name: string, options: ModuleOptions<Exports>, module: URL | string): void
   /**
-   * Runs a function in simulated processes. It is called again for each restart, but its modules keep their
-   * state.
+   * Runs a function in simulated processes. Each restart calls the function again, but the modules that the
+   * function uses keep their state.
    */
   process(name: string, program: Program): void
   process(name: string, options: { instances?: number }, program: Program): void
   /**
-   * Turns an object or function of the test into a remote service. Calls from processes take time, appear in
-   * the timeline, and can be slow, fail, or lose their response; `faults` selects among these faults. All
-   * calls return promises.
+   * Turns an object or function of the test into a remote service. Calls from simulated processes take time
+   * and appear in the timeline. A call can be slow, fail, or lose its response, and `faults` selects which of
+   * these faults may occur. All calls return promises.
    *
    * @example
    * const saved: string[] = []
@@ -149,7 +149,10 @@ export function simulationOf(test: Actor): Simulation {
       topics.add(name)
     })
 
-  /** Reads a topic; null if it does not exist, or if an open transaction hides records. */
+  /**
+   * Returns the records of a topic. Returns null if the topic does not exist, or if an open transaction hides
+   * some records.
+   */
   const read = async (source: string | Topic<unknown, unknown>, raw: boolean) => {
     const { cluster } = kafka()
     const topic = typeof source === 'string' ? source : source.name
@@ -183,8 +186,8 @@ export function simulationOf(test: Actor): Simulation {
       run.http.hosts.add(name.toLowerCase())
       if (typeof program === 'function') run.sharesModules = true
       // Packages may wrap Node's functions while they load, so save the functions and restore them after the
-      // run. `unshift` restores in reverse order, because only the first saved set is sure to hold the
-      // originals.
+      // run. `unshift` makes the earliest saved functions the last to be restored, because only they are sure
+      // to be the originals.
       else run.cleanups.unshift(noteSharedFunctions())
       for (let instance = 1; instance <= instances; instance++)
         void run.supervisor.add(name, `${name}#${instance}`, actor =>

@@ -26,12 +26,14 @@ export interface Step {
    * has not received the response.
    */
   readonly phase: 'before' | 'after'
-  /** Whether the operation changes or reads the program's data, unlike a heartbeat. */
+  /**
+   * Whether the operation changes or reads the program's data. This is false for a heartbeat, for example.
+   */
   readonly isWork: boolean
   /** Describes the operation in the past tense: `committed offset 17 of orders-0`. */
   readonly text: () => string
   /**
-   * The faults among `delay`, `error` and `dropResponse` that are possible here. Other faults, such as
+   * Which of the faults `delay`, `error` and `dropResponse` are possible at this step. Other faults, such as
    * `kill`, are possible at every step.
    */
   readonly faults: readonly CallFault[]

@@ -11,8 +11,8 @@ interface Instance {
   readonly name: string
   readonly main: (actor: Actor) => unknown
   /**
-   * The process that is restarted if it fails. During a rolling update, the previous process may still be
-   * running.
+   * The instance's current process. Only this process is restarted if it fails. During a rolling update, the
+   * previous process may still be running.
    */
   current: Actor | null
 }
@@ -54,8 +54,8 @@ export class Supervisor {
   }
 
   /**
-   * Ends the supervision of a process. Returns its instance, or null if another process has taken over the
-   * instance.
+   * Ends the supervision of a process. Returns the instance that the process belongs to, or null if that
+   * instance already has a newer process.
    */
   #release(actor: Actor): Instance | null {
     const instance = this.#instances.get(actor)!

@@ -5,8 +5,9 @@ import { checkInteger } from './options.ts'
 const defaultTimeoutMs = 5 * 60_000
 
 /**
- * Implements the methods with which a test waits. They wait out faults, because the test must not check a
- * program's results while a fault is active, or before the program has recovered.
+ * Implements the methods with which a test waits. These methods do not return until all faults are over,
+ * because the test must not check a program's results while a fault is active, or before the program has
+ * recovered.
  */
 export class Waits {
   readonly #test: Actor
@@ -59,7 +60,10 @@ export class Waits {
     }
   }
 
-  /** Waits until a condition holds, and still holds after the faults have ended and `settleMs` has passed. */
+  /**
+   * Waits until a condition holds. The condition must still hold after all faults have ended and `settleMs`
+   * has passed.
+   */
   until(isSo: () => unknown, what: () => string, timeoutMs?: number, settleMs = 0): Promise<void> {
     const check = async () => {
       await this.#untilCalm()

@@ -28,7 +28,7 @@ export function wrap(name: string, target: object, faults: readonly CallFault[])
       const caller = currentActor()
       if (caller === undefined || caller.program === null) return method.apply(self, args)
       const passed = args.map(arg => (typeof arg === 'function' ? callback(caller, arg as Method) : arg))
-      // Arguments may change later, so their text is taken now.
+      // Format the arguments now, because the program may change them later.
       const text = `called ${label}(${args.map(brief).join(', ')})`
       return callRemote(caller, {
         name: label,
@@ -52,7 +52,10 @@ export function wrap(name: string, target: object, faults: readonly CallFault[])
   })
 }
 
-/** Finds the signal of a call, which is an argument or the property `signal` of an argument. */
+/**
+ * Finds the AbortSignal of a call. The signal is either an argument itself, or the property `signal` of an
+ * argument.
+ */
 function signalIn(args: readonly unknown[]): AbortSignal | undefined {
   return args.flatMap(arg => [arg, Object(arg).signal]).find(value => value instanceof AbortSignal)
 }
@@ -63,7 +66,7 @@ interface RemoteCall<T> {
   readonly text: string
   readonly faults: readonly CallFault[]
   readonly signal: AbortSignal | undefined
-  /** Runs the remote side of the call, as the test. */
+  /** Runs the remote side of the call in the test's context. */
   readonly invoke: () => T | Promise<T>
   /** Describes the result for the timeline. */
   readonly describe?: (result: T) => string
@@ -141,8 +144,8 @@ export function callRemote<T>(caller: Actor, call: RemoteCall<T>): Promise<T> {
 }
 
 /**
- * Binds a function that a process passes to a wrapped object, such as the body of a transaction. If the
- * process exits, the function's promise rejects, so that the object can roll back as a database does when a
+ * Wraps a callback, such as the body of a transaction, that a process passes to a wrapped object. If the
+ * process exits, the callback's promise rejects. The object can then roll back, as a database does when a
  * connection closes.
  */
 function callback(caller: Actor, task: Method): Method {

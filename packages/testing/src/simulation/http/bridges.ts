@@ -31,8 +31,8 @@ export async function decompressed(response: Response): Promise<Response> {
 }
 
 /**
- * Returns a socket for an HTTP client. `send` gets each request that the client writes to the socket, except
- * for a request to change the protocol, which goes to `upgrade` together with the other end of the socket.
+ * Returns a socket for an HTTP client. If the client writes a protocol upgrade request to the socket,
+ * `upgrade` gets that request and the server's end of the socket. `send` gets every other request.
  */
 export function socketTo(
   origin: string,

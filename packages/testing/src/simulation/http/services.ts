@@ -20,12 +20,15 @@ export interface Listener {
 
 const loopback = /^(localhost|127\.0\.0\.1|\[::1\])$/
 
-/** The destinations of HTTP requests in one run: the handlers of `sim.http`, and the servers that listen. */
+/**
+ * The destinations of HTTP requests in one run: the handlers of `sim.http`, and the HTTP servers that
+ * simulated code has started.
+ */
 export class HttpServices {
   /** The handlers of `sim.http`, by origin. */
   readonly handlers = new Map<string, HttpService>()
   readonly listeners = new Set<Listener>()
-  /** The names of the programs in lower case, which are their host names. */
+  /** The host names of the programs. A program's host name is its name in lower case. */
   readonly hosts = new Set<string>()
 
   /** Returns the service that answers a caller's requests to a URL, or null if the simulation has none. */

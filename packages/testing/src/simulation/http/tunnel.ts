@@ -27,7 +27,8 @@ export function openTunnel(client: End, request: IncomingMessage, { actor, serve
 }
 
 /**
- * Copies bytes in one direction. The receiver sees the end of the stream when the sender closes it or exits.
+ * Copies bytes in one direction. The receiver sees the end of the stream when the sender closes its socket or
+ * exits.
  */
 function forward(sender: End, receiver: End): void {
   const close = () => {

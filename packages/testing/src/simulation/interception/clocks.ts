@@ -51,8 +51,8 @@ export function interceptMonitors(patches: Patches): void {
 }
 
 /**
- * Makes `Temporal.Now`, and `Intl.DateTimeFormat` when called without a date, use simulated time. Both read
- * the clock inside V8, so replacing `Date` does not affect them.
+ * Makes `Temporal.Now` use simulated time, and likewise `Intl.DateTimeFormat` when it is called without a
+ * date. Both read the clock inside V8, so replacing `Date` does not affect them.
  */
 function interceptCalendars(patches: Patches): void {
   const { prototype } = Intl.DateTimeFormat
@@ -90,9 +90,10 @@ export function interceptRandom(patches: Patches): void {
 }
 
 /**
- * Makes the random functions of node:crypto follow the seed. CommonJS modules save them while loading, as in
- * `const { randomUUID } = require('crypto')`, so they are replaced as early as possible and never restored.
- * Repeated calls do nothing, because Jest loads this module again for each test file.
+ * Makes the random functions of node:crypto follow the seed. CommonJS modules keep references to these
+ * functions when they load, as in `const { randomUUID } = require('crypto')`. So the functions are replaced
+ * as early as possible, and never restored. Repeated calls do nothing, because Jest loads this module again
+ * for each test file.
  */
 export function interceptCrypto(): void {
   const done = Symbol.for('vivarium.simulationCrypto')

@@ -3,15 +3,19 @@
  *
  * Such a loop never leaves the microtask queue, so no timer can fire: neither a timer of the simulation, nor
  * the timeout of the test runner. A promise hook counts the microtasks since the last event of a simulation.
- * An exception from a hook does not reach the loop, so the hook asks V8 to terminate the running JavaScript,
- * which empties the microtask queue and returns to the event loop.
+ * When the count is too high, the hook asks V8 to terminate the running JavaScript, which empties the
+ * microtask queue and returns to the event loop. Throwing would not work, because an exception from a hook
+ * does not reach the loop.
  */
 import v8 from 'node:v8'
 import { type Actor, context, currentActor } from '../actor.ts'
 import { errorAtCaller } from './real-io.ts'
 
 const maxMicrotasks = 1_000_000
-/** The hook looks at the simulation only this often, because it is called for every microtask. */
+/**
+ * The number of microtasks between two checks for an endless loop. The promise hook runs for every microtask,
+ * so checking on each call would be too slow.
+ */
 const checkInterval = 10_000
 
 /** Watches for endless loops until the returned function is called. */
@@ -54,7 +58,7 @@ function terminateMicrotasks(): void {
   // callbacks that the termination leaves behind.
   context.run(undefined, () => setImmediate(() => session.disconnect()))
   session.post('Runtime.terminateExecution')
-  // Spin until V8 acts on the termination request, which it checks for in loops. Terminating later, inside
-  // another callback, would leave Node's stack of async ids corrupt.
+  // Spin until V8 acts on the termination request. V8 checks for such requests while it runs a loop.
+  // Terminating later, inside another callback, would leave Node's stack of async ids corrupt.
   for (let iteration = 0; iteration < 1e9; iteration++);
 }

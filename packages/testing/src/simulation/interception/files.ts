@@ -10,8 +10,8 @@ type Access = 'read' | 'write' | 'delete'
 type Call = (...args: unknown[]) => unknown
 
 /**
- * Maps the functions of node:fs, named without the suffix `Sync`, to the kind of access that they make to
- * each of their leading path arguments.
+ * For each function of node:fs, the kind of access that the function makes to each of its leading path
+ * arguments. The patterns match function names without the suffix `Sync`.
  */
 const accesses: readonly (readonly [RegExp, readonly Access[]])[] = [
   [/^(access|exists|l?stat|statfs|readFile|readdir|opendir|readlink|realpath|open)$/, ['read']],
@@ -23,8 +23,8 @@ const accesses: readonly (readonly [RegExp, readonly Access[]])[] = [
 ]
 
 /**
- * The exports of node:fs that need no replacement. File streams call the functions in `accesses`, which are
- * replaced, and `glob` only reads.
+ * The exports of node:fs that need no replacement. File streams need none because they call the functions in
+ * `accesses`, which are replaced. `glob` needs none because it only reads.
  */
 const unchanged = /^(create(Read|Write)Stream|glob|unwatchFile|promises|constants)$/
 const writeFlags = fs.constants.O_WRONLY | fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_TRUNC
@@ -32,7 +32,10 @@ const writeFlags = fs.constants.O_WRONLY | fs.constants.O_RDWR | fs.constants.O_
 /** The file descriptors that each actor has open. They are closed at the end of the run. */
 const descriptors = new WeakMap<Actor, Set<number>>()
 
-/** Lets processes read the real files, and sends their writes to the disks of their instances. */
+/**
+ * Lets simulated processes read the real files, but redirects each write to the copy-on-write disk of the
+ * writing process's instance.
+ */
 export function interceptFiles(patches: Patches): void {
   for (const target of [fs, fs.promises])
     for (const key of Object.keys(target)) {

@@ -12,9 +12,9 @@ export function interceptGlobals(patches: Patches): void {
 }
 
 /**
- * Returns the `globalThis` of a process that was loaded from a module. Assignments such as
- * `globalThis.pool ??= …` belong to that process, and end with it. All other properties come from the real
- * global object.
+ * Returns the `globalThis` of a process that was loaded from a module. A global that the process assigns, as
+ * in `globalThis.pool ??= …`, is private to that process, and is gone when the process exits. All other
+ * properties come from the real global object.
  */
 export function globalObjectOf(actor: Actor): object {
   // Hide the global symbols under which Node's `fetch` keeps its connection pool. Otherwise, a process that
@@ -43,7 +43,7 @@ export function globalObjectOf(actor: Actor): object {
   })
 }
 
-/** Makes a global of a process readable by its plain name, without `globalThis.` before it. */
+/** After a process has assigned `globalThis.name`, lets the process also read that global as plain `name`. */
 function exposeByName(key: string | symbol): void {
   if (typeof key === 'symbol' || assigned === null || assigned.names.has(key)) return
   if (Object.getOwnPropertyDescriptor(globalThis, key)?.configurable === false) return

@@ -132,8 +132,8 @@ async function askService({ run }: Actor, { handler }: HttpService, request: Req
 async function askStub(stub: Fetch, args: Parameters<Fetch>): Promise<Response> {
   if (!areSocketsFaked()) return stub(...args)
   // An HTTP mock that works at the socket level still uses Node's real `fetch`, whose connection pool and
-  // timers would outlive the run. So use a new agent without keep-alive or timeouts. Its class is taken from
-  // Node's global agent, which exists only after `Request` has first been used.
+  // timers would outlive the run. So use a new agent without keep-alive or timeouts. The class for that agent
+  // comes from Node's global agent, which exists only after the first use of `Request`.
   const request = new Request(...args)
   const globalAgent =
     Reflect.get(realGlobal, Symbol.for('undici.globalDispatcher.2')) ??

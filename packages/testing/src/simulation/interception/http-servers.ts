@@ -45,8 +45,8 @@ function listen(actor: Actor, server: Server, requestedPort: number): void {
     },
   }
   Reflect.set(server, '_handle', handle)
-  // Omit the Date header. Node caches its value with a timer that all servers share, which would carry state
-  // from one process or run to the next.
+  // Omit the Date header. Node caches that header's value, and refreshes the cache with a timer that all
+  // servers share. The cache would carry state from one process or run to the next.
   server.prependListener('request', (_, response) => {
     response.sendDate = false
   })

@@ -3,8 +3,8 @@
  *
  * A seed can replay a run only if the simulator decides everything that a program observes: time, random
  * numbers, and the order in which I/O completes (Zhou et al., "FoundationDB", SIGMOD 2021, section 4).
- * Vivarium's servers take these as arguments. Users' programs and their libraries call Node directly, so
- * Node's functions are intercepted.
+ * Vivarium's servers get their clock, random numbers and I/O as arguments. Users' programs and their
+ * libraries call Node directly, so Node's functions are intercepted.
  *
  * Each simulated process, and the test's function, is an `Actor`. An AsyncLocalStorage says which actor owns
  * the running code. Two mechanisms use that knowledge. `Patches` replaces functions with proxies that ask for
@@ -33,8 +33,8 @@
  * - All patches are undone when the last simulation ends, except for the random functions of node:crypto.
  *
  * A module that was loaded before the simulation may already hold a reference to one of Node's functions. The
- * async hook works however a function is reached, but a patch cannot change a variable that holds the
- * original function:
+ * async hook still works for calls through such a reference, but a patch cannot change a variable that holds
+ * the original function:
  *
  *     reference taken before the simulation        simulated?
  *     const wait = setTimeout                      yes: the hook sees each new timer
@@ -49,7 +49,7 @@
  * there.
  *
  * Native addons bypass both mechanisms. An addon or a saved original function can make a run unrepeatable, so
- * a failed run is repeated, and its report says if the two runs differ.
+ * a failed run is repeated, and the failure report says whether the two runs differ.
  */
 import assert from 'node:assert/strict'
 import { createHook } from 'node:async_hooks'
@@ -146,7 +146,10 @@ export function intercept(): () => void {
   }
 }
 
-/** Detects fake timers by the fact that they create no asynchronous resource in Node. */
+/**
+ * Whether `setTimeout` is Node's own function rather than a fake timer. Only a real timer creates an
+ * asynchronous resource in Node.
+ */
 function hasRealTimers(): boolean {
   const types: string[] = []
   const probe = createHook({ init: (_, type) => void types.push(type) }).enable()

@@ -26,8 +26,9 @@ export class Patches {
   }
 
   /**
-   * Replaces the function `target[key]`, so that calls from simulated code go to `handler`, or to `onNew`
-   * with `new`. The replacement is a proxy, which preserves properties such as `util.promisify.custom`.
+   * Replaces the function `target[key]`, so that calls from simulated code go to `handler`. Calls with `new`
+   * go to `onNew` instead. The replacement is a proxy, which preserves properties such as
+   * `util.promisify.custom`.
    */
   replace(target: object, key: string, handler: Handler, onNew?: Handler): void {
     const real = Reflect.get(target, key)

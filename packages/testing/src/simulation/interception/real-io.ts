@@ -31,7 +31,10 @@ export function errorAtCaller(describe: (place: string) => string): Error {
   return Object.assign(new Error(message), { stack: [`Error: ${message}`, ...foreign].join('\n') })
 }
 
-/** Fails the run, even if the program catches the error. */
+/**
+ * Fails the run because of an operation that cannot be simulated, and returns the error to throw. The run
+ * fails even if the program catches that error.
+ */
 export function refuse(actor: Actor, what: string, fix: string): Error {
   const error = errorAtCaller(
     place => `${actor.name} used ${what} ${place}, which the simulation cannot control. ${fix}`,
@@ -69,8 +72,8 @@ export function interceptIo(patches: Patches): void {
   const { prototype } = process.getBuiltinModule('node:net').Socket
   hasFakeSockets = !`${prototype.connect}`.includes('lookupAndConnect')
   patches.replace(prototype, 'connect', (actor, args, original) => {
-    // Let HTTP mocks such as msw connect their fake sockets; their code belongs to the test's actor. If a
-    // mock forwards a request to the real network, `guardResource` stops the connection.
+    // Let HTTP mocks such as msw connect their fake sockets. The code of a mock runs as the test's actor. If
+    // a mock forwards a request to the real network, `guardResource` stops the connection.
     if (hasFakeSockets && actor.program === null) return original(...args)
     throw refuse(actor, 'a real socket', networkFix)
   })

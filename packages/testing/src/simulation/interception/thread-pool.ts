@@ -10,7 +10,7 @@ export interface ZlibHandle {
   writeSync: Callback
 }
 
-/** Makes a compression stream work synchronously, and report each result in an event of the simulation. */
+/** Makes a compression stream do its work synchronously, but deliver each result in a simulator event. */
 export function adoptZlib(handle: ZlibHandle): void {
   const { init, write } = handle
   let onWritten: Callback
@@ -27,8 +27,8 @@ export function adoptZlib(handle: ZlibHandle): void {
 }
 
 /**
- * Takes over the callback of a job of node:crypto, such as `scrypt`. Node sets `ondone` only on asynchronous
- * jobs.
+ * Intercepts the callback of a node:crypto job, such as `scrypt`, so that the result arrives in simulated
+ * time. Synchronous jobs are not affected, because Node sets `ondone` only on asynchronous jobs.
  */
 export function adoptCryptoJob(actor: Actor, job: object): void {
   Object.defineProperty(job, 'ondone', {

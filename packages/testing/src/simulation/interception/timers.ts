@@ -12,7 +12,7 @@ type Callback = (...args: unknown[]) => void
 
 export interface NodeTimeout extends NodeJS.Timeout {
   _idleTimeout: number
-  /** Null once the timer is cleared. */
+  /** The timer's callback. Node sets this field to null when the timer is cleared. */
   _onTimeout: Callback
   _timerArgs?: unknown[]
   _repeat: number | null
@@ -46,8 +46,8 @@ function wake(actor: Actor, delayMs: number, scope: AsyncResource, isDue: () => 
 }
 
 /**
- * Moves a new timer to simulated time. This runs before Node schedules the timer, so setting its real delay
- * to the maximum keeps Node from firing it.
+ * Moves a new timer to simulated time. This function runs before Node schedules the timer, and sets the real
+ * delay to the maximum, so that Node never fires the timer itself.
  */
 export function adoptTimeout(actor: Actor, timer: NodeTimeout): void {
   const delayMs = Math.trunc(timer._idleTimeout)
@@ -62,7 +62,8 @@ export function adoptTimeout(actor: Actor, timer: NodeTimeout): void {
     if (timer._repeat === null) {
       actor.handles.delete(handle)
       clearTimeout(timer)
-      // The callback is restored, because `refresh` can restart a timer that has fired.
+      // Restore the callback that `clearTimeout` has removed, because `refresh` can restart a timer that has
+      // fired.
       Object.assign(timer, { _onTimeout, _timerArgs })
     } else arm()
     _onTimeout.apply(timer, _timerArgs ?? [])
@@ -108,7 +109,7 @@ export function interceptTimeoutSignals(patches: Patches): void {
 
 /**
  * Makes `clearImmediate` cancel the simulated callback too. The Immediate object cannot show whether it was
- * cleared, because Node marks it as finished in the next real turn of the event loop in either case.
+ * cleared, because Node marks every Immediate as finished in the next real turn of the event loop.
  */
 export function interceptClearImmediate(patches: Patches): void {
   for (const target of [globalThis, timers])

@@ -9,8 +9,8 @@ import type { Node, Plugin } from './babel.ts'
  *       constructor(private readonly kafka: Kafka) {}
  *     }
  *
- * The plugin moves the initializers into the constructor. Babel later assigns the parameter properties before
- * them.
+ * The plugin moves the initializers into the constructor. Babel later inserts the assignments of the
+ * parameter properties ahead of these initializers.
  */
 export const fieldsAfterParameters: Plugin = ({ template }) => {
   const assign = template.statement('this.KEY = VALUE')
@@ -26,7 +26,7 @@ export const fieldsAfterParameters: Plugin = ({ template }) => {
         !member.static &&
         member.value,
     )
-    // A class that works in either order is left alone.
+    // If no initializer uses `this`, the order does not matter, so leave the class unchanged.
     if (!fields.some(({ value }) => JSON.stringify(value).includes('"ThisExpression"'))) return
     const statements = body!.body
     const afterSuper = statements.findIndex(({ expression }) => expression?.callee?.type === 'Super') + 1
@@ -38,9 +38,9 @@ export const fieldsAfterParameters: Plugin = ({ template }) => {
 
 /**
  * Removes the fields that only declare a type. Such a field would hide an accessor that a decorator has
- * defined, or erase a value that the base class has assigned. With `assignsFields`, that applies to every
- * field without an initializer, and the other fields are assigned instead of defined, so that they call
- * setters.
+ * defined, or erase a value that the base class has assigned. With `assignsFields`, every field without an
+ * initializer is removed. Each field with an initializer then becomes an assignment instead of a definition,
+ * so that initializing the field calls any setter.
  */
 export function classFields(assignsFields: boolean): Plugin {
   return ({ template }) => {
@@ -54,8 +54,8 @@ export function classFields(assignsFields: boolean): Plugin {
         node.definite = false
       }
     }
-    // `name = value` becomes `#_field0 = this.name = value`, which keeps the order and the lines of the
-    // initializers.
+    // `name = value` becomes `#_field0 = this.name = value`. The initializers thus keep their order and their
+    // line numbers.
     const toAssignment = (member: Node, index: number): Node => {
       const { type, key, value, computed } = member
       if (type !== 'ClassProperty' || member.static || computed || key!.type !== 'Identifier' || !value)

@@ -35,16 +35,21 @@ export type ModuleScope = Record<(typeof scopeNames)[number], unknown>
 export interface CompiledModule {
   /** Whether the source has `export` statements, as opposed to `module.exports`. */
   readonly hasEsExports: boolean
-  /** Whether Node would run the file as an ES module, instead of a compiler turning it into CommonJS. */
+  /**
+   * Whether the file would run as a native ES module in production, rather than being compiled to CommonJS.
+   */
   readonly isNativeEsm: boolean
-  /** Returns the body of the module. The body of an imported ES module is asynchronous. */
+  /**
+   * Returns a function that runs the module's code in `scope`. For an imported ES module, that function is
+   * asynchronous.
+   */
   readonly bind: (scope: ModuleScope) => () => unknown
 }
 
 /** A file has a syntax error, or syntax that jiti does not support. */
 export class CompileError extends SyntaxError {}
 
-/** Jest replaces node:module with an imitation. */
+/** Take `createRequire` from the real node:module, because Jest replaces that module with an imitation. */
 const { createRequire } = realGlobal.process.getBuiltinModule('node:module')
 
 /**
@@ -60,9 +65,9 @@ const compiledModules = new Map<string, CompiledModule>()
 const compilers = new Map<string, Compiler>()
 
 /**
- * Finds the files of one program, and compiles each file to a function, once for all runs. jiti removes
- * TypeScript's syntax and rewrites imports as calls, and keeps each statement on its line, so that stack
- * traces stay correct.
+ * Finds the files of one program, and compiles each file to a function. All runs share the compiled
+ * functions. The compiler is jiti, which removes TypeScript's syntax and rewrites imports as calls. It keeps
+ * each statement on its original line, so that stack traces stay correct.
  */
 export class Compiler {
   readonly #jiti: Jiti
@@ -98,7 +103,8 @@ export class Compiler {
         try {
           return asNode()
         } catch (error) {
-          // jiti also finds TypeScript files, path aliases, and packages that export only an ES module.
+          // If Node cannot find the module, fall back to jiti, which also finds TypeScript files, path
+          // aliases, and packages that export only an ES module.
           if (!/MODULE_NOT_FOUND|NOT_EXPORTED|NOT_DEFINED/.test(Object(error).code)) throw error
         }
       }
@@ -126,7 +132,8 @@ export class Compiler {
       try {
         return asCommonJs(source.replace(dynamicImport, 'jitiImport('))
       } catch (error) {
-        // Like Node, try the file as an ES module next. A real syntax error is then reported with its place.
+        // If the file does not parse as CommonJS, try it as an ES module, as Node does. That attempt reports
+        // any real syntax error with its location.
         if ((error as Error).name !== 'SyntaxError') throw error
       }
     }
@@ -161,7 +168,10 @@ export class Compiler {
   }
 }
 
-/** Computes outside the simulation. Otherwise, the run that fills the cache would differ from its replay. */
+/**
+ * Returns a cached value. A missing value is computed outside the simulation. Otherwise, the run that fills
+ * the cache would differ from its replay.
+ */
 function cached<T>(cache: Map<string, T>, key: string, compute: () => T): T {
   return getOrInsert(cache, key, () => context.run(undefined, compute))
 }

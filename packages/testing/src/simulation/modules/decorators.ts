@@ -2,9 +2,9 @@ import type { Plugin } from './babel.ts'
 
 /**
  * Code to append to a compiled module. The first two functions replace Babel's helpers, so that decorators
- * behave as they do with TypeScript's `experimentalDecorators`. Babel's own helpers have two problems: they
- * pass a descriptor to a field's decorator, which NestJS mistakes for a parameter index, and they throw when
- * that field is initialized.
+ * behave as they do with TypeScript's `experimentalDecorators`. Babel's own helpers have two problems. They
+ * pass a descriptor to a field's decorator, and NestJS mistakes that descriptor for a parameter index. They
+ * also throw when the decorated field is initialized.
  */
 export const decoratorHelpers = `
 function _applyDecoratedDescriptor(target, key, decorators, descriptor) {
@@ -25,10 +25,11 @@ function _designType(type) {
 }`
 
 /**
- * Corrects the decorators with which jiti records types, whose form is
- * `Reflect.metadata?.(key, type) || (t => t)`. The type of an enum becomes String or Number, as ORMs and
- * validators expect. The fallback for programs without reflect-metadata must return nothing, because its
- * result would replace the descriptor of the decorated member.
+ * Corrects the decorators that jiti generates to record types. These decorators have the form
+ * `Reflect.metadata?.(key, type) || (t => t)`. There are two corrections:
+ * - An enum is recorded as String or Number, as ORMs and validators expect.
+ * - The fallback `t => t`, which runs in programs without reflect-metadata, is changed to return nothing. Its
+ *   result would otherwise replace the descriptor of the decorated member.
  */
 export const typeMetadata: Plugin = ({ template }) => ({
   post({ path }) {

@@ -17,8 +17,9 @@ function referencesTo({ specifiers = [] }: Node, program: Path): Path[] {
 }
 
 /**
- * Marks the imports whose names are used only as types. Babel keeps such an import if the metadata of a
- * decorator mentions the type, because Babel cannot tell an interface from a class.
+ * Marks the imports whose names are used only as types. Babel does not always remove such an import: it keeps
+ * the import if a decorator's metadata mentions the type, because Babel cannot tell an interface from a
+ * class.
  */
 export const markTypeImports: Plugin = () => ({
   pre({ ast, path }) {
@@ -33,8 +34,8 @@ export const markTypeImports: Plugin = () => ({
 })
 
 /**
- * Moves the imports that Babel has hoisted back to their places. Services rely on that order for their
- * configuration:
+ * Undoes Babel's hoisting of imports, so that each import runs at its position in the source. Services rely
+ * on that order to load their configuration first:
  *
  *     dotenv.config()
  *     import { pool } from './database'
@@ -43,7 +44,7 @@ export const importsInSourceOrder: Plugin = () => {
   const markers = new Map<number, Node>()
   return {
     pre({ ast: { program }, path }) {
-      // Babel removes the declaration of an import, so an empty statement keeps its place.
+      // Babel removes each import declaration, so add an empty statement that marks the import's position.
       program.body = program.body.flatMap(statement => {
         // An export from another module is an import, too.
         if (!statement.source) return [statement]

@@ -7,7 +7,8 @@
  * process has a loader that calls those functions with its own module registry.
  *
  * Invariants:
- * - Only the process refers to its modules, so they are garbage after the run.
+ * - Nothing outside a process refers to that process's modules, so they can be garbage collected after the
+ *   run.
  * - Loading takes no simulated time and no random numbers, whether or not the files are compiled already.
  * - Node's modules, native addons, Vivarium's libraries and a few polyfills are shared, and load only once.
  */
@@ -85,8 +86,8 @@ export class Loader {
     if (substitutes.has(name)) return { exports: substitutes.get(name) }
     if (name === 'module') return { exports: this.#nodeModuleFor(parent) }
     if (isShared(specifier)) return { exports: loadShared(specifier, from) }
-    // Unless the importing file is a native ES module, resolve as `require` does, because its imports are
-    // compiled to `require` calls in production.
+    // Unless the importing file is a native ES module, resolve as `require` does, because that file's imports
+    // are compiled to `require` calls in production.
     const path = this.#compiler.resolve(specifier, from, parent.isNativeEsm ? kind : 'require')
     if (mocks.has(path)) return { exports: mocks.get(path) }
     if (nativeClients.has(name) && path.includes('node_modules'))
@@ -204,7 +205,7 @@ export class Loader {
     })
   }
 
-  /** Returns node:module with a `createRequire` that loads into this process. */
+  /** Returns a version of node:module whose `createRequire` loads modules into this simulated process. */
   #nodeModuleFor(parent: Module): unknown {
     const create = (from: string | URL) =>
       this.#requireFor(`${from}`.startsWith('file:') ? fileURLToPath(from) : `${from}`, parent)

@@ -56,7 +56,8 @@ function isInstalled(name: string): boolean {
 }
 
 /**
- * Replaces the worker thread in which pino runs a transport, such as pino-pretty, with the standard output.
+ * A substitute for the worker thread in which pino runs a transport such as pino-pretty. The substitute
+ * writes each line to standard output.
  */
 class OutputTransport extends EventEmitter {
   write(line: string): boolean {
@@ -77,7 +78,10 @@ class OutputTransport extends EventEmitter {
   unref(): void {}
 }
 
-/** Packages that cannot run in a simulation, and whose replacement does not change what a program does. */
+/**
+ * Substitutes for packages that cannot run in a simulation, by package name. A substitute must not change
+ * what a program does.
+ */
 export const substitutes: ReadonlyMap<string, unknown> = new Map([['thread-stream', OutputTransport]])
 
 /**

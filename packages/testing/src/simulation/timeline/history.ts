@@ -2,8 +2,12 @@ import { Fifo } from '@vivarium/platform'
 import type { Actor } from '../actor.ts'
 
 /**
- * `work`: an operation of a program. `life`: a process starts, resumes or exits. `notice`: a consequence of a
- * fault that a program may not have noticed, such as an expired session.
+ * The kind of a timeline event:
+ * - `work`: a program performs an operation.
+ * - `life`: a process starts, resumes or exits.
+ * - `notice`: a fault has had a consequence, such as an expired session, that the program may not have
+ *   noticed.
+ * - `fault`: a fault is injected.
  */
 type Kind = 'work' | 'life' | 'notice' | 'fault'
 

@@ -62,7 +62,7 @@ function countOf(records: unknown, fromOffset = 0): string {
   return count === 1 ? '1 record' : `${count} records`
 }
 
-/** Lists the keys and values of the first records, beginning at an offset. */
+/** Formats the keys and values of the first few records at or after `fromOffset`. */
 function contentsOf(records: unknown, fromOffset = 0): string {
   const cursor = new RecordCursor(Buffer.concat([records as Buffer].flat()), fromOffset)
   const shown: string[] = []

@@ -44,8 +44,9 @@ export class Losses {
   }
 
   /**
-   * Notes the acknowledged batches that only a crashed broker has. Returns a function to call after the
-   * failover, which reports each such batch if another broker has become the leader of its partition.
+   * Notes the acknowledged batches that exist only on the crashed broker. Returns a function to call after
+   * the failover. That function reports each noted batch as lost if another broker now leads the batch's
+   * partition.
    */
   brokerCrashed(host: string, servers: Servers): () => void {
     const endangered = this.#unreplicated.filter(

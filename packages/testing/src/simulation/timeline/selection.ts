@@ -5,9 +5,10 @@
  * screen, all are shown. Otherwise, rows are chosen in this order of priority:
  * - faults;
  * - their consequences, such as expired sessions and restarts;
- * - operations that mention a value, such as `order-17`, in which the failed assertion's two sides differ;
+ * - operations that mention a value, such as `order-17`, that is part of the difference between the actual
+ *   and the expected result of the failed assertion;
  * - operations just before and after a fault;
- * - other operations on the values that were being handled near a fault, which reveals repeated work;
+ * - other operations on the values that were being handled near a fault, because they reveal repeated work;
  * - the last events of the run.
  */
 import { inspect } from 'node:util'
@@ -54,8 +55,8 @@ function format({ atMs, kind, line }: TimelineEvent): string {
 }
 
 /**
- * Collapses the operations that a process repeats with the same outcome into one row each, until the process
- * does something else.
+ * Collapses polling. If a process repeats an operation with the same outcome, the repetitions share one row
+ * until the process does something else.
  */
 function foldPolls(events: readonly TimelineEvent[]): Row[] {
   const rows: Row[] = []
@@ -66,8 +67,8 @@ function foldPolls(events: readonly TimelineEvent[]): Row[] {
     if (event.kind !== 'work') loops.clear()
     const loop = getOrInsert(loops, event.pid, () => [])
     const equal = loop.find(({ line }) => line === event.line)
-    // Collapse this event only if it looks like polling: it equals the previous row of its process (A A), or
-    // two recent rows (A B A B A).
+    // Collapse this event only if it looks like polling. The event must equal either the previous row of its
+    // process (A A), or two of that process's recent rows (A B A B A).
     const second = loop.findLast(({ line }) => line === event.line)
     const target = second !== equal || second === loop.at(-1) ? second : undefined
     if (target !== undefined) {
@@ -121,7 +122,8 @@ function select(rows: readonly Row[], error: unknown): Set<Row> {
       .slice(-1),
   ])
   show(nearFaults, 14)
-  // Only the words in quotes, arguments and paths are data. The other words describe the operation.
+  // Only words inside quotes, inside argument lists or inside paths are data. The other words describe the
+  // operation.
   const valuesIn = ({ line }: Row) => wordsOf(line.match(/'[^']*'|(?<=\w)\(.*\)|\/\S+/g)?.join(' ') ?? '')
   show(
     mentioning([...faults, ...nearFaults].flatMap(valuesIn))
@@ -170,7 +172,7 @@ function suspectWords(error: unknown): string[] {
     [actual, 1],
     [expected, -1],
   ]) {
-    // Whole lines are compared, so that a wrong value in a map also yields its key.
+    // Compare whole lines, so that a wrong value in a map also marks the key on the same line as suspect.
     const text =
       typeof side === 'string' ? side : inspect(side, { depth: 6, maxArrayLength: 10_000, compact: false })
     for (const line of text.split(/,?\n/)) surplus.set(line, (surplus.get(line) ?? 0) + sign)
