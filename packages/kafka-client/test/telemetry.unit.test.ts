@@ -56,7 +56,7 @@ test(
 )
 
 test(
-  'a dead letter continues the trace of its record',
+  'a dead letter continues the trace of the original record',
   simulated(async scene => {
     await Promise.all([scene.topicWith('a', 0), scene.topicWith('dead', 0)])
     using _ = instrumentWithOpenTelemetry(api)

@@ -85,8 +85,8 @@ export class Admin {
   // Topics and records
 
   /**
-   * Returns the sorted names of all topics. `listInternal` includes Kafka's own, such as
-   * `__consumer_offsets`.
+   * Returns the sorted names of all topics. With `listInternal`, the result includes Kafka's internal topics,
+   * such as `__consumer_offsets`.
    */
   async listTopics({ listInternal = false } = {}): Promise<string[]> {
     const found = await this.#cluster.refresh(null)
@@ -152,7 +152,8 @@ export class Admin {
   }
 
   /**
-   * Deletes the records before each offset, or all records for −1. Returns the new log start offsets.
+   * Deletes the records before the given offset in each partition. An offset of −1 deletes all records.
+   * Returns the new log start offsets.
    *
    * @example await admin.deleteRecords([{ topic: 'orders', partition: 0, offset: 1_000 }])
    */
@@ -345,8 +346,8 @@ export class Admin {
   }
 
   /**
-   * Elects the preferred leaders of the given partitions, or of all partitions for null. With `isUnclean`, a
-   * leaderless partition may get an out-of-sync leader, which can lose records.
+   * Elects the preferred leaders of the given partitions, or of all partitions if `partitions` is null. With
+   * `isUnclean`, a leaderless partition may get an out-of-sync leader, which can lose records.
    *
    * @example const failed = (await admin.electLeaders(null)).filter(({ error }) => error !== null)
    */
@@ -491,7 +492,7 @@ export class Admin {
   // Transactions
 
   /**
-   * Lists transactional ids with their last transactions. `olderThanMs` needs Kafka 3.8.
+   * Lists transactional ids, each with its most recent transaction. The filter `olderThanMs` needs Kafka 3.8.
    *
    * @example const slow = await admin.listTransactions({ states: ['Ongoing'], olderThanMs: 60_000 })
    */

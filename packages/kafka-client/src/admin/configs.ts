@@ -141,8 +141,9 @@ export function listConfiguredGroups(cluster: Cluster): Promise<string[]> {
 }
 
 /**
- * Changes settings, and waits until the brokers report the new values, unless `awaitsBrokers` is false. The
- * value null removes a setting, so that the default applies again. Other settings do not change.
+ * Changes settings, and then waits until the brokers report the new values. The wait is skipped if
+ * `awaitsBrokers` is false. The value null removes a setting, so that the default applies again. Other
+ * settings do not change.
  */
 export async function alterConfigs(
   cluster: Cluster,

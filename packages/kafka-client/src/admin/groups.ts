@@ -58,8 +58,8 @@ export interface GroupFilter {
   states?: readonly string[]
   types?: readonly GroupType[]
   /**
-   * Whether to skip brokers that do not respond, instead of waiting until other brokers have taken over their
-   * groups. Default: false.
+   * Whether to skip brokers that do not respond, instead of waiting until the groups that they coordinate
+   * have moved to other brokers. Default: false.
    */
   mayBePartial?: boolean
 }
@@ -271,9 +271,9 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
 }
 
 /**
- * Deletes a group's committed offsets for the given partitions. No member may be subscribed to their topics.
- * A PartitionsError lists the partitions that failed; the offsets of the remaining partitions are still
- * deleted.
+ * Deletes a group's committed offsets for the given partitions. The group must have no member that is
+ * subscribed to the topic of such a partition. A PartitionsError lists the partitions that failed; the
+ * offsets of the remaining partitions are still deleted.
  */
 export async function deleteOffsets(
   cluster: Cluster,

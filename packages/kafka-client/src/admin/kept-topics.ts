@@ -15,8 +15,8 @@ export function askAll<T>(cluster: Cluster, ask: (broker: number) => Promise<T>)
 
 /**
  * Lists the deleted topics whose data the brokers still keep, oldest first. For each partition, `formerIsr`
- * is the ISR at the time of the deletion. `isr` is the part of `formerIsr` from which the partition can be
- * restored: among the live brokers that still have the log, the brokers with the highest log end offset.
+ * is the ISR at the time of the deletion. `isr` lists the brokers from which the partition can be restored.
+ * They are the live brokers of `formerIsr` that still have the log and share the highest log end offset.
  */
 export async function listKept(cluster: Cluster, name: string | null) {
   const answers = await askAll(cluster, async broker => {
@@ -40,9 +40,10 @@ export async function listKept(cluster: Cluster, name: string | null) {
         isr: complete.filter(replica => replica.logEndOffset === endOffset).map(({ broker }) => broker),
       }
     })
-    // When a topic is deleted, the coordinators save its committed offsets for an undelete. That may still be
-    // in progress, so brokers can report different numbers of offsets for a group. Use the report with the
-    // most offsets: a coordinator responds only after saving the offsets of its own groups.
+    // When a topic is deleted, each coordinator saves its groups' committed offsets for a later undelete.
+    // While that is in progress, brokers can report different numbers of offsets for the same group. Use the
+    // report with the most offsets. That report is complete, because the group's own coordinator responds
+    // only after it has saved the offsets.
     const groupViews = views.flatMap(view => view.groups).sort((a, b) => a.offsets.length - b.offsets.length)
     const groups = [...new Map(groupViews.map(group => [group.groupId, group])).values()]
     return {

@@ -1,4 +1,5 @@
-// Helpers for the requests that only Vivarium's brokers have. Undelete, backup and restore share them.
+// Helpers for the requests that only Vivarium's brokers support. The undelete, backup and restore code shares
+// these helpers.
 import type { Infer } from '@vivarium/kafka-protocol'
 import { restoreOffsets } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'

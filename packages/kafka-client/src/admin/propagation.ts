@@ -8,13 +8,13 @@ const timeoutMs = 5_000
 const recheckBackoff = { initialMs: 5, maxMs: 200 }
 
 /**
- * Waits until `hasIt` returns true for every broker. The controller confirms a change as soon as it has
- * stored the change, but the brokers learn of it later. Until then they act on the old state: for example,
- * they accept records for a deleted topic.
+ * Waits until `hasIt` returns true for every broker. The controller confirms a change as soon as the change
+ * is stored, but the brokers learn of the change later. Until then, the brokers act on the old state: for
+ * example, they accept records for a deleted topic.
  *
- * Never rejects, because the change is already stored. Instead, it logs a warning if a broker cannot be
- * queried or does not report the change in time. A broker also fails to report the change if another client
- * has overwritten it.
+ * Never rejects, because the change is already stored. Instead, this function logs a warning if a broker
+ * cannot be queried or does not report the change in time. A broker also fails to report the change if
+ * another client has overwritten the change.
  */
 export async function untilPropagated(
   cluster: Cluster,

@@ -76,9 +76,9 @@ export interface Election extends TopicPartition {
 }
 
 /**
- * Elects the preferred replica as the leader of each given partition, or of all partitions for null, provided
- * that the replica is in sync. With `isUnclean`, a leaderless partition may get an out-of-sync leader, and
- * the records which that replica lacks are lost.
+ * Elects the preferred replica as the leader of each given partition, provided that the replica is in sync.
+ * If `partitions` is null, this applies to all partitions. With `isUnclean`, a leaderless partition may get
+ * an out-of-sync leader. The records that this leader lacks are then lost.
  */
 export async function electLeaders(
   cluster: Cluster,

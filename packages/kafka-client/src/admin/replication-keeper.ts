@@ -111,8 +111,8 @@ export class ReplicationKeeper {
       partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Number.POSITIVE_INFINITY)
     const canGrow = (topic: (typeof topics)[number]) =>
       factorOf(topic) < Math.min(replicationFactor, brokers.size)
-    // Also examine fully replicated topics on the first check. If an earlier release created them, their
-    // replica count must be recorded now, so that a later change by an operator can be detected.
+    // Also examine fully replicated topics on the first check. If an earlier Vivarium release created such a
+    // topic, its replica count must be recorded now, so that a later change by an operator can be detected.
     const examined = topics.filter(
       topic => canGrow(topic) || (this.#isFirstCheck && isFromEarlierRelease !== undefined),
     )

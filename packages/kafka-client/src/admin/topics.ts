@@ -80,8 +80,8 @@ export async function createTopics(
     checkSettings(topic.configs ?? {})
   }
   if (validateOnly) return cluster.retry(() => create(cluster, topics, mustBeNew, true))
-  // While a topic is being deleted, brokers still report that it exists. If such a topic turns out to be
-  // missing afterwards, try again to create it.
+  // A broker refuses to create a topic that is still being deleted, and reports that the topic exists. So
+  // check the metadata afterwards, and create any missing topic again.
   let missing = topics
   let isRetry = false
   await cluster.retry(async () => {
@@ -121,8 +121,9 @@ const firstWithDefaults = 4
 const settings = { partitions: 'num.partitions', replicationFactor: 'default.replication.factor' } as const
 
 /**
- * Returns the partition count and replication factor that select the brokers' defaults. Both are −1 if the
- * brokers understand that value; otherwise the defaults are read from a broker's configuration.
+ * Returns the partition count and replication factor to request for a topic that should get the brokers'
+ * defaults. Both are −1 ("use the default") if the brokers support that value. Otherwise the defaults are
+ * read from a broker's configuration.
  */
 async function defaultCounts(cluster: Cluster) {
   const broker = await anyBroker(cluster)

@@ -41,8 +41,8 @@ export interface ProducerInfo extends TopicPartition {
 }
 
 /**
- * Lists transactional ids with their last transactions. With `olderThanMs`, lists only transactions that have
- * been open for longer than that (needs Kafka 3.8).
+ * Lists transactional ids, each with its most recent transaction. With `olderThanMs`, lists only transactions
+ * that have been open for longer than that (needs Kafka 3.8).
  */
 export async function listTransactions(
   cluster: Cluster,
@@ -73,7 +73,7 @@ export async function listTransactions(
 
 /**
  * Describes the last transaction of a transactional id. Rejects with TRANSACTIONAL_ID_NOT_FOUND if no
- * producer has used it.
+ * producer has used that id.
  */
 export async function describeTransaction(
   cluster: Cluster,

@@ -10,8 +10,8 @@
  * 5. If the topic has replicas on a drained broker, resume the drain.
  *
  * An interrupted undelete can be run again. A broker that restarts forgets the reservation, and could accept
- * a record for the namesake. Even that record is not lost: the namesake is kept like any deleted topic, and
- * is purged only if its logs are empty.
+ * a record for the namesake. Even that record is not lost: the brokers keep the namesake's data, as for any
+ * deleted topic, and the undelete purges that data only if the logs are empty.
  */
 import { deleteTopics, errorCode, metadata, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { alterKeptTopic, rebalance, reserveTopicName } from '@vivarium/kafka-protocol/internal'
@@ -117,8 +117,9 @@ class Undelete {
   }
 
   /**
-   * The id of the newer topic that took the name after the deletion; ZERO_UUID if there is no such topic.
-   * Running consumers may have positions in that topic, and must not use them in the restored topic.
+   * The id of the newer topic that was created under the deleted topic's name; ZERO_UUID if there is no such
+   * topic. Running consumers may have positions in the newer topic, and must not use those positions in the
+   * restored topic.
    */
   get #replacedTopicId(): string {
     return this.#namesakeId === ZERO_UUID ? this.#deletedNamesakeId : this.#namesakeId
@@ -243,7 +244,9 @@ class Undelete {
     await askAll(this.#cluster, async id => {
       const { topics } = await this.#cluster.broker(id, metadata, request)
       if (topics[0]?.topicId === namesakeId)
-        throw this.#refusal(`broker ${id} has not yet learned that the empty topic of its name is deleted`)
+        throw this.#refusal(
+          `broker ${id} has not yet learned that the empty topic with the same name is deleted`,
+        )
     })
     await this.#reserve()
   }
@@ -251,9 +254,9 @@ class Undelete {
   async #restoreGroups(): Promise<void> {
     const { groups } = this.#kept
     if (groups.length === 0 || this.#replacedTopicId === ZERO_UUID) return this.#commitOffsets(groups)
-    // Restore the offsets of groups without members last, after the running groups have rebalanced. If the
-    // undelete is interrupted during the rebalance, the groups without members are then not left with offsets
-    // for a topic that does not exist.
+    // Restore the offsets of running groups first, and wait for those groups to rebalance. Groups without
+    // members come last. An undelete that is interrupted during the wait then does not leave the memberless
+    // groups with offsets for a topic that does not exist.
     const running = new Set((await this.#runningGroups()).map(({ groupId }) => groupId))
     await this.#commitOffsets(groups.filter(({ groupId }) => running.has(groupId)))
     if (running.size > 0) await this.#untilRebalanced()
@@ -304,7 +307,8 @@ class Undelete {
   }
 
   /**
-   * Waits until every broker knows the leaders of the topic. Resolves to the brokers that have its replicas.
+   * Waits until every broker knows the leaders of the topic. Resolves to the ids of the brokers that host the
+   * topic's replicas.
    */
   async #untilKnown(): Promise<number[]> {
     const { name } = this.#kept

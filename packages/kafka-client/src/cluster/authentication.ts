@@ -37,8 +37,8 @@ export function checkSasl(sasl: Sasl | SaslMechanism): void {
 }
 
 /**
- * Returns the mechanism for one connection. Gets an OAuth token first, so that a slow provider does not keep
- * the broker waiting.
+ * Returns the SASL mechanism for one connection. Any OAuth token is fetched here, before the connection is
+ * opened, so that a slow token provider does not keep the broker waiting.
  */
 export async function mechanismOf(sasl: Sasl | SaslMechanism, clock: Clock): Promise<SaslMechanism> {
   if ('authenticate' in sasl) return sasl
@@ -47,8 +47,8 @@ export async function mechanismOf(sasl: Sasl | SaslMechanism, clock: Clock): Pro
 }
 
 /**
- * Runs a mechanism. Rejects only with a KafkaError, whose cause is a `SaslError` if the mechanism itself has
- * failed.
+ * Authenticates a connection with a SASL mechanism. Every rejection is a KafkaError. If the mechanism itself
+ * has failed, the error's cause is a `SaslError`.
  */
 export async function authenticate(
   sasl: SaslMechanism,

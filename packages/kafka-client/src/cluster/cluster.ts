@@ -159,8 +159,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Reads the metadata of some topics, or of all (null). Omits topics that do not exist, and does not create
-   * them.
+   * Reads the metadata of the named topics, or of all topics if `names` is null. Omits topics that do not
+   * exist, and does not create them.
    */
   refresh(names: readonly string[] | null): Promise<TopicInfo[]> {
     const key = names === null ? '*' : [...names].sort().join(' ')
@@ -192,8 +192,9 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Returns a check that a new connection still leads to the same cluster. Offsets, leader epochs and
-   * producer ids are invalid in a recreated cluster, so requests that contain them must not be sent there.
+   * Returns a function that checks that a new connection still leads to the same cluster. Offsets, leader
+   * epochs and producer ids are invalid in a recreated cluster, so requests that contain such values must not
+   * reach that cluster.
    */
   #verifier() {
     const expected = this.#clusterId
@@ -250,9 +251,9 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Reads the metadata of some topics, or of all (null), as `refresh` does, but does not assume at once that
-   * a missing topic is deleted: a broker that has just started does not know all topics. Consumers compare
-   * these answers to notice new topics and partitions.
+   * Like `refresh`, but if a known topic is reported missing, asks again for a while before treating the
+   * topic as deleted. This is needed because a broker that has just started does not know all topics yet.
+   * Consumers compare successive results to notice new topics and partitions.
    */
   async topics(names: readonly string[] | null): Promise<TopicInfo[]> {
     for (;;) {
@@ -268,8 +269,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Whether a topic's cached metadata is recent enough to trust its number of partitions. Also refreshes the
-   * metadata in the background if it is about to expire.
+   * Whether a topic's cached metadata is recent enough that the partition count can be trusted. Also
+   * refreshes the metadata in the background if it is about to expire.
    */
   isCurrent(name: string): boolean {
     const nowMs = this.clock.monotonicMs()
@@ -378,8 +379,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Sends a request to the controller, and retries while another broker takes that role. `codesOf` returns a
-   * response's error codes.
+   * Sends a request to the controller, and retries if the controller role is moving to another broker.
+   * `codesOf` returns a response's error codes.
    */
   controller<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
@@ -405,7 +406,7 @@ export class Cluster implements AsyncDisposable {
 
   /**
    * Sends a request to the coordinator of a group or transactional id. If the response says that the
-   * coordinator has moved, looks for the new one and retries. Other errors are left to the caller.
+   * coordinator has moved, looks up the new coordinator and retries. Other errors are left to the caller.
    */
   coordinator<Q extends Fields, R extends Fields>(
     kind: 'group' | 'transaction',

@@ -51,8 +51,8 @@ const usableShare = 0.85
 
 /**
  * The highest request versions that this package uses, unless a caller asks for other versions. Later
- * versions identify topics by id (Fetch 13, OffsetCommit 10), batch several groups (OffsetFetch 8,
- * FindCoordinator 4, LeaveGroup 3), or belong to transaction version 2.
+ * versions are not used by default, because they identify topics by id (Fetch 13, OffsetCommit 10), batch
+ * several groups (OffsetFetch 8, FindCoordinator 4, LeaveGroup 3), or belong to transaction version 2.
  */
 const highestVersions: Readonly<Record<string, number>> = {
   Produce: 11,
@@ -183,8 +183,8 @@ export class BrokerConnection {
   }
 
   /**
-   * Whether to open another connection, because this one has been idle for too long, or its SASL session ends
-   * soon.
+   * Whether this connection should be replaced, because it has been idle for too long or its SASL session
+   * ends soon.
    */
   get isOutdated(): boolean {
     const limitMs = Math.min(this.#replaceAfterMs, this.#lastUsedMs + this.#settings.maxIdleMs)
@@ -260,8 +260,8 @@ export class BrokerConnection {
   }
 
   /**
-   * Applies quota throttling: sends no requests for the throttle time in the response. Older brokers delay
-   * the response instead.
+   * Applies quota throttling: sends no requests for the throttle time in the response. Does nothing for older
+   * brokers, which throttle by delaying the response.
    */
   #obey(answer: { throttleTimeMs?: number }): void {
     const { throttleTimeMs = 0 } = answer
@@ -299,8 +299,8 @@ export class BrokerConnection {
     const { tls, sasl } = this.#settings
     if (this.versions.size === 0)
       return ` before it answered${tls === undefined ? '; it may expect TLS (option `tls`)' : ''}`
-    // A failed Produce request is no sign of missing authentication. Produce is never a client's first
-    // request, so the brokers have already served this client without authentication.
+    // Do not suggest SASL if a Produce request was in flight. Produce is never a client's first request, so
+    // the brokers have already served this client without authentication.
     const mayNeedSasl =
       sasl === undefined && this.#waiting.values().every(({ apiKey }) => apiKey !== produce.key)
     return mayNeedSasl ? ' after the first request; it may expect authentication (option `sasl`)' : ''

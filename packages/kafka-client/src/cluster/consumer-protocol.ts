@@ -19,8 +19,8 @@ export interface Assignment {
 }
 
 /**
- * The partitions that a member keeps during a cooperative rebalance, and the generation in which it got them
- * (KIP-429).
+ * The partitions that a member keeps during a cooperative rebalance, and the generation in which those
+ * partitions were assigned to the member (KIP-429).
  */
 export interface Holding {
   owned: readonly TopicPartition[]
@@ -68,8 +68,9 @@ export function encodeCooperativeSubscription(topics: readonly string[], holding
 }
 
 /**
- * Decodes a subscription regardless of its version. Later versions only append fields, and assignors written
- * for kafkajs put their own version number in that field.
+ * Decodes a subscription as version 0, and ignores its version field. That is safe, because later versions
+ * only append fields. It is also necessary, because assignors written for kafkajs put their own version
+ * number in the version field.
  */
 export function decodeSubscription(bytes: Buffer): Subscription {
   const { topics, userData } = decodeStored(consumerProtocolSubscription, withVersion(bytes, 0)).value

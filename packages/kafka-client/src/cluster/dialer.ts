@@ -62,8 +62,9 @@ export class Dialer {
   }
 
   /**
-   * Connects to a broker. If that fails, immediately explains the most common misconfiguration: a broker
-   * advertises an address that clients cannot reach.
+   * Connects to a broker. If the connection fails, and the address is known only because a broker advertises
+   * it, immediately logs a warning that points to `advertised.listeners`. An unreachable advertised address
+   * is the most common misconfiguration.
    */
   async connect(address: KnownAddress, lane: Lane): Promise<BrokerConnection> {
     const name = formatAddress(address)

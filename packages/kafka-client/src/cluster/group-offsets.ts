@@ -5,8 +5,8 @@ import type { Membership, PartitionOffset, TopicPartition } from '../common/reco
 import type { Cluster } from './cluster.ts'
 
 /**
- * An offset with the leader epoch of the record before it, which lets the next reader notice a truncation
- * (KIP-320).
+ * An offset, together with the leader epoch of the preceding record. The epoch lets the next reader detect
+ * that the log was truncated (KIP-320).
  */
 export interface EpochOffset extends PartitionOffset {
   lastEpoch?: number

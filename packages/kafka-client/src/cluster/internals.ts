@@ -37,7 +37,7 @@ export function logOf(cluster: AnyCluster): ClientLog {
 
 /**
  * Logs a warning for each option that `subject` does not support. Throws if an unknown option asks for TLS or
- * authentication and the cluster's connections do not use it.
+ * authentication, but the cluster's connections lack that protection.
  */
 export function checkOptionNames(cluster: AnyCluster, subject: string, options: object, known: object): void {
   const { log, protections } = internalsOf(cluster)

@@ -78,8 +78,8 @@ export class KnownTopics {
   }
 
   /**
-   * Whether brokers report any of the named topics as missing, but have not done so for long enough to treat
-   * the topic as deleted. If `names` is null, checks all known topics.
+   * Whether any of the named topics is in doubt: brokers report the topic as missing, but not yet for long
+   * enough to treat it as deleted. If `names` is null, checks all known topics.
    */
   hasDoubts(names: readonly string[] | null): boolean {
     const isDenied = (known: Known | undefined) => known !== undefined && known.deniedSinceMs !== null

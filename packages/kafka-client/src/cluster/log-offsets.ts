@@ -53,8 +53,8 @@ const debuggingConsumer = -2
 
 /**
  * Returns each partition's earliest or latest offset, or the offset of its first record at or after a
- * timestamp. If there is no such record, returns the latest offset. With `isReadCommitted`, the latest offset
- * is the last stable offset.
+ * timestamp. If no record is that recent, returns the latest offset. With `isReadCommitted`, the latest
+ * offset is the last stable offset.
  *
  * `latest` is the high watermark, which excludes records that are not replicated yet. `written` is the
  * leader's log end offset, which includes those records.
@@ -116,9 +116,10 @@ const specialTimes = {
 export type OffsetSpec = keyof typeof specialTimes | number
 
 /**
- * Like `offsetsOf`, but omits partitions that have no matching offset, because all their records are older
- * than the timestamp or no record is in remote storage. Can also look up the record with the highest
- * timestamp, the first offset on the leader's disk, and the last offset in remote storage.
+ * Like `offsetsOf`, but omits partitions that have no matching offset. Also supports three more lookups: the
+ * record with the highest timestamp, the first offset on the leader's disk, and the last offset in remote
+ * storage. A partition has no match if all its records are older than the requested timestamp, or if a remote
+ * offset is requested and no record is in remote storage.
  */
 export async function listOffsets(
   cluster: Cluster,

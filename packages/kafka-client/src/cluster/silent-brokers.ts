@@ -12,8 +12,9 @@
  *   the group or transactional id has another coordinator     two         the request's connection
  *
  * The last two rows cover a broker that has returned at another IP address under the same name. One witness
- * is enough where leader epochs show which answer is newer. Otherwise two witnesses are needed, if there are
- * two other brokers, because a broker that is cut off from the cluster gives outdated answers.
+ * is enough for a change of leader, because leader epochs show which answer is newer. The other cases need
+ * two witnesses, because a broker that is cut off from the cluster gives outdated answers. If there is only
+ * one other broker, its answer suffices.
  *
  * Invariants:
  * - A request that is not late causes no traffic and no timer of its own.
@@ -152,8 +153,8 @@ export class SilentBrokers {
     const witnesses = [...this.#cluster.brokers()].filter(
       ([id]) => !this.#witnessesInFlight.has(id) && late.some(({ brokerId }) => brokerId !== id),
     )
-    // Rotate through the other brokers, so that the client does not keep asking the same broker, whose
-    // metadata may be stale.
+    // Rotate through the other brokers, so that the client does not keep asking one broker that may have
+    // stale metadata.
     const first = this.#rounds++
     for (let n = 0; n < Math.min(witnessesPerRound, witnesses.length); n++) {
       const [id, address] = witnesses[(first + n) % witnesses.length]!

@@ -1,7 +1,7 @@
 import { KafkaError } from './errors.ts'
 
-// Type checkers find most wrong arguments, but not those that come from JSON, from the environment or from
-// JavaScript.
+// Runtime checks of arguments. The type checker finds most wrong arguments, but not values that come from
+// JSON, from environment variables or from untyped JavaScript.
 
 /** Describes a wrong value in an error. */
 export function describe(value: unknown): string {

@@ -5,8 +5,8 @@ import { asError } from './errors.ts'
 export type Compression = (typeof compressionTypes)[number]
 
 /**
- * Replaces a built-in compression codec. It must write the same format, because brokers and other clients
- * read it.
+ * A custom codec that replaces a built-in compression codec. Both must write the same format, because brokers
+ * and other clients read the output.
  */
 export interface Codec {
   compress(records: Buffer): Buffer | Promise<Buffer>

@@ -2,7 +2,7 @@ import { channel, tracingChannel } from 'node:diagnostics_channel'
 import type { OutgoingRecord, PartitionOffset, ReceivedRecord, TopicPartition } from './records.ts'
 
 /**
- * The property under which a dead letter refers to its original record, for tracing. A lookup by object
+ * The key of the property in which a dead letter holds its original record, for tracing. A lookup by object
  * identity would not work, because the producer copies records.
  */
 export const originalRecord = Symbol('original record')
@@ -60,8 +60,8 @@ export interface JobAttempt {
 }
 
 /**
- * A call of `send`. Subscribers to its start may replace the headers of its records, for example to add
- * `traceparent`.
+ * The trace data of one call of `send`. Subscribers to the start event may replace the headers of the
+ * records, for example to add `traceparent`.
  */
 export interface SendTrace {
   clientId: string

@@ -14,8 +14,8 @@ export class KafkaError extends Error {
 }
 
 /**
- * Records that no consumer can read, because their producer encoded them incorrectly or the disk has damaged
- * them. To skip them, continue at `nextOffset`.
+ * Thrown for records that no consumer can read, because their producer encoded them incorrectly or the disk
+ * has damaged them. To skip the records, continue at `nextOffset`.
  */
 export class DamagedRecordsError extends KafkaError {
   override name = 'DamagedRecordsError'

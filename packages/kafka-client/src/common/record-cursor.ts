@@ -76,7 +76,8 @@ export class RecordCursor {
 
   /**
    * Moves to the next record. Returns false at the end. Throws a DamagedRecordsError if a batch cannot be
-   * read; the next call continues after it. Throws a CorruptBatchError if the next batch cannot be found.
+   * read; the next call continues after that batch. Throws a CorruptBatchError if the next batch cannot be
+   * found.
    */
   next(): boolean {
     for (;;) {
@@ -168,8 +169,8 @@ export class RecordCursor {
   }
 
   /**
-   * Opens a message in the formats from before Kafka 0.11, which brokers send unconverted. Such a message
-   * contains either one record or several compressed records.
+   * Starts reading a message that has a format from before Kafka 0.11. Brokers send these messages
+   * unconverted. Such a message contains either one record or several compressed records.
    */
   #openMessage({ buffer, start, sizeBytes, isLogAppendTime, maxTimestampMs }: BatchCursor): void {
     const records = [...decodeRecords(buffer.subarray(start, start + sizeBytes))]

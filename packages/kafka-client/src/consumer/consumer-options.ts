@@ -14,8 +14,8 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   /** Names of topics, or patterns for names. Includes topics that are created later. */
   topics: readonly (string | RegExp)[]
   /**
-   * Where to start without a committed offset. Partitions added later start at their first record. Default:
-   * `latest`.
+   * Where to start reading a partition that has no committed offset. Partitions that are added after the
+   * group first started are always read from their first record. Default: `latest`.
    */
   startAt?: 'earliest' | 'latest'
   /** Replaces `startAt` for some topics. */
@@ -29,9 +29,9 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   maxRecords?: number
   /**
    * The longest time that the application may spend on records before it asks for more. After this time, the
-   * consumer's partitions go to other members until the application asks for records again. A rebalance waits
-   * this long for records in progress. Default: 5 minutes. If the application uses `poll`, the default is
-   * enforced only during a rebalance.
+   * consumer's partitions go to other members until the application asks for records again. This is also how
+   * long a rebalance waits for the application to finish its current records. Default: 5 minutes. If the
+   * application uses `poll`, the default is enforced only during a rebalance.
    */
   maxPollIntervalMs?: number
   /**
@@ -40,18 +40,20 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
    */
   rackId?: string
   /**
-   * Assigns the partitions to the members. With `range`, the default, and `roundrobin`, all members stop
-   * while the group rebalances. With `cooperative-sticky`, they stop only for partitions that move. The
-   * consumer also offers `range`, `roundrobin` and kafkajs's `RoundRobinAssigner`, so that it can join groups
-   * of other clients.
+   * The strategy that assigns partitions to the members. Default: `range`.
+   * - With `range` or `roundrobin`, all members stop reading while the group rebalances.
+   * - With `cooperative-sticky`, members stop reading only the partitions that move.
+   *
+   * The consumer also advertises support for `range`, `roundrobin` and kafkajs's `RoundRobinAssigner`, so
+   * that it can join groups of other clients.
    */
   assignor?: AssignorName
   /** Instead of `assignor`: exactly the assignors to offer, the preferred one first. */
   assignors?: readonly (AssignorName | CustomAssignor)[]
   /**
-   * `consumer` lets the coordinator assign the partitions, so that a rebalance stops no member (KIP-848).
-   * Needs Kafka 4 or Vivarium's brokers. While a group migrates, it may have members with either protocol.
-   * Default: `classic`.
+   * The group protocol. With the value `consumer`, the coordinator assigns the partitions, so that a
+   * rebalance stops no member (KIP-848). That value needs Kafka 4 or Vivarium's brokers. While a group
+   * migrates, it may have members with either protocol. Default: `classic`.
    */
   protocol?: 'classic' | 'consumer'
   /**
@@ -60,13 +62,13 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
    */
   onAssigned?: (partitions: readonly TopicPartition[]) => void
   /**
-   * Called before partitions are given up: after their records are processed, and before their offsets are
-   * committed.
+   * Called before the consumer gives up partitions. At that point, the application has processed its records
+   * from those partitions, but the offsets are not committed yet.
    */
   onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>
   /**
-   * Called instead of `onRevoked` for partitions that may already have other owners. Their offsets cannot be
-   * committed.
+   * Called instead of `onRevoked` for partitions that may already have other owners. The consumer can no
+   * longer commit offsets for those partitions.
    */
   onLost?: (partitions: readonly TopicPartition[]) => void
   /** Called for joins, heartbeats and fetches. It must not throw. */

@@ -50,9 +50,9 @@ export async function fetchFrom(
 }
 
 /**
- * Orders partitions so that those which have waited longest come first. A topic may therefore appear several
- * times. The order matters because brokers fill a response in request order, and exceed the size limits only
- * for the first records in the response.
+ * Orders the partitions of a fetch request, longest-waiting first. A topic may therefore appear several
+ * times. The order matters because a broker fills its response in request order, and only the first records
+ * in the response may exceed the size limits.
  */
 function inFairOrder(list: readonly Reading[]): { topic: string; partitions: Reading[] }[] {
   const runs: { topic: string; partitions: Reading[] }[] = []

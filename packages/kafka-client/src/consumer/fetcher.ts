@@ -73,7 +73,8 @@ export class Fetcher {
   }
 
   /**
-   * Resolves to the next records of at most `partitions` partitions, or to an empty array after `timeoutMs`.
+   * Resolves to the next records, or to an empty array after `timeoutMs`. The argument `partitions` limits
+   * how many partitions the records may come from.
    */
   async take(timeoutMs: number, partitions = Number.POSITIVE_INFINITY): Promise<Batch[]> {
     this.#isInterrupted = false

@@ -300,8 +300,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /**
    * Commits the given offsets, or by default the offsets of all processed records. A committed offset is the
-   * offset of the next record to read. The default includes the records of the latest `poll` only if
-   * automatic commits are disabled (`commits: false`).
+   * offset of the next record to read. Without an argument, the records of the latest `poll` count as
+   * processed only if automatic commits are disabled (`commits: false`).
    *
    * @throws {ServerError} ILLEGAL_GENERATION if a partition now belongs to another member.
    * @throws {KafkaError} If a partition was never assigned to this consumer, or the consumer is closed.
@@ -418,8 +418,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /**
-   * Leaves the group like `close`, but does not count the records of the last `poll` as processed: the block
-   * may have ended with an error.
+   * Leaves the group like `close`, but does not count the records of the last `poll` as processed, because
+   * the `await using` block may have ended with an error.
    */
   [Symbol.asyncDispose](): Promise<void> {
     const { positions, options, events } = this.#context

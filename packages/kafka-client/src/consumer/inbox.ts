@@ -63,9 +63,9 @@ export class Inbox {
 
   /**
    * Removes fetched records from the inbox and returns them as objects. A partition's records stay in the
-   * inbox while the partition is being revoked or is paused, or while its earlier records are still being
-   * processed. Throws a DamagedRecordsError if records are damaged in the broker's log, rather than only in
-   * transit.
+   * inbox in three cases: the partition is being revoked, it is paused, or its earlier records are still
+   * being processed. Throws a DamagedRecordsError if records are damaged in the broker's log, rather than
+   * only in transit.
    */
   take(max: Portion): Batch[] {
     if (this.#failure !== null) {

@@ -9,8 +9,8 @@ interface Entry {
 const maxEntries = 32
 
 /**
- * The leader epochs of the records that were read from a partition. They show where its log was truncated
- * (KIP-320).
+ * The leader epochs of the records that were read from a partition. The epochs let the consumer find the
+ * offset at which the partition's log was truncated (KIP-320).
  */
 export class LeaderEpochs {
   /**

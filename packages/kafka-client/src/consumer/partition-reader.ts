@@ -52,9 +52,9 @@ const shortestWaitMs = 10
 const lateMs = 1_000
 
 /**
- * Reads chosen partitions, and fetches the next records while the caller processes the last ones. Follows
- * partitions to new leaders. Memory use is bounded, because a partition is not fetched again until `poll` has
- * taken its records.
+ * Reads the partitions that the caller chooses, and prefetches records while the caller processes the
+ * previous records. Follows partitions to new leaders. Memory use is bounded, because a partition is not
+ * fetched again until `poll` has taken its records.
  */
 export class PartitionReader {
   readonly #cluster: Cluster
@@ -129,8 +129,8 @@ export class PartitionReader {
   }
 
   /**
-   * Stops fetching a partition until it is resumed with `isPaused: false`. `poll` still returns records
-   * fetched before.
+   * Stops fetching a partition until it is resumed with `isPaused: false`. `poll` still returns records that
+   * were fetched before the pause.
    */
   pause({ topic, partition }: TopicPartition, isPaused = true): void {
     const reading = this.#reading.get(`${topic} ${partition}`)
@@ -255,8 +255,9 @@ export class PartitionReader {
         pushTo(byLeader, leader, reading)
       }
     }
-    // A partition with buffered records is not fetched until `poll` has taken them. While there are such
-    // partitions, use a shorter fetch wait time, so that they can soon be included in the next fetch.
+    // A partition with buffered records is left out of fetches until `poll` has taken those records. While
+    // any partition is left out, use a shorter fetch wait time, so that the next fetch starts soon and can
+    // include that partition.
     const { maxWaitMs } = this.#options
     const waitMs = hasFull ? Math.min(this.#shortWaitMs, maxWaitMs) : maxWaitMs
     if (hasFull && byLeader.size > 0) this.#shortWaitMs = Math.min(this.#shortWaitMs * 2, maxWaitMs)
@@ -490,8 +491,8 @@ export class PartitionReader {
         `offset ${position} of ${topic}-${partition} is out of range; reading continues at the ${side} offset, ${offset}`,
       ),
     )
-    // At the end of the log, no record follows that would reveal the new position, so report the position
-    // explicitly. Otherwise a caller that reads up to a given offset would wait forever.
+    // If the new position is the end of the log, no record will arrive to show the caller that position, so
+    // report the position explicitly. Otherwise a caller that reads up to a given offset would wait forever.
     if (isAtEnd || offset < position) return this.#skipTo(reading, offset)
     reading.position = offset
     reading.epochs = reading.epochs.before(0)

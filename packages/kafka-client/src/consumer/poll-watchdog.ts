@@ -50,8 +50,8 @@ export class PollWatchdog {
   }
 
   /**
-   * Stops timing this work for now. The application has finished some of its records and must wait for the
-   * rest, for example until a transaction has ended.
+   * Suspends the timeout for `work`. Call this when the application has finished some of its records and must
+   * wait before it can process the rest, for example until a transaction has ended.
    */
   rest(work: Work): void {
     work.idleParts = resting

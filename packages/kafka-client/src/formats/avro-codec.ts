@@ -23,8 +23,9 @@ interface Tap {
 }
 
 /**
- * An Avro long that accepts only values within ±2⁵². avsc accepts larger values too, but rounds them, because
- * it doubles a long to encode it. This type throws for such values, so that `largeLong` handles them.
+ * An Avro long that accepts only values within ±2⁵². The avsc library accepts larger values too, but its
+ * encoder multiplies each long by two, and so rounds those values. This type throws for such values instead,
+ * so that the codec falls back to `largeLong`.
  */
 class SmallLong extends avsc.types.LongType {
   _read(tap: Tap): number {

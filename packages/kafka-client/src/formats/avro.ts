@@ -13,11 +13,11 @@ import { hasId, headBytes, readId, withId } from './wire-format.ts'
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * Avro with a schema registry, as Confluent's serializers write it. `subject` is `<topic>-value` or
- * `<topic>-key`. Writing registers `schema`; reading never does. If `schema` is omitted, the subject's latest
- * schema is used. Records that were written with an older or newer schema are converted to the schema in use.
- * A long beyond ±2⁵³ is a bigint. The type of the values follows from the schema, or is given:
- * `avro<Order>(…)`.
+ * A format for Avro with a schema registry, compatible with Confluent's serializers. `subject` is
+ * `<topic>-value` or `<topic>-key`. Writing registers `schema`; reading never does. If `schema` is omitted,
+ * the subject's latest schema is used. Records that were written with an older or newer schema are converted
+ * to the schema in use. An Avro long beyond ±2⁵³ is a bigint. The TypeScript type of the values is inferred
+ * from the schema, or can be given explicitly: `avro<Order>(…)`.
  *
  * @example topic('orders', { value: avro<Order>(schemaRegistry('http://localhost:8081'), 'orders-value') })
  */

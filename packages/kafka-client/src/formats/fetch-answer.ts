@@ -12,8 +12,8 @@ export interface FetchRequest {
 }
 
 /**
- * fetch-now.ts runs the source text of this function in another thread, so it must use no other name of this
- * module.
+ * This function must not refer to anything else in this module, because fetch-now.ts runs the function's
+ * source text in another thread.
  */
 export async function fetchAnswer(request: FetchRequest, timeoutMs: number): Promise<FetchAnswer> {
   const { url, method, headers, body, ca } = request

@@ -6,14 +6,15 @@ export interface Format<T> extends WriteFormat<T> {
   /** Reads the value in `bytes` from `start` to `end`. `bytes` must not be changed. */
   readonly deserialize: (bytes: Buffer, start: number, end: number) => T
   /**
-   * Loads what `deserialize` needs for these bytes, such as the writer's schema, so that it will not block.
-   * Returns undefined if there is nothing to load. Rejects with a retriable error while the registry is down.
+   * Loads what `deserialize` needs for these bytes, such as the writer's schema, so that `deserialize` will
+   * not block. Returns undefined if there is nothing to load. Rejects with a retriable error while the
+   * registry is down.
    */
   readonly prepareDeserialize?: (bytes: Buffer, start: number, end: number) => Promise<void> | undefined
   /**
-   * Returns the format that a stream application uses to store values in its state after reading them with
-   * this format. Writing the state must not register the reader's schema as a new version of the topic's
-   * subject.
+   * Returns the variant of this format that a stream application uses to store values in its state. A variant
+   * is needed because writing the state must not register the application's schema as a new version of the
+   * input topic's subject.
    */
   readonly forState?: (applicationId: string) => Format<T>
 }

@@ -11,9 +11,10 @@ import { headBytes, readId, withId } from './wire-format.ts'
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * JSON with a schema registry, as Confluent's serializers write it. The type of the values follows from the
- * schema, or is given: `jsonSchema<Order>(…)`. An integer beyond ±2⁵³ is a bigint; give the type if yours can
- * be that large. Values are not validated: use `json(validator)` for that.
+ * A format for JSON with a schema registry, compatible with Confluent's serializers. The TypeScript type of
+ * the values is inferred from the schema, or can be given explicitly: `jsonSchema<Order>(…)`. An integer
+ * beyond ±2⁵³ is read as a bigint, so give the type explicitly if your integers can be that large. Values are
+ * not validated: use `json(validator)` for that.
  *
  * @example topic('notes', { value: jsonSchema(registry, 'notes-value', { type: 'object', properties: { text: { type: 'string' } } }) })
  */

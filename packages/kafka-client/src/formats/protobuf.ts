@@ -12,9 +12,10 @@ import { hasId, headBytes, readId, withId } from './wire-format.ts'
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * Protocol Buffers with a schema registry, as Confluent's serializers write them. `message` comes from the
- * code that `protoc-gen-es` generates. Writing registers the file of the message, with those that it imports.
- * Reading refuses a record whose message indexes name another type.
+ * A format for Protocol Buffers with a schema registry, compatible with Confluent's serializers. `message`
+ * comes from the code that `protoc-gen-es` generates. Writing registers the message's `.proto` file and all
+ * files that this file imports. Reading rejects a record that holds a different message type, according to
+ * the message indexes in its prefix.
  *
  * @example topic('orders', { value: protobuf(schemaRegistry('http://localhost:8081'), 'orders-value', OrderSchema) })
  */

@@ -4,8 +4,8 @@ import { inContextOf } from './registry-requests.ts'
 import type { RegistrySession } from './registry-session.ts'
 
 /**
- * Builds a format whose schemas are in a registry, together with its variants for the state of stream
- * applications.
+ * Builds a format whose schemas are in a registry. The format's `forState` method builds the variant that a
+ * stream application uses to store values in its state.
  */
 export function registeredFormat<T>(
   registry: SchemaRegistry,
@@ -25,8 +25,9 @@ export function registeredFormat<T>(
 }
 
 /**
- * Returns a registry session that never adds a version to `subject`. If `subject` does not have a schema yet,
- * the schema is registered under a subject that is prefixed with the application id.
+ * Returns a registry session that never adds a version to `subject`. If the session is asked to register a
+ * schema that `subject` does not already contain, it registers the schema under a separate subject, whose
+ * name is prefixed with the application id.
  */
 function sparing(session: RegistrySession, subject: string, applicationId: string): RegistrySession {
   const context = inContextOf(subject, '')

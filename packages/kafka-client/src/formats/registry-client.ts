@@ -36,8 +36,8 @@ export class RegistryClient {
   }
 
   /**
-   * Returns the schema with this id, or null. Each context has its own ids, so give the `subject` that the
-   * record was written for.
+   * Returns the schema with this id, or null. Ids are unique only within a schema context, so pass the
+   * `subject` that the record was written for.
    */
   async find(id: number, subject = ''): Promise<StoredSchema | null> {
     const found = await this.#find(this.#requests.byId<StoredSchema>(id, subject))

@@ -24,8 +24,8 @@ export class RefusedError extends Error {
 }
 
 /**
- * Requests to a registry with Confluent's HTTP interface, which Vivarium, Karapace, Apicurio and Redpanda
- * offer.
+ * Sends requests to a schema registry with Confluent's HTTP API, such as Vivarium, Karapace, Apicurio or
+ * Redpanda.
  */
 export class RegistryRequests {
   readonly #instances: { readonly base: string; readonly headers: Readonly<Record<string, string>> }[]
@@ -38,7 +38,8 @@ export class RegistryRequests {
   #current = 0
 
   /**
-   * `urls` are the addresses of all instances, separated by commas. They may contain a user and a password.
+   * `urls` lists the addresses of all registry instances, separated by commas. An address may contain a user
+   * and a password.
    */
   constructor(urls: string, options: RegistryOptions = {}) {
     const { headers = {} } = options
@@ -59,8 +60,8 @@ export class RegistryRequests {
   }
 
   /**
-   * Asks one instance after the other until one answers. Throws a retriable KafkaError if a later attempt may
-   * succeed, an UnknownSchemaError, or a RefusedError.
+   * Tries the registry's instances in turn until an instance answers. Throws an UnknownSchemaError, a
+   * RefusedError or, if a later attempt may succeed, a retriable KafkaError.
    */
   *ask<T>(path: string, body?: object): Steps<T> {
     const first = this.#current
@@ -111,7 +112,8 @@ function isTransient(answer: FetchAnswer): boolean {
 }
 
 /**
- * Returns `name` in the context of `subject`, unless it names a context itself, as `:.staging:orders` does.
+ * Prefixes `name` with the schema context of `subject`. A name that already has a context, such as
+ * `:.staging:orders`, is returned unchanged.
  */
 export function inContextOf(subject: string, name: string): string {
   return name.startsWith(':.') ? name : `${/^:\.[^:]*:/.exec(subject)?.[0] ?? ''}${name}`

@@ -12,8 +12,8 @@ interface Primitives {
 
 /**
  * The TypeScript type of the values that an Avro schema literal describes. Named types that the schema only
- * references become `unknown`. The whole result is `unknown` if the schema is not a literal, but has a type
- * as wide as avsc's `Schema`.
+ * references become `unknown`. The whole result is `unknown` if the schema has a general type, such as avsc's
+ * `Schema`, instead of a literal type.
  */
 export type AvroValue<S, Namespace extends string = ''> = string extends S
   ? unknown
@@ -45,8 +45,8 @@ type FieldValue<F, Namespace extends string> = F extends { type: infer Type }
   : unknown
 
 /**
- * If two branches have values of the same JavaScript type, each value is wrapped in the name of its branch:
- * `{ 'shop.Paid': … }`.
+ * The value of an Avro union. If two branches of the union have the same JavaScript type, each value is
+ * wrapped in an object whose key is the name of the branch: `{ 'shop.Paid': … }`.
  */
 type UnionValue<
   Branches extends readonly unknown[],

@@ -6,8 +6,8 @@ import type { Content, OutgoingHeader } from '../common/records.ts'
 import { BatchMemory } from './batch-memory.ts'
 
 /**
- * Identifies the producer of a batch, so that brokers can drop duplicates. All fields are −1 if it is not
- * idempotent.
+ * Identifies the producer of a batch, so that brokers can drop duplicates. All fields are −1 if the producer
+ * is not idempotent.
  */
 export interface ProducerStamp {
   producerId: number
@@ -68,7 +68,7 @@ export class BatchWriter {
   #maxTimestampMs = -1
 
   /**
-   * With `expectedBytes`, a large batch gets enough memory at once, so that it need not be copied when it
+   * The writer allocates at least `expectedBytes` up front, so that a large batch need not be copied as it
    * grows.
    */
   constructor(memory: BatchMemory = new BatchMemory(), expectedBytes = 0) {

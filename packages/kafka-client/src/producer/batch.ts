@@ -7,8 +7,8 @@ import { BatchWriter } from './batch-writer.ts'
 import type { Waiter } from './delivery.ts'
 
 /**
- * The records that one call has added to a batch. They end at the record index `end`. `waiter` is null if no
- * caller waits for their acknowledgement.
+ * The records that one producer call, such as `send`, has added to a batch. `end` is the index in the batch
+ * at which those records end. `waiter` is null if no caller waits for their acknowledgement.
  */
 interface Share {
   readonly waiter: Waiter | null

@@ -39,8 +39,8 @@ export function requestIdentity(
  * Returns advice for the user if the error code means that the transactional id has expired, and null
  * otherwise.
  *
- * The producer must not recover by requesting a new producer id. The brokers no longer know whether it was
- * fenced, so it could duplicate the work of the producer that replaced it (KAFKA-18019).
+ * The producer must not recover by requesting a new producer id. The brokers no longer know whether this
+ * producer was fenced, so with a new id it could duplicate the work of a successor (KAFKA-18019).
  */
 export function expiryAdvice(code: number, transactionalId: string | null): string | null {
   if (code !== errorCode.INVALID_PRODUCER_ID_MAPPING || transactionalId === null) return null

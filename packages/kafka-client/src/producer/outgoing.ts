@@ -117,8 +117,8 @@ export function checkDestination(topic: string, partition: number): void {
 }
 
 /**
- * Copies a record with its bytes, because the program may reuse both while the record waits for its
- * partition.
+ * Copies a record, including its buffers. The application may reuse the record and the buffers while the
+ * producer is still waiting to choose a partition.
  */
 export function copyOf({
   topic,

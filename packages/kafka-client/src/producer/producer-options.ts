@@ -12,7 +12,8 @@ export interface ProducerOptions {
    */
   acks?: 'all' | -1 | 1 | 0
   /**
-   * Idempotence: whether to prevent retries from writing records twice or out of order. Needs `acks: 'all'`.
+   * Whether the producer is idempotent, which prevents retries from writing records twice or out of order.
+   * Needs `acks: 'all'`.
    */
   isIdempotent?: boolean
   /** Time for which a record is retried before `send` and `flush` reject. Default: 2 minutes. */
@@ -33,8 +34,8 @@ export interface ProducerOptions {
    */
   maxRequestBytes?: number
   /**
-   * Maps keys to partitions: `murmur2` like Java's client and kafkajs (the default), `consistent_random` like
-   * librdkafka.
+   * Maps keys to partitions. `murmur2` matches Java's client and kafkajs, and `consistent_random` matches
+   * librdkafka. Default: `murmur2`.
    */
   partitioner?: keyof typeof hashPartitioners | Partitioner
 }

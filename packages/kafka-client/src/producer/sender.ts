@@ -177,8 +177,8 @@ export class Sender {
   }
 
   /**
-   * Waits for the records added so far. Returns their first error, or an earlier error that was not reported
-   * yet.
+   * Waits until the records added so far have been written or have failed. Returns the first error, or null
+   * if there is none. That error may belong to earlier records, if it has not been reported yet.
    */
   async flush(turn: number = this.#turn): Promise<Error | null> {
     const batches = [...this.#busy].flatMap(({ queue }) => queue.filter(batch => batch.turn <= turn))
@@ -443,8 +443,9 @@ export class Sender {
   }
 
   /**
-   * Handles a batch that does not fit into a request. The batch is split only if no broker can have written
-   * it already, because its records would otherwise be duplicated. If it cannot be split, it fails.
+   * Handles a batch that does not fit into a request. The batch is split only if it is certain that no broker
+   * has written it, because otherwise the parts would duplicate its records. A batch that cannot be split
+   * fails.
    */
   #tooLarge(outbox: Outbox, leader: number, bytes: number): void {
     const { writer, isUncertain, unansweredBy } = outbox.queue[0]!

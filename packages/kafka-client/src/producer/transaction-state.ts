@@ -61,8 +61,8 @@ export class TransactionState implements Terms {
   }
 
   /**
-   * Aborts the open transaction of an earlier producer with this id, and fences that producer. Throws a
-   * KafkaError if the brokers do not support transactions.
+   * Aborts the open transaction of an earlier producer with the same transactional id, and fences that
+   * producer. Throws a KafkaError if the brokers do not support transactions.
    */
   identify(): Promise<Identity> {
     this.#identifying ??= this.#identify().finally(() => {

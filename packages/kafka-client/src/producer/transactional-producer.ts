@@ -43,8 +43,8 @@ const optionNames: OptionNames<TransactionOptions> = {
   transactionTimeoutMs: true,
 }
 /**
- * The range of time that `close` allows for aborting an open transaction. If the abort fails, the brokers
- * abort the transaction after the transaction timeout.
+ * The minimum and maximum time that `close` allows for aborting an open transaction. If the abort fails, the
+ * brokers abort the transaction after the transaction timeout.
  */
 const abortLimits = { minMs: 2_000, maxMs: 10_000 }
 const scopes = new AsyncLocalStorage<Scope>()
@@ -99,9 +99,9 @@ export class TransactionalProducer extends Producer {
   }
 
   /**
-   * Aborts the open transaction of an earlier producer with this id, and fences that producer. Throws a
-   * KafkaError if the brokers do not support transactions. If this is not called, the first transaction does
-   * the same.
+   * Aborts the open transaction of an earlier producer with the same transactional id, and fences that
+   * producer. Throws a KafkaError if the brokers do not support transactions. Calling this method is
+   * optional: otherwise the first transaction performs these steps.
    */
   async start(): Promise<void> {
     this.sender.identity = await this.#transaction.identify()
@@ -230,8 +230,9 @@ export class TransactionalProducer extends Producer {
     if (scopeError !== null) return Promise.reject(scopeError)
     const before = this.accepted
     const sent = send()
-    // Prevent an unhandled rejection. Node would otherwise terminate the application before it gets the same
-    // error from `commit`, or when it aborts the transaction deliberately.
+    // Prevent an unhandled rejection, for which Node would terminate the application. The application need
+    // not await this promise: it gets the same error from `commit`, or it aborts the transaction
+    // deliberately.
     if (this.accepted > before) sent.catch(() => {})
     return sent
   }

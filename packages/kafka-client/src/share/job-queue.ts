@@ -17,8 +17,8 @@ export interface JobOptions {
   concurrency?: number
   /**
    * The delay before a failed job is redelivered. The delay doubles with each further failure, up to one
-   * minute. A job that is waiting for its retry stalls its partition once 2,000 later jobs have been
-   * delivered. Default: 1 second, which is shortened when such a stall is imminent.
+   * minute. While a job waits for its retry, its partition can deliver only 2,000 later jobs, and then
+   * stalls. Default: 1 second, but the default delay is cut short if the partition is about to stall.
    */
   retryBackoffMs?: number
   /** @deprecated Use `retryBackoffMs`. */

@@ -51,8 +51,8 @@ const retryBackoffMs = 200
 /** Interval at which leaders without jobs are asked while others have some. */
 const recheckMs = 100
 /**
- * If all of a member's workers have been busy for this long, its partitions and the jobs that it has not
- * started go to other members.
+ * If all of a member's workers have been busy for this long, the member gives up its partitions and its
+ * unstarted jobs, so that other members can take them.
  */
 const busyMs = 2_000
 /**
@@ -367,7 +367,7 @@ export class JobSource {
     portion: Portion = { count: 0, waitMs: 0 },
   ): Promise<KafkaError | null> {
     // After an empty response, fetch only one job. The next jobs may be redeliveries from a crashed worker.
-    // If one of them crashes this worker too, every job fetched with it loses a delivery attempt.
+    // If such a job crashes this worker too, every other job from the same fetch loses a delivery attempt.
     const count = leader.emptyAnswers > 0 ? Math.min(1, portion.count) : portion.count
     leader.asked = count
     leader.lastTurn = ++this.#turn

@@ -35,8 +35,9 @@ const noRenewal = /renew.*not enabled/i
 
 /**
  * A member's share session with one partition leader. Each request carries the next session epoch, so only
- * one request can be in flight. If the connection breaks, the broker releases the member's jobs as soon as it
- * notices. The next session tries to renew their locks, which reveals the jobs that were lost.
+ * one request can be in flight. If the connection breaks, the broker releases the member's jobs as soon as
+ * the broker notices. The next session tries to renew the locks on those jobs, and the response shows which
+ * jobs were lost.
  */
 export class LeaderSession {
   readonly #cluster: Cluster
@@ -74,8 +75,8 @@ export class LeaderSession {
   }
 
   /**
-   * Acquires at most `count` jobs. `report` holds the acknowledgements to send with the fetch. It may contain
-   * only partitions that are already in the session, and no lock renewals.
+   * Acquires at most `count` jobs. `report` holds the acknowledgements to send with the fetch. `report` must
+   * not contain lock renewals, or partitions that are not in the session yet.
    */
   async fetch(
     partitions: ReadonlySet<SharedPartition>,
@@ -141,8 +142,8 @@ export class LeaderSession {
   }
 
   /**
-   * Ends a request that waits for jobs, and with it the session. The broker releases any job that it was
-   * about to send.
+   * Closes the connection in order to abort a fetch that is waiting for jobs. That also ends the share
+   * session. The broker releases any job that it was about to send.
    */
   async interrupt(): Promise<void> {
     const connection = await this.#cluster.connection(this.#brokerId, this.#lane)
@@ -197,8 +198,8 @@ export class LeaderSession {
    * acknowledgements must be sent again.
    *
    * A new leader does not know the locks that the old leader granted. Until a member fetches from the
-   * partition, the new leader responds with UNKNOWN_TOPIC_OR_PARTITION. After that, it may respond to unknown
-   * offsets with INVALID_REQUEST.
+   * partition, the new leader responds with UNKNOWN_TOPIC_OR_PARTITION. After such a fetch, the new leader
+   * may respond with INVALID_REQUEST to acknowledgements for offsets that it does not know.
    */
   #conclude(
     partition: SharedPartition,
@@ -226,8 +227,8 @@ export class LeaderSession {
 
   #reportLost(partition: SharedPartition, offsets: readonly number[]): void {
     if (offsets.length === 0) return
-    const others = offsets.length > 1 ? ` and ${offsets.length - 1} more` : ''
-    const problem = `the lock on the job of ${partitionName(partition)} at offset ${offsets[0]}${others} has ended, so it will be delivered again`
+    const others = offsets.length > 1 ? ` (and ${offsets.length - 1} more)` : ''
+    const problem = `${partitionName(partition)}: the job at offset ${offsets[0]}${others} will be delivered again, because this worker has lost the job's lock`
     logOf(this.#cluster).warn(new KafkaError(problem))
   }
 }

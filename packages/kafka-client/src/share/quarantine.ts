@@ -62,8 +62,8 @@ export class Quarantine {
   }
 
   /**
-   * Switches to single-job fetches until this many partitions have been probed without finding a redelivered
-   * job.
+   * Makes the worker fetch one job at a time, until it has fetched from the given number of partitions
+   * without finding a redelivered job.
    */
   probe(partitions: number): void {
     this.#probesLeft = partitions

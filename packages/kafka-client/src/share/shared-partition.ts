@@ -14,8 +14,8 @@ export interface Acquired {
 /** Most verdicts to remember that no broker has accepted. */
 const maxRemembered = 10_000
 /**
- * Once later jobs have been accepted this many offsets past a failed job, the failed job's backoff is cut
- * short. Brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets past the
+ * A failed job's backoff is cut short once the member has accepted a job that is at least this many offsets
+ * later. Brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets past the
  * first unfinished job, so the partition would soon stall. The accepted jobs also show that the failure is
  * not a general outage.
  */
@@ -138,8 +138,8 @@ export class SharedPartition implements TopicPartition {
   }
 
   /**
-   * Discards the remembered acknowledgements that no broker has accepted. An administrator may have reset the
-   * group's offsets so that these jobs are processed again.
+   * Discards the acknowledgements that were kept for resending because no broker had accepted them. An
+   * administrator may have reset the group's offsets, in which case the jobs must really be processed again.
    */
   forget(): void {
     this.#remembered.clear()

@@ -13,15 +13,16 @@ const maxLoweredMs = 60_000
 
 /**
  * Decides where a queue starts in each partition. Brokers apply the group's `share.auto.offset.reset` when a
- * partition is first fetched. With `latest`, they would skip the jobs that a new topic or partition gets
- * before the queue has noticed it.
+ * partition is first fetched. With `latest`, the brokers would skip any jobs that are written to a new topic
+ * or partition before the queue first fetches from it.
  */
 export class StartOffsets {
   readonly #cluster: Cluster
   readonly #group: { readonly type: 'group'; readonly name: string }
   /**
-   * The new partitions for whose sake `share.auto.offset.reset` has been switched from `latest` to
-   * `earliest`; null while the setting is not switched.
+   * The new partitions that must start at their first record. While there are such partitions,
+   * `share.auto.offset.reset` is switched from `latest` to `earliest`. Null while the setting is not
+   * switched.
    */
   #pending: TopicPartition[] | null = null
   #restoring: Promise<void> = Promise.resolve()
@@ -46,8 +47,8 @@ export class StartOffsets {
   }
 
   /**
-   * Makes partitions that are newer than this program start at their first record. Call it before they are
-   * fetched.
+   * Makes the queue read new partitions from their first record. A partition is new if it was created after
+   * this application started. Call this method before fetching from such partitions.
    */
   async startAtFirstRecord(partitions: readonly TopicPartition[]): Promise<void> {
     try {

@@ -25,8 +25,8 @@ interface Span {
 }
 
 /**
- * The part of `@opentelemetry/api` that is used. The program passes its own copy, so that this package does
- * not depend on it.
+ * The part of `@opentelemetry/api` that this module uses. The application passes in the library, so that this
+ * package needs no dependency on OpenTelemetry.
  */
 interface OpenTelemetryApi {
   readonly context: {

@@ -25,8 +25,8 @@ interface Registry {
 }
 
 /**
- * The part of `prom-client` that is used. The program passes its own copy, so that this package does not
- * depend on it.
+ * The part of `prom-client` that this module uses. The application passes in the library, so that this
+ * package needs no dependency on `prom-client`.
  */
 interface PromClient {
   readonly register: Registry
@@ -36,8 +36,8 @@ interface PromClient {
 }
 
 /**
- * Adds metrics named `kafka_client_*`, of all clients of this thread, to a registry of prom-client. Dispose
- * of the result to remove them.
+ * Adds metrics named `kafka_client_*` to a prom-client registry. The metrics cover all clients in this
+ * thread. Dispose of the result to remove the metrics.
  *
  * @example instrumentWithPrometheus(await import('prom-client'))
  */

@@ -10,8 +10,8 @@ export interface Candidate extends Holding {
 export interface Assignor {
   readonly name: string
   /**
-   * Whether members keep reading their partitions while the group rebalances, and give up only those that
-   * move.
+   * Whether members keep reading their partitions while the group rebalances, and give up only the partitions
+   * that move to another member.
    */
   readonly isCooperative: boolean
   assign(
@@ -36,8 +36,9 @@ export interface CustomAssignor {
 }
 
 /**
- * Apache's RangeAssignor: divides each topic's partitions into equal ranges. Of 5 partitions, 2 members get
- * 0–2 and 3–4. If topics have equally many partitions, those with the same number go to the same member.
+ * Apache's RangeAssignor: divides each topic's partitions into equal ranges. For example, with 5 partitions
+ * and 2 members, one member gets partitions 0–2 and the other gets 3–4. If several topics have the same
+ * partition count, partitions with the same number go to the same member.
  */
 export const range: Assignor = {
   name: 'range',

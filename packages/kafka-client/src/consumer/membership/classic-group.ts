@@ -14,8 +14,8 @@ import { ClassicMember } from './classic-member.ts'
 import type { Member, Rebalancer } from './rebalancer.ts'
 
 /**
- * The assignors that every member offers in addition to its configured assignor. They let the member join
- * groups of other clients, and let a running group switch to another assignor.
+ * The assignors that every member advertises in addition to its configured assignor. These fallbacks let the
+ * member join groups of other clients, and let a running group switch to another assignor.
  */
 const fallbacks = ['range', 'roundrobin', 'RoundRobinAssigner'] as const
 const javaAssignors: ReadonlySet<string> = new Set(['range', 'roundrobin', 'cooperative-sticky'])

@@ -45,8 +45,9 @@ export interface ClassicWork {
 const protocolType = 'consumer'
 const retryBackoffMs = 200
 /**
- * How long to wait for a JoinGroup response before resending the request. A rebalance may take minutes, but
- * the coordinator's machine may also have failed without closing the connection.
+ * How long to wait for a JoinGroup response before resending the request. A long wait is ambiguous: the
+ * rebalance may really take minutes, or the coordinator's machine may have failed without closing the
+ * connection.
  */
 const maxJoinWaitMs = 60_000
 

@@ -80,8 +80,8 @@ export class GroupMember {
   }
 
   /**
-   * Joins, and stays a member until `close`. Rejects if that is impossible, e.g. because the group uses
-   * another assignor.
+   * Joins the group, and stays a member until `close` is called. Rejects if the member cannot join or stay,
+   * for example because the group uses another assignor.
    */
   run(): Promise<void> {
     return this.#member.run()

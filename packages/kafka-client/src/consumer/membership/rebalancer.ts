@@ -36,8 +36,9 @@ export class Rebalancer {
   }
 
   /**
-   * Reads exactly these partitions from now on. `commitsAll` is true if the group's other members may be Java
-   * clients, which commit an offset for every partition.
+   * Makes `partitions` the consumer's complete assignment, and starts reading the new partitions.
+   * `commitsAll` is true if the group's other members may be Java clients, which commit an offset for every
+   * partition.
    */
   async assign(partitions: readonly TopicPartition[], commitsAll = true): Promise<void> {
     const { cluster, options, positions, events, changes } = this.#context
@@ -73,9 +74,10 @@ export class Rebalancer {
   }
 
   /**
-   * Waits until the application has finished its records from the given partitions, or from all partitions by
-   * default, and commits their offsets. Does not wait for handlers that hang. The group waits for this member
-   * in the meantime, but continues without it after the rebalance timeout.
+   * Prepares to give up the given partitions, or all partitions by default. Waits until the application has
+   * finished its records from those partitions, and then commits the offsets. Does not wait for handlers that
+   * hang. The group waits for this member in the meantime, but continues without it after the rebalance
+   * timeout.
    */
   async release(partitions?: readonly TopicPartition[]): Promise<void> {
     const { options, positions, events, changes } = this.#context
@@ -118,9 +120,9 @@ export class Rebalancer {
   /** Drops all partitions, which may already have other owners. */
   lose(): void {
     const { options, positions } = this.#context
-    // With manual commits, the application may hold records from these partitions whose offsets it can no
-    // longer commit. If a partition is assigned to this consumer again, deliver its uncommitted records
-    // again, so that the application gets another chance to commit.
+    // With manual commits, the application may still hold records from the lost partitions, and can no longer
+    // commit their offsets. If this consumer later gets such a partition back, redeliver the uncommitted
+    // records, so that the application has another chance to commit.
     if (options.commits === false) positions.repeat(positions.held)
     this.#drop(positions.held)
   }

@@ -15,8 +15,9 @@ interface RetryState {
 
 interface PartitionFailures {
   /**
-   * The failure count and last error of each failed record, by offset. A partition can have several: with
-   * transactions, a record can fail before the dead letter of an earlier record is committed.
+   * The failure count and last error of each failed record, by offset. A partition can have several failed
+   * records at once: with transactions, a record can fail before the dead letter of an earlier record is
+   * committed.
    */
   readonly records: Map<number, { failures: number; error: Error }>
   /** Records before this offset are processed one by one. */

@@ -38,8 +38,8 @@ export interface Attempt {
   /**
    * Aborted when the partition may have another owner, or when `close` has timed out. To stop early, the
    * handler should throw, for example with `signal.throwIfAborted()`. If the handler returns normally after
-   * the abort, its records count as processed only if the abort was caused by the handler exceeding
-   * `maxPollIntervalMs`.
+   * the abort, its records usually do not count as processed. They do count if the signal was aborted because
+   * the handler exceeded `maxPollIntervalMs`.
    */
   readonly signal: AbortSignal
   /** Number of earlier failures with these records. */
@@ -49,8 +49,8 @@ export interface Attempt {
 /** An attempt of `eachBatch`. A handler that works through its records one by one can end early with it. */
 export interface BatchAttempt extends Attempt {
   /**
-   * The offset to commit after these records. It is beyond the transaction markers and aborted records that
-   * follow them.
+   * The offset to commit once the batch is processed. This offset lies beyond any transaction markers and
+   * aborted records that directly follow the batch.
    */
   readonly nextOffset: number
   /** The partition's high watermark. */
@@ -61,8 +61,8 @@ export interface BatchAttempt extends Attempt {
    */
   readonly isInterrupted: boolean
   /**
-   * Limits the records that count as processed when the handler returns to those before `offset`. The
-   * remaining records are delivered again.
+   * Makes only the records before `offset` count as processed when the handler returns. The remaining records
+   * are delivered again.
    */
   stopAt(offset: number): void
   /**

@@ -23,7 +23,8 @@ const schemaRetryMs = 1_000
 
 /**
  * Passes a consumer's records to the application's handler. For each fetched batch, a `PartitionTask` decides
- * what to do next, such as calling the handler, backing off or writing a dead letter, and this class does it.
+ * what to do next, such as calling the handler, backing off or writing a dead letter, and this class performs
+ * that step.
  */
 export class RecordLoop {
   readonly #context: ConsumerContext

@@ -61,9 +61,11 @@ export class RunningAttempt implements BatchAttempt {
   }
 
   /**
-   * Whether the handler may have stopped early because its signal was aborted. Two kinds of abort are
-   * excluded. After a `seek`, the records are skipped anyway. After the handler has exceeded
-   * `maxPollIntervalMs`, its outcome must count, or its record would be retried forever.
+   * Whether the handler may have stopped early because its signal was aborted. Returns false for two kinds of
+   * abort:
+   * - An abort by `seek`, because the records are skipped anyway.
+   * - An abort for exceeding `maxPollIntervalMs`. The handler's outcome must then count, or the record would
+   *   be retried forever.
    */
   get isAborted(): boolean {
     return this.#signal?.aborted === true && this.#position.movedTo === null && !hangs(this.#work)

@@ -8,9 +8,9 @@ const idleCommitBurst = 10
 const idleCommitIntervalMs = 1_000
 
 /**
- * Decides when offsets are committed automatically. They are committed at an interval, and also when the
- * consumer becomes idle, unless the application has configured the interval. A group that has caught up
- * therefore shows no lag, and reprocesses no record after a crash.
+ * Decides when offsets are committed automatically. Offsets are committed at a regular interval. If the
+ * application has not configured that interval, they are also committed whenever the consumer becomes idle. A
+ * group that has caught up then shows no lag, and reprocesses no record after a crash.
  */
 export class CommitSchedule {
   readonly #clock: Clock

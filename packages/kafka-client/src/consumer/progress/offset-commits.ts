@@ -64,8 +64,8 @@ export class OffsetCommits {
 
   /**
    * Delegates offset commits to transactions, or ends the delegation if `transact` is null. Resolves when no
-   * ordinary commit is in flight. Such a commit could take effect after a transaction's offsets, and the
-   * group would then read records again.
+   * non-transactional commit is in flight. The caller must wait for that, because a late commit could
+   * overwrite a transaction's newer offsets, and the group would then read records again.
    */
   async leaveTo(transact: (() => Promise<void>) | null): Promise<void> {
     this.#transact = transact

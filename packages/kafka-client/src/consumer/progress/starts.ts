@@ -43,8 +43,8 @@ async function latestStarts(
 }
 
 /**
- * Returns the number of partitions that each topic had when the group began to read it, according to the
- * group's offsets. Infinity if it is unknown.
+ * Returns the number of partitions that each topic had when the group began to read that topic. The number is
+ * derived from the group's committed offsets, and is Infinity if they do not reveal it.
  */
 async function beginnings(
   cluster: Cluster,
@@ -65,8 +65,8 @@ function beginningOf(committed: readonly PartitionOffset[], commitsAll: boolean)
   const told = committed.map(({ metadata }) => decodeBeginning(metadata)).filter(count => count !== null)
   if (told.length > 0) return told.reduce((a, b) => Math.min(a, b))
   // Java's client commits an offset for every partition, so a partition without an offset must have been
-  // added later. Other clients, such as kafkajs, commit nothing for empty partitions, which leaves gaps in
-  // the partition numbers.
+  // added later. Other clients, such as kafkajs, commit nothing for empty partitions, so a missing offset
+  // proves nothing. Gaps in the committed partition numbers reveal such a client.
   const count = committed.length
   const hasGaps = committed.some(({ partition }) => partition >= count)
   return !commitsAll || count === 0 || hasGaps ? Number.POSITIVE_INFINITY : count
