@@ -151,8 +151,9 @@ export class AppendableLog extends ReadableLog {
   // ---- appending ------------------------------------------------------------------------------------------
 
   /**
-   * Calls `append` when a client's batch may be appended: after all earlier batches, and after another thread
-   * has decompressed and validated its records, if necessary. Usually that is immediately.
+   * Calls `append` once a client's batch is ready to be appended, which is usually immediately. The batch
+   * must wait for all earlier batches. If a worker thread decompresses and validates its records, the batch
+   * waits for that thread too.
    */
   whenInspected(bytes: Buffer, append: (findings: Findings | null) => void): void {
     const { inspect, clock } = this.context
@@ -242,8 +243,9 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * After DeleteRecords, the leader's log start offset may lie inside a batch. This log then starts with the
-   * whole batch, in a segment with its base offset, and stores the log start offset separately.
+   * After DeleteRecords, the leader's log start offset may lie inside a batch. This follower then stores the
+   * whole batch, in a segment that starts at the batch's base offset, and records the log start offset
+   * separately.
    */
   #beginWithin(batch: BatchCursor): void {
     const { logStartOffset, logEndOffset, sizeBytes } = this
@@ -429,8 +431,8 @@ export class AppendableLog extends ReadableLog {
   async freeSpace(): Promise<void> {
     this.files.deleteRemoved()
     if (!this.reserve?.isExhausted || this.#expired.size === 0) return
-    // Sync the active segment before erasing the older segments, because its file name tells the next startup
-    // the offset at which the log continues.
+    // Sync the active segment before erasing the older segments, because the active segment's file name tells
+    // the next startup the offset at which the log continues.
     await this.files.active.sync()
     await this.eraseSegments([...this.#expired])
   }

@@ -4,8 +4,8 @@ export interface EpochStart {
 }
 
 /**
- * The leader epoch cache: the start offset of each leader epoch. It shows the offset up to which a follower's
- * log agrees with the leader's log (KIP-101).
+ * The leader epoch cache: the start offset of each leader epoch. The cache is used to find the offset up to
+ * which a follower's log agrees with the leader's log (KIP-101).
  */
 export class LeaderEpochs {
   #entries: EpochStart[]
@@ -68,9 +68,10 @@ export class LeaderEpochs {
   }
 
   /**
-   * Returns the largest known epoch that is not greater than `epoch`, and its end offset. That is the start
-   * offset of the next epoch, or `logEndOffset` for the latest epoch. An epoch that precedes all known epochs
-   * ends where the first known epoch starts. Returns −1 and −1 if `epoch` is newer than all known epochs.
+   * Returns the largest known epoch that is not greater than `epoch`, together with that epoch's end offset.
+   * The end offset is the start offset of the next epoch, or `logEndOffset` for the latest epoch. An epoch
+   * that precedes all known epochs ends where the first known epoch starts. Returns −1 and −1 if `epoch` is
+   * newer than all known epochs.
    */
   endOffsetFor(epoch: number, logEndOffset: number): { epoch: number; endOffset: number } {
     if (epoch === this.latest) return { epoch, endOffset: logEndOffset }

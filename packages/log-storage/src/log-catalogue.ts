@@ -18,7 +18,7 @@ export interface Dirtiness {
 
 /**
  * Decides when a log rolls, which segments retention deletes or compaction may clean, and where a truncation
- * cuts. Changes take effect immediately and touch no file; the log then updates its files.
+ * cuts. The catalogue changes immediately and only in memory. The log updates its files afterwards.
  *
  * Invariant: segments are in ascending order, and baseOffset ≤ offset < next baseOffset holds for every
  * record.
@@ -138,9 +138,11 @@ export class LogCatalogue {
   // ---- compaction -----------------------------------------------------------------------------------------
 
   /**
-   * Computes how much can be compacted: segments that are closed, older than `min.compaction.lag.ms`, without
-   * open transactions, and wholly before `recoveryPoint`, because crash recovery treats later gaps as lost
-   * writes.
+   * Computes how much of the log can be compacted. A segment qualifies only if it:
+   * - is closed, and older than `min.compaction.lag.ms`;
+   * - has no open transactions;
+   * - lies wholly before `recoveryPoint`. Compaction leaves offset gaps, and crash recovery would mistake a
+   *   gap after the recovery point for a lost write.
    */
   dirtiness(
     config: TopicLogConfig,

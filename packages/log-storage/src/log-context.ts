@@ -45,13 +45,13 @@ export interface LogContext extends LogWorld {
   /** Limits how many logs store their leader epochs concurrently. */
   epochTurns: Semaphore
   /**
-   * Lets only one log at a time finalize a rolled segment. Partitions with the same load roll together, and
-   * their syncs would occupy all threads that write records.
+   * Lets only one log at a time finalize a rolled segment. Partitions with the same load roll at the same
+   * time. Without this limit, their fsyncs would occupy all the threads that write records.
    */
   rollTurns: Semaphore
   /**
-   * Checkpoints the recovery points. Needed after a truncation, or crash recovery would trust records that no
-   * longer exist.
+   * Checkpoints the recovery points. Call this after a truncation. Otherwise crash recovery would trust
+   * records that no longer exist.
    */
   saveRecoveryPoints(): Promise<void>
   /** Checkpoints the log start offsets. Needed after a log was truncated to before its start offset. */

@@ -31,8 +31,8 @@ export class LogDirectoryError extends Error {
 }
 
 /**
- * Errors of the file system that may concern a single partition's directory, for example because somebody has
- * removed it or changed its owner.
+ * File system error codes that may affect only one partition's directory, for example because somebody has
+ * removed that directory or changed its owner.
  */
 const pathErrors: ReadonlySet<unknown> = new Set(
   'ENOENT EACCES EPERM EEXIST EISDIR ENOTDIR ENOTEMPTY ENAMETOOLONG ELOOP EFBIG'.split(' '),

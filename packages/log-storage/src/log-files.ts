@@ -7,8 +7,8 @@ import type { SegmentInfo } from './segments/segment-info.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 
 /**
- * The files of a log's segments. Segments are removed in steps that survive a crash at any point, and their
- * files are closed after the last reader.
+ * The files of a log's segments. A segment is removed in steps, so that a crash at any point is safe. Its
+ * files are closed once the last reader has finished.
  */
 export class LogFiles {
   #context: LogContext
@@ -150,8 +150,8 @@ export class LogFiles {
   }
 
   /**
-   * Continues the log with copies of its segments in another directory. Current readers finish with the old
-   * files.
+   * Switches the log to the copies of its segments in another directory. Reads that are in progress continue
+   * to use the old files.
    */
   async relocate(context: LogContext, folder: string, catalogue: LogCatalogue): Promise<void> {
     const { segments } = catalogue

@@ -150,8 +150,8 @@ export class LogManager {
 
   /**
    * Creates a log in the directory with the fewest logs. `isNew` means that this broker has never had a
-   * replica of the partition. If it is false, the call is rejected while any directory is offline, because
-   * the log may already exist in that directory.
+   * replica of the partition. If `isNew` is false, the call is rejected while any directory is offline,
+   * because the log may already exist in that directory.
    */
   async create(topic: string, partition: number, { isNew }: { isNew: boolean }): Promise<PartitionLog> {
     const usable = this.#directories.filter(({ failure }) => failure === null)
@@ -235,8 +235,9 @@ export class LogManager {
   }
 
   /**
-   * Moves a log to another directory of this broker while it is in use, superseding any earlier move.
-   * Resolves when the move is complete or cancelled. If it rejects, the log stays where it is.
+   * Moves a log to another directory of this broker, while the log stays in use. The call supersedes any
+   * earlier move of the log. Resolves when the move is complete or cancelled. If the move fails, the promise
+   * rejects and the log stays in its old directory.
    */
   move(log: PartitionLog, to: LogDirectory): Promise<void> {
     const earlier = this.#requested.get(log)

@@ -27,9 +27,9 @@ interface Waiter {
  * previous write. Syncs run in parallel; the durable offset advances only when a sync of everything before it
  * has finished.
  *
- * After a write or a sync has failed, the log writes nothing more, and the durable offset stops advancing:
- * the kernel may mark pages as clean that never reached the disk (ATC 2020, "Can applications recover from
- * fsync failures?").
+ * After a write or a sync has failed, the log writes nothing more, and the durable offset stops advancing. A
+ * retry would be unsafe, because the kernel may have marked pages as clean although they never reached the
+ * disk (ATC 2020, "Can applications recover from fsync failures?").
  */
 export class LogWriter {
   readonly #clock: Clock
@@ -114,8 +114,8 @@ export class LogWriter {
   }
 
   /**
-   * Queues batches. `bytes` must not change until `written` resolves; after that, the writer does not use
-   * them any more.
+   * Queues batches for writing. `bytes` must not change until `written` resolves, and may be reused
+   * afterwards.
    */
   add(files: SegmentFiles, bytes: Buffer, nextOffset: number): void {
     this.#waiting.push({ files, bytes, nextOffset })

@@ -135,8 +135,9 @@ export class PartitionLog extends AppendableLog {
   /** Removes all records from `offset` on. Appends are rejected until it resolves. */
   async truncateTo(offset: number): Promise<void> {
     if (offset >= this.logEndOffset) {
-      // An epoch that started at the log end offset and got no record also diverges from the leader's log
-      // (KAFKA-10706). If it were kept, the leader would send the follower back to this offset over and over.
+      // There are no records to remove, but a leader epoch without records may start at or after `offset`.
+      // Such an epoch also diverges from the leader's log (KAFKA-10706). If the epoch were kept, the leader
+      // would tell the follower to truncate to this offset over and over.
       if ((this.leaderEpochs.entries.at(-1)?.startOffset ?? -1) < offset) return
       this.leaderEpochs.truncateFromEnd(offset)
       this.noteEpochChange(offset)
@@ -242,8 +243,8 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Deletes old segments according to the retention settings, but only below the high watermark and, with
-   * tiered storage, only once they are in remote storage.
+   * Deletes old segments according to the retention settings. Only segments below the high watermark are
+   * deleted. With tiered storage, a segment must also have been copied to remote storage.
    */
   retain(): void {
     const { localRetention = null } = this.config
@@ -288,8 +289,9 @@ export class PartitionLog extends AppendableLog {
   // ---- compaction -----------------------------------------------------------------------------------------
 
   /**
-   * Prepares the log for `dirtiness`. Rolls an active segment whose first record is older than
-   * `max.compaction.lag.ms`, because without new records nothing else would roll it in time.
+   * Call this before `dirtiness` computes how much can be compacted. Rolls the active segment if its first
+   * record is older than `max.compaction.lag.ms`. An idle log would otherwise not roll in time, and the
+   * active segment is never compacted.
    */
   async prepareCompaction(): Promise<void> {
     const { maxCompactionLagMs } = this.config
@@ -302,7 +304,7 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Finds the delete horizons in segments that were loaded from the disk, by reading them. Stops after about
+   * Reads the segments that were loaded from disk, in order to find their delete horizons. Stops after about
    * `maxBytes`, and resolves to the number of bytes that it has read.
    */
   async learnDeleteHorizons(maxBytes: number): Promise<number> {
@@ -477,8 +479,9 @@ export class PartitionLog extends AppendableLog {
       await this.upkeep.run(async () => {
         const { active } = this.files
         await active.settle()
-        // If a power loss removes the other indexes, the next startup notices and rebuilds them. A missing
-        // transaction index would go unnoticed.
+        // Sync the directory if the segment has a transaction index. If a power loss removed that index, the
+        // next startup would not notice. A missing offset index or time index, in contrast, is noticed and
+        // rebuilt.
         if (active.hasAborted) await this.context.disk.syncDirectory(this.folder)
         if (!this.lacksProducers) await this.#writeLastSnapshot()
         await this.storeEpochs()
@@ -488,9 +491,10 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Writes a producer snapshot. If the last segment has batches, this needs no sync: the snapshot has a
-   * checksum, and recovery can use the batches instead. If the last segment is empty, the snapshot is the
-   * only source of the producer state, and is synced.
+   * Writes a producer snapshot. If the last segment has batches, the snapshot needs no sync: if a crash loses
+   * or corrupts the snapshot, recovery rebuilds the state from those batches. A checksum reveals such
+   * corruption. If the last segment is empty, the snapshot is the only source of the producer state, and is
+   * synced.
    */
   async #writeLastSnapshot(): Promise<void> {
     if (this.files.active.info.sizeBytes === 0)

@@ -156,8 +156,8 @@ export class ReadableLog {
     for (let i = Math.max(0, this.#catalogue.indexOf(offset)); i < segments.length; i++) {
       if (segments[i]!.baseOffset >= upTo) return null
       const files = this.#files.get(segments[i]!)
-      // Compaction or a move may have replaced the segment in the meantime, and its records must not be
-      // skipped.
+      // Compaction or a move to another directory may have replaced the segment in the meantime. Start again
+      // with the current segments, so that no records are skipped.
       if (files === undefined && segments !== this.#catalogue.segments)
         return this.slice(offset, maxBytes, upTo)
       const slice = files === undefined ? null : await this.sliceOf(files, offset, maxBytes, upTo)
@@ -211,8 +211,8 @@ export class ReadableLog {
   }
 
   /**
-   * Returns the aborted transactions that a reader of the offsets from `fromOffset` to `upTo` must skip, in
-   * the order of their markers.
+   * Returns the aborted transactions that overlap the offsets from `fromOffset` to `upTo`, so that a reader
+   * can skip their records. The transactions are in the order of their abort markers.
    */
   async abortedTransactions(fromOffset: number, upTo: number): Promise<AbortedTransaction[]> {
     const found: AbortedTransaction[] = []

@@ -17,7 +17,7 @@ interface RetainedLog {
 
 /**
  * Returns the oldest segments to delete: those wholly before the log start offset, and those that exceed a
- * retention limit. None of them reaches past the high watermark.
+ * retention limit. No returned segment extends past the high watermark.
  */
 export function expiredSegments(log: RetainedLog, config: TopicLogConfig, nowMs: number): Expiry[] {
   const { segments, startOffset, highWatermark } = log
@@ -51,8 +51,9 @@ export function expiredSegments(log: RetainedLog, config: TopicLogConfig, nowMs:
 }
 
 /**
- * Bounds for detecting timestamps given in seconds instead of milliseconds: the earliest plausible time, and
- * the largest distance ahead of the clock.
+ * The range of plausible record timestamps: the earliest time, and how far ahead of the clock a timestamp may
+ * be. A record timestamp is assumed to be in seconds instead of milliseconds if, read as seconds, it falls
+ * within this range.
  */
 const firstPlausibleMs = Date.UTC(2001, 0, 1)
 const plausibleAheadMs = 366 * 24 * 3_600_000

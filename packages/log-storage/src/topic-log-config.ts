@@ -3,7 +3,8 @@ export interface TopicLogConfig {
   segmentBytes: number
   segmentMs: number
   /**
-   * Maximum random jitter by which segments roll earlier, so that a broker's logs do not all roll at once.
+   * Each segment rolls early by a random time of up to this many milliseconds, so that a broker's logs do not
+   * all roll at once.
    */
   segmentJitterMs: number
   indexIntervalBytes: number

@@ -93,7 +93,7 @@ test('an inspection in another thread has the same result', async () => {
   assert.equal(keyless.refusal?.recordErrors.length, 1)
 })
 
-test('a batch with a wrong checksum is refused, although another thread has inspected it', async () => {
+test('a batch with a wrong checksum is refused even if it was inspected on the worker thread', async () => {
   const inspect = inspectInThread(new URL('./inspection-thread.ts', import.meta.url))
   await whenReady(inspect)
   const bytes = batch(['abc'])
@@ -105,7 +105,7 @@ test('a batch with a wrong checksum is refused, although another thread has insp
   assert.throws(() => log.appendAsLeader(bytes, 0, 'client', findings), { code: errorCode.CORRUPT_MESSAGE })
 })
 
-test('an overloaded inspection thread leaves new batches to the caller, and its queued batches are not overwritten', async () => {
+test('an overloaded inspection thread leaves new batches to the caller, and already queued batches are not overwritten', async () => {
   const inspect = inspectInThread(new URL('./inspection-thread.ts', import.meta.url))
   await whenReady(inspect)
   const pending: Promise<void>[] = []

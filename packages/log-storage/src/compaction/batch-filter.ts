@@ -18,7 +18,7 @@ export interface BatchRetention {
   keepsHeader: boolean
   /**
    * Whether the batch is a marker whose transaction has no records left. Such a marker gets a delete horizon,
-   * and is removed after that time.
+   * which is the time after which compaction removes the marker.
    */
   isIdleMarker: boolean
 }

@@ -11,8 +11,7 @@ type FromThread =
   | { kind: 'failed'; message: string }
 
 /**
- * Runs compactions in worker threads. `program` is a file that calls `serveCompactions` when it runs in a
- * thread.
+ * Runs compactions in worker threads. `program` is the threads' entry file, and must call `serveCompactions`.
  */
 export function compactInThreads(program: URL): Compact {
   const idle: { thread: Worker; timer: NodeJS.Timeout }[] = []

@@ -172,8 +172,8 @@ class Compaction {
   }
 
   /**
-   * Returns false if the map is full. The map may then hold some keys of this batch. That is harmless,
-   * because compaction leaves records after `latestOffset` as they are.
+   * Adds a batch's keys to the key map. Returns false if the map is full. The map may then hold some keys of
+   * this batch. That is harmless, because compaction leaves records after `latestOffset` as they are.
    */
   #learnBatch(batch: BatchCursor): boolean {
     const { firstDirtyOffset } = this.#job
@@ -338,8 +338,8 @@ class Compaction {
   }
 
   /**
-   * Whether this batch is needed to rebuild its producer's state, because it holds the producer's last
-   * sequence number, or the epoch of the producer's last marker.
+   * Whether this batch is needed to rebuild its producer's state, because the batch holds either the
+   * producer's last sequence number or the epoch of the producer's last marker.
    */
   #isLastOfProducer(batch: BatchCursor): boolean {
     if (batch.producerId < 0) return false

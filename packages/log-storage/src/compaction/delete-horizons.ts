@@ -3,8 +3,8 @@ import type { SegmentFiles } from '../segments/segment-files.ts'
 import { ifReadable, recordsOf } from './batch-filter.ts'
 
 /**
- * Reads a segment. Resolves to the earliest time at which one of its tombstones or markers expires; infinity
- * if none does.
+ * Scans a segment, and resolves to the earliest time at which a tombstone or transaction marker in the
+ * segment expires. Resolves to Infinity if nothing in the segment expires.
  */
 export async function earliestHorizonIn(files: SegmentFiles): Promise<number> {
   let earliestMs = Number.POSITIVE_INFINITY

@@ -145,9 +145,9 @@ export class LogCleaner {
   }
 
   /**
-   * Whether the disk has room to compact this log. Compaction writes new segments before it deletes old
-   * segments, which must not fill the disk. If the disk is already full, compaction may use the reserve,
-   * because it can free space.
+   * Whether the disk has room to compact this log. Compaction needs free space, because it writes the new
+   * segments before it deletes the old segments. If the disk is already full, compaction runs anyway and uses
+   * the disk space reserve, because compacting can free space.
    */
   async #hasRoomFor(log: PartitionLog): Promise<boolean> {
     const neededBytes = Math.min(log.sizeBytes, 2 * log.config.segmentBytes)

@@ -113,8 +113,9 @@ export class LogCompactor {
     }
     const cleanedTo = await run(job, replace, signal)
     signal.throwIfAborted()
-    // Write the expired-tombstone checkpoint before the first cleaner checkpoint. Without an entry there, the
-    // next startup would assume that tombstones have been removed from the whole compacted range.
+    // Write the expired-tombstone checkpoint before the first cleaner checkpoint. If the expired-tombstone
+    // checkpoint had no entry for this log, the next startup would assume that tombstones have been removed
+    // from the whole compacted range.
     if (this.#log.cleanedTo === 0) await this.#internals.context.saveExpiredOffsets?.()
     this.#log.cleanedTo = cleanedTo
     await this.#internals.context.saveCleanedOffsets()

@@ -14,8 +14,8 @@ const checkpoints = {
   recoveryPoints: {
     file: 'recovery-point-offset-checkpoint',
     offsetOf: (log: PartitionLog) => log.recoveryPoint,
-    // Always write an entry. Without one, the next startup would recover the whole log and truncate it at the
-    // corruption, which only an operator may decide.
+    // Always write an entry for a log that failed to open. Without an entry, the next startup would recover
+    // the whole log and truncate it at the corruption. Only an operator may decide to discard those records.
     kept: (known: KnownState) => known.recoveryPoint ?? 0,
   },
   startOffsets: {
@@ -121,8 +121,9 @@ export class DirectoryCheckpoints {
   }
 
   /**
-   * Resolves when no checkpoint file lists the removed log with this name any more. Otherwise, after a crash,
-   * the removed log's offsets would be applied to a new log with the same name.
+   * Removes a deleted log's entries from the checkpoint files, and resolves when no file lists the log any
+   * more. If an entry remained, a startup after a crash would apply the old offsets to a new log with the
+   * same name.
    */
   async forget(key: string): Promise<void> {
     const stale = names.filter(name => this.#outdated.get(name)!.has(key))

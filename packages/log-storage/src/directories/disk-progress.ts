@@ -4,7 +4,8 @@ import type { ReadableLog } from '../readable-log.ts'
 
 /**
  * How long a checkpoint write may take before it counts as a sign of a hung disk. The limit is generous,
- * because its fsync may queue behind the fsync of a whole segment, and no client waits for it.
+ * because the checkpoint's fsync may queue behind the fsync of a whole segment, and because no client waits
+ * for a checkpoint.
  */
 const checkpointTimeoutMs = 30_000
 

@@ -3,13 +3,14 @@ import type { Disk } from '@vivarium/platform'
 import { LogDirectoryError } from '../log-error.ts'
 
 /**
- * Keeps the topics `Orders` and `orders` from sharing a directory where file names ignore case, as they do on
+ * Keeps the topics `Orders` and `orders` from sharing a directory on a case-insensitive file system, as on
  * Windows and macOS.
  */
 export class FolderSpellings {
   readonly #path: string
   /**
-   * The directories of partitions, by their names in lower case. Null if the file system tells cases apart.
+   * The names of the partition directories, keyed by their lower-case form. Null if the file system is
+   * case-sensitive.
    */
   #names: Map<string, string> | null = null
 

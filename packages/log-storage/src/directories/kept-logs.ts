@@ -76,7 +76,10 @@ export class KeptLogs {
     return this.#folders.get(kept)
   }
 
-  /** Whether a log is in this directory. Forgets the log if an operator has deleted its folder. */
+  /**
+   * Whether a kept log still exists in this log directory. If an operator has deleted the log's folder, the
+   * log is also unregistered.
+   */
   async exists(kept: KeptLog): Promise<boolean> {
     const folder = this.#folders.get(kept)
     if (folder === undefined) return false

@@ -62,8 +62,8 @@ export class LogDirectory {
   readonly #checkpoints: DirectoryCheckpoints
   readonly #spellings: FolderSpellings
   /**
-   * The logs that are being moved into or out of this directory. They belong to the other directory at this
-   * moment, but this directory's checkpoint files must list them too.
+   * The logs that are being moved into or out of this directory. At this moment, such a log belongs to the
+   * other directory, but this directory's checkpoint files must list the log too.
    */
   readonly #arriving = new Map<string, PartitionLog>()
 
@@ -134,8 +134,8 @@ export class LogDirectory {
   }
 
   /**
-   * Opens the directory and all its partitions, and recovers them after an unclean shutdown. If the disk
-   * fails, or has `failed` before, the directory is offline.
+   * Opens the directory and all its partitions, and recovers them after an unclean shutdown. The directory is
+   * marked offline if its disk fails, or if the caller passes an earlier disk error as `failed`.
    */
   static async open(world: LogWorld, options: LogDirectoryOptions, failed?: Error): Promise<LogDirectory> {
     const directory = new LogDirectory(world, options)
@@ -176,8 +176,9 @@ export class LogDirectory {
     // Rewrite the recovery points, because a log may now end before its stored recovery point. New records
     // below that point would be trusted after a crash although they were never synced (KAFKA-10101).
     await this.#checkpoints.save('recoveryPoints')
-    // Remove the clean shutdown marker as late as possible. Nothing has been appended yet, so if startup
-    // fails before this point, for example on a full disk, the next startup still need not recover the logs.
+    // Remove the clean shutdown marker as late as possible. Nothing has been appended yet, so the logs are
+    // still clean. If startup fails before this point, for example on a full disk, the marker lets the next
+    // startup skip log recovery.
     await disk.remove(join(this.path, cleanShutdownFile))
     await summaries.remove()
     // If a power loss restored these files, the next startup would trust corrupt logs.

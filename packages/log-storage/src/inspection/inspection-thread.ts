@@ -93,8 +93,9 @@ export function serveInspections(port: MessagePort): void {
       const bytes = Buffer.from(ring, start, end - start)
       return { ...inspectRecords(bytes, rules), isValidated: isValid(new BatchCursor(bytes)) }
     }
-    // Handle each message in an event-loop tick of its own. Node frees the results of native codecs only
-    // between ticks, and delivers up to a thousand messages in one tick.
+    // Handle each message in an event-loop tick of its own. Otherwise memory would pile up, because Node
+    // delivers up to a thousand messages in one tick, and frees the results of native codecs only between
+    // ticks.
     port.on('message', (requests: readonly InspectionRequest[]) =>
       setImmediate(() => port.postMessage(requests.map(answerTo))),
     )

@@ -68,9 +68,9 @@ export function isWorthAThread(bytes: Buffer): boolean {
 }
 
 /**
- * Validates that consumers can read the records of a batch, and that they follow the rules of the topic.
- * Costs about half a second of CPU per GB, plus the time to decompress them. Does not check the header of the
- * batch.
+ * Validates that consumers can read the records of a batch, and that the records follow the rules of the
+ * topic. Costs about half a second of CPU per GB, plus the time to decompress the records. Does not check the
+ * header of the batch.
  */
 export function inspectRecords(bytes: Buffer, rules: RecordRules): Findings {
   try {

@@ -10,8 +10,8 @@ import { free } from './free.ts'
 const magic = 0x184d2204
 const flag = { blockChecksums: 0x10, contentSize: 8, contentChecksum: 4 }
 /**
- * The assumed compression ratio for sizing a block's output buffer. If the buffer is too small, it grows by
- * the same factor.
+ * The assumed compression ratio for sizing a block's output buffer. If the buffer is too small, its size is
+ * multiplied by this factor again.
  */
 const expansion = 8
 

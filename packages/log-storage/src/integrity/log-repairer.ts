@@ -9,8 +9,8 @@
  * - A copied batch is used only if its leader epoch matches this log's epoch at that offset, or if the source
  *   knows that the batch is committed. Any other batch may belong to a truncated history.
  * - The old segment is replaced only after the new segment is synced, so a crash leaves one of the two.
- * - Damaged offsets that no source has stay damaged until an operator skips them. They never look like a gap
- *   that compaction has left.
+ * - If no source can supply a copy of a damaged range, the range stays marked as damaged until an operator
+ *   skips it. Such a range never looks like a gap that compaction has left.
  */
 import { BatchCursor, batchHeaderBytes } from '@vivarium/kafka-protocol'
 import type { AppendableLog, LogInternals } from '../appendable-log.ts'
@@ -160,8 +160,8 @@ export class LogRepairer {
 
   async #repair(files: SegmentFiles, damage: Damage, sources: RepairSources): Promise<boolean> {
     const flawed = damage.parts.filter(isFlawed)
-    // First check which ranges the sources can supply, because rewriting the segment is slow, and pointless
-    // if they have nothing.
+    // First check which ranges the sources can supply, because rewriting the segment is slow, and is
+    // pointless if no source has any of the missing batches.
     const lost: OffsetRange[] = []
     let copiedBytes = 0
     let isIncomplete = false

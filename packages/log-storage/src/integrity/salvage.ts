@@ -29,8 +29,8 @@ export class Salvage {
   readonly damaged = new Map<SegmentInfo, readonly SegmentPart[]>()
   /**
    * An offset that the log is known to have reached. The evidence comes from the recovery point, the high
-   * watermark and the last snapshot. Any of these files may be damaged, so two must agree, unless a
-   * checkpoint is missing.
+   * watermark and the last snapshot. Any of these values may be damaged, so at least two of the three values
+   * must reach the offset. If a checkpoint is missing, a single value can suffice.
    */
   readonly provenEnd: number
   /**

@@ -77,9 +77,10 @@ export class Survey {
     if (held !== null && offset < held.nextOffset) {
       if (held.offset === nextOffset) return
       this.#held = null
-      // This batch overlaps the previous batch, which follows an offset gap, so either base offset may be
-      // corrupt. Keep this batch only if the previous batch would fit exactly before it. For example, after
-      // offsets 0-9, batches that claim 50-54 and 15-19 show that the first really holds 10-14.
+      // This batch overlaps the previous batch, and the previous batch follows an offset gap. The base offset
+      // of either batch may therefore be corrupt. Keep this batch only if the previous batch would fit
+      // exactly before it. For example, after offsets 0-9, batches that claim 50-54 and 15-19 show that the
+      // first really holds 10-14.
       if (offset !== nextOffset + held.nextOffset - held.offset) return
     }
     // A damaged byte range must have contained at least one offset. The batch after that range therefore has

@@ -1,8 +1,8 @@
 const isOpen = -1
 
 /**
- * Transactions that hold back the last stable offset: those without a marker, and those whose marker is not
- * yet below the high watermark.
+ * Tracks the transactions that hold back the last stable offset. A transaction does so until it has a commit
+ * or abort marker below the high watermark.
  */
 export class OpenTransactions {
   /**

@@ -111,7 +111,10 @@ async function loadSnapshot(
   return 0
 }
 
-/** Writes a snapshot without a sync. Use it only if recovery could rebuild the state from batches instead. */
+/**
+ * Writes a producer snapshot without an fsync, so a crash may lose the snapshot. Use this function only if
+ * recovery can then rebuild the producer state from the log's batches.
+ */
 export async function writeUnsyncedSnapshot(
   { disk, folder }: SegmentLocation,
   offset: number,

@@ -93,9 +93,9 @@ export const restored = Number.NEGATIVE_INFINITY
 
 const keptBatches = 5
 /**
- * How long after its last append a producer is assumed to be able to retry. This is far above the usual
- * `delivery.timeout.ms`, but short enough that a replica which copies old records soon expires their
- * producers.
+ * How long after its last append a producer is assumed to be able to retry. The value is far above the usual
+ * `delivery.timeout.ms`. It is still short enough that a replica which copies old records soon expires the
+ * producers of those records.
  */
 const retryWindowMs = 3_600_000
 const commit = 1
@@ -209,11 +209,11 @@ export class ProducerState {
   }
 
   /**
-   * Call this before verifying with the coordinator that the producer may start a transaction in this
-   * partition, and call the returned `grant` afterwards to admit the producer. `grant` returns false if the
-   * transaction's marker has arrived in the meantime, because the transaction is then over. `hasNewEpoch`
-   * means that the producer gets a new epoch for each transaction, so that a marker with this epoch belongs
-   * to the previous transaction.
+   * Starts the verification of a new transaction. Call this method before asking the coordinator whether the
+   * producer may start a transaction in this partition. If the coordinator agrees, call the returned `grant`
+   * to admit the producer. `grant` returns false if the transaction's marker has arrived in the meantime,
+   * because the transaction is then over. `hasNewEpoch` means that the producer gets a new epoch for each
+   * transaction, so that a marker with this epoch belongs to the previous transaction.
    */
   awaitAdmission(
     { producerId, producerEpoch: epoch }: { producerId: number; producerEpoch: number },
@@ -235,8 +235,8 @@ export class ProducerState {
   }
 
   /**
-   * Lets the producer begin a transaction here, because the coordinator has confirmed that the partition
-   * belongs to it.
+   * Lets the producer begin a transaction here, because the coordinator has confirmed that the partition has
+   * been added to that transaction.
    */
   admitTransaction(producerId: number, producerEpoch: number): void {
     this.#admitted.set(producerId, producerEpoch)
@@ -303,8 +303,8 @@ export class ProducerState {
   }
 
   /**
-   * Returns each producer, with the last offset and sequence number of its data; −1 if only a marker is
-   * known.
+   * Returns each producer, with the offset and sequence number of its last data record. Both are −1 if the
+   * log has only a transaction marker of that producer.
    */
   active(): ActiveProducer[] {
     return Array.from(this.#producers, ([id, { batches, ...producer }]) => ({

@@ -140,10 +140,10 @@ export async function recoverLog(location: SegmentLocation, options: RecoveryOpt
   let unstoredEpochStart = Number.POSITIVE_INFINITY
   if (!isClean || (storedEpochs[0]?.startOffset ?? end) > start) {
     await restoreFirstEpochs(epochs, files, start)
-    // Rewrite the epoch checkpoint only if something has changed. Writing it also syncs the directory, which
-    // would take minutes on a broker with thousands of logs. If the write is skipped, epochs that may not
-    // have reached the disk before the crash are stored with the next record, and the recovery point does not
-    // advance past them until then.
+    // Rewrite the epoch checkpoint only if something has changed. Each write also syncs the directory, so
+    // rewriting all checkpoints would take minutes on a broker with thousands of logs. If the write is
+    // skipped, the newest epochs may not be durable yet. Those epochs are stored when the next record is
+    // appended. Until then, the recovery point does not advance past their start.
     if (!isAsFound || !isDeepStrictEqual(epochs.entries, storedEpochs)) await storeEpochs(location, epochs)
     else unstoredEpochStart = firstFrom(epochs, options.recoveryPoint ?? 0)
   }
@@ -236,8 +236,8 @@ class Segments {
     const { isClean, recoveryPoint, salvage } = this.#known
     for (const [i, base] of bases.entries()) {
       const next = bases[i + 1] ?? null
-      // If the recovery point is exactly the end of a segment, that segment may have been incomplete when the
-      // point was stored.
+      // Do not trust a segment that ends exactly at the recovery point. That segment may still have been
+      // incomplete when the recovery point was stored.
       const isTrusted = isClean || (next !== null && next < (recoveryPoint ?? 0))
       const loaded = isTrusted ? await SegmentFiles.load(this.#location, base, next) : null
       if (

@@ -2,7 +2,8 @@ import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
 import type { RemoteSegment } from './remote-segment.ts'
 
 /**
- * A position in a segment at which a batch begins, with the bytes from there on that are already downloaded.
+ * The position of a batch in a remote segment. `known` holds the bytes from that position on that have
+ * already been downloaded.
  */
 export interface ReadPosition {
   readonly position: number

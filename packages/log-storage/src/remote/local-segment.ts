@@ -20,8 +20,8 @@ export interface LocalSegment extends SegmentContent {
   /** The leader epochs of its records, and where each begins. */
   readonly epochs: readonly EpochStart[]
   /**
-   * Releases the files, even in the middle of a copy, which then fails. Until then, the log cannot be closed
-   * or deleted.
+   * Releases the segment's files. If a copy is in progress, that copy fails. The log cannot be closed or
+   * deleted until the files are released.
    */
   release(): void
 }
@@ -115,8 +115,8 @@ class HeldSlice {
 }
 
 /**
- * Rebuilds the producer state from the local batches. This is needed if the broker that used the log before
- * has removed the producer snapshot.
+ * Rebuilds the producer state from the local batches. This is needed if the broker software that previously
+ * used this log directory has removed the producer snapshot.
  */
 async function producersAt(log: PartitionLog, offset: number): Promise<Buffer> {
   const producers = new ProducerState()

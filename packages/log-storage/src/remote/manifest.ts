@@ -16,9 +16,10 @@ export interface IndexLocation {
 export type IndexLocations = Readonly<Record<IndexName, IndexLocation | null>>
 
 /**
- * Describes a segment's objects, in the format of Aiven's plugin for Apache's brokers (SegmentManifestV1).
- * The plugin can divide a segment into chunks that it compresses or encrypts. Without compression or
- * encryption, the chunk size only sets how much the plugin reads at a time.
+ * Writes the manifest that describes a segment's objects. The format is SegmentManifestV1, from Aiven's
+ * tiered storage plugin for Apache's brokers. The plugin can divide a segment into chunks that it compresses
+ * or encrypts. Without compression or encryption, the chunk size only sets how much the plugin reads at a
+ * time.
  */
 export function writeManifest(
   segment: RemoteSegment,
@@ -91,8 +92,8 @@ export function readManifest(text: string, where: string): IndexLocations {
 }
 
 /**
- * Returns the segment that a manifest describes. Throws a MalformedBytesError if it is corrupt, or belongs to
- * another segment.
+ * Returns the segment that a manifest describes. Throws a MalformedBytesError if the manifest is corrupt, or
+ * belongs to another segment.
  */
 export function describedSegment(text: string, name: SegmentName, where: string): RemoteSegment {
   const { chunkIndex, remoteLogSegmentMetadata: metadata } = parse(text, where)

@@ -77,8 +77,8 @@ export class RangeCache {
       segments.add(cached.segment.id)
       freeBytes -= cached.sizeBytes
     }
-    // Each consumer has a current range and one that is read ahead. Half of the free memory stays for
-    // consumers yet to come.
+    // The result is halved for two reasons. Each consumer holds two ranges: its current range and a
+    // prefetched range. Also, half of the free memory must remain for new consumers.
     const share = Math.floor(Math.min(this.#capacityBytes / Math.max(1, segments.size), freeBytes) / 2)
     const requestBytes = Math.min(this.#maxRequestBytes, Math.max(minRequestBytes, share))
     return { requestBytes, mayReadAhead: freeBytes - requestBytes >= this.#capacityBytes / 4 }

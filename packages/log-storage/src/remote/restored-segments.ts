@@ -17,8 +17,9 @@ const abortMarkerKey = Buffer.alloc(4)
  * epoch of every batch. The batches cannot keep their original epochs, because clients ignore metadata whose
  * leader epoch is older than the epoch of a batch that they have read.
  *
- * Replicas take the producer state from the last segment. With `isLast`, that state is left empty, because in
- * another cluster the same producer ids belong to other producers.
+ * Replicas take the producer state from the last segment. If `isLast` says that this is the last segment, the
+ * copy gets an empty producer state, because in another cluster the same producer ids belong to other
+ * producers.
  */
 export async function copiedContent(
   store: ObjectStore,

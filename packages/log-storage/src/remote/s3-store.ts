@@ -208,8 +208,8 @@ export class S3Store implements ObjectStore {
       )
       for (const { Key } of page.Contents ?? []) found.push(Key)
       ContinuationToken = page.IsTruncated === false ? undefined : page.NextContinuationToken || undefined
-      // Callers delete the objects that no listed object refers to, so a partial listing must never pass as
-      // complete.
+      // Never return a partial listing as if it were complete. Callers delete every object that no listed
+      // object refers to, so a partial listing would make them delete objects that are still in use.
       if (ContinuationToken === undefined ? page.IsTruncated : usedTokens.has(ContinuationToken))
         throw new Error(
           `${this.address}: the listing of "${prefix}" is truncated, but has no new continuation token. Fix: use a service that supports ListObjectsV2`,

@@ -32,8 +32,8 @@ export interface SegmentContent {
 }
 
 /**
- * Stores a segment as three objects. The manifest comes last, so a segment with a manifest is complete. After
- * a failure, some of the objects may exist.
+ * Stores a segment as three objects. The manifest is stored last, so a segment with a manifest is complete.
+ * After a failure, some of the objects may exist.
  *
  * The object with the indexes ends with two checksums, one of the manifest and one of the indexes. Aiven's
  * plugin reads only the ranges that the manifest names, and writes no checksums.

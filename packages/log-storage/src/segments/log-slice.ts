@@ -8,8 +8,8 @@ export interface LogSlice {
   /** Offset of the next batch, or of the next record that will be written. */
   endOffset: number
   /**
-   * Reads the slice into memory from `allocate`. Returns null if a follower has truncated its log in the
-   * meantime.
+   * Reads the slice into a buffer that `allocate` provides. Returns null if a follower has truncated its log
+   * in the meantime.
    */
   read(allocate: (sizeBytes: number) => Buffer): Promise<Buffer | null>
   release(): void

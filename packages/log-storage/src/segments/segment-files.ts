@@ -102,8 +102,8 @@ export class SegmentFiles {
 
   /**
    * Opens a segment that was closed gracefully. Returns null if its indexes cannot be trusted. For the last
-   * segment of a log, also reads the batches after the last index entry, because only they show where the log
-   * ends.
+   * segment of a log, also reads the batches after the last index entry, because only those batches show
+   * where the log ends.
    */
   static async load(
     location: SegmentLocation,
@@ -226,10 +226,10 @@ export class SegmentFiles {
   }
 
   /**
-   * Reads the whole segment, truncates it before the first invalid batch, and rebuilds the indexes. `visit`
-   * can also reject a batch; then the segment ends before it. Rewrites the batches from `rewriteFrom` on:
-   * after a failed sync, the kernel may treat bytes as stored that never reached the disk, and only writing
-   * them again puts them on the disk.
+   * Reads the whole segment and rebuilds its indexes. The segment is truncated before the first batch that is
+   * invalid or that `visit` rejects. Also rewrites all batches from the offset `rewriteFrom` onwards, in case
+   * an earlier sync has failed. After a failed sync, the kernel may treat bytes as stored although they never
+   * reached the disk, and only a new write stores those bytes.
    */
   static async rebuild(
     location: SegmentLocation,
@@ -343,8 +343,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Call when the segment stops growing, at least until the next restart. Adds the last entry to its indexes
-   * and makes them durable.
+   * Finalizes the segment: adds the last index entry, and makes the indexes durable. Call this method once
+   * the segment will receive no more batches, at least until the next restart.
    */
   async settle(): Promise<void> {
     this.#indexTimestamp()
@@ -404,8 +404,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Adds transactions that were aborted at or after `fromOffset` and began before `upTo`. Returns whether
-   * later segments may have more.
+   * Appends to `into` the transactions that began before `upTo` and were aborted at or after `fromOffset`.
+   * Returns whether later segments may have more such transactions.
    */
   async collectAborted(fromOffset: number, upTo: number, into: AbortedTransaction[]): Promise<boolean> {
     for (let i = 0; i < this.#aborted.count; i++) {
@@ -428,7 +428,7 @@ export class SegmentFiles {
 
   /**
    * Removes every batch that has a record at or after `offset`. Returns a new object for the shortened
-   * segment. This object then serves only its current readers.
+   * segment. The old object then serves only the reads that are already in progress.
    */
   async truncateTo(offset: number): Promise<SegmentFiles> {
     const { info } = this

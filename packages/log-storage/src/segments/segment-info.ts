@@ -9,8 +9,8 @@ export interface TimestampedOffset {
 }
 
 /**
- * A segment's metadata, kept in memory so that its files need not be read. It changes with every batch until
- * the log rolls.
+ * A segment's metadata, kept in memory so that the segment's files need not be read. The metadata changes
+ * with every appended batch until the log rolls.
  */
 export class SegmentInfo {
   readonly baseOffset: number
@@ -77,8 +77,9 @@ export class SegmentInfo {
 }
 
 /**
- * Returns the recovery point that crash recovery may trust. This is `point`, lowered so that it lies before
- * the end of the first closed segment whose files are not finalized yet.
+ * Returns the recovery point that crash recovery may trust. Normally this is `point`. If a closed segment's
+ * files are not finalized yet, the result is lowered so that it lies before the end of the first such
+ * segment.
  */
 export function trustedUpTo(segments: readonly SegmentInfo[], point: number): number {
   let trusted = point

@@ -124,8 +124,8 @@ export class WrittenBatches {
   }
 
   /**
-   * Moves from header to header while `passes` returns true. Returns the position of the batch at which it
-   * stopped.
+   * Walks through the batch headers, starting at `from`, for as long as `passes` returns true. Returns the
+   * position of the batch at which the walk stopped.
    */
   async #hop(from: number, passes: (header: BatchCursor, end: number) => boolean): Promise<number> {
     const chunk = Buffer.allocUnsafe(headersChunkBytes)
