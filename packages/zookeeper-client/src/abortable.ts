@@ -55,9 +55,9 @@ export async function withDeadline<T>(
 const cleanUpMs = 1_000
 
 /**
- * Waits for `work`, which stops by itself when `signal` aborts, but needs a server's reply in order to clean
- * up. If no server replies in time after the abort, rejects with the signal's reason. `work` then finishes in
- * the background, and its result is passed to `discard`.
+ * Waits for `work`. When `signal` aborts, `work` stops by itself, but its cleanup needs a reply from a
+ * server. If no server replies in time after the abort, rejects with the signal's reason. `work` then
+ * finishes in the background, and its result is passed to `discard`.
  */
 export function abortable<T>(
   zk: ZooKeeper,

@@ -20,8 +20,8 @@ export interface ZooKeeperOptions {
   clock?: Clock
   random?: Random
   /**
-   * Gets warnings and the events of the session: `console`, pino or winston. `false` turns logging off.
-   * Default: warnings go to `process.emitWarning`, and the events of the session are not logged.
+   * A logger, such as `console`, pino or winston, that receives warnings and session events. `false` turns
+   * logging off. Default: warnings go to `process.emitWarning`, and session events are not logged.
    */
   logger?: Logger | false | undefined
   /**
@@ -41,8 +41,8 @@ export interface ZooKeeperOptions {
   /** User and password for SASL (DIGEST-MD5), such as `{ username: 'anna', password: 'secret' }`. */
   sasl?: Credentials | null | undefined
   /**
-   * Credentials for SASL/GSSAPI, such as `{ principal: 'app@EXAMPLE.COM', keytab: '/etc/app.keytab' }`; `{}`
-   * for the ticket of `kinit`.
+   * Credentials for SASL/GSSAPI, such as `{ principal: 'app@EXAMPLE.COM', keytab: '/etc/app.keytab'
+   * }`. Pass `{}` to use the ticket that `kinit` has obtained.
    */
   kerberos?: KerberosOptions | null | undefined
   /** TLS options, such as `{ ca, cert, key }` as PEM strings; `true` for the defaults. Default: no TLS. */
@@ -51,13 +51,13 @@ export interface ZooKeeperOptions {
   session?: SessionSecret
   /**
    * Whether to start a new session when the old one has expired. Watches are kept; ephemeral znodes are not.
-   * The client's state changes to `expired`, and then to `connected` again. Default: false, but true for
-   * `ZooKeeper.connect`.
+   * The client's state changes to `expired`, and then to `connected` again. The default is true for
+   * `ZooKeeper.connect`, and false for the constructor.
    */
   renewsSession?: boolean
   /**
-   * Whether the servers have `extensions.enabled`, which makes `childrenPages` cheap for millions of
-   * children.
+   * Set this if the servers have `extensions.enabled`. `childrenPages` then fetches one page at a time, which
+   * is cheap even for millions of children.
    */
   hasExtensions?: boolean
 }

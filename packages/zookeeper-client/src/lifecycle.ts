@@ -96,7 +96,8 @@ const states: Record<Phase, State> = {
 }
 
 /**
- * Backoff after all servers have failed. It doubles each time, but starts short, because elections are quick.
+ * The backoff after connection attempts to all servers have failed. The backoff doubles with each round. It
+ * starts short, because the servers may only be in a brief leader election.
  */
 const initialBackoffMs = 100
 const maxBackoffMs = 1_000
@@ -162,8 +163,8 @@ export class Lifecycle {
     return this.#timeoutMs
   }
 
-  // The following three times are computed as in Apache's ClientCnxn. After a silence of #readTimeoutMs, the
-  // connection is lost.
+  // The following three times are computed as in Apache's ClientCnxn. The connection counts as lost if the
+  // server sends nothing for `#readTimeoutMs`.
   get #readTimeoutMs(): number {
     return (this.#timeoutMs * 2) / 3
   }

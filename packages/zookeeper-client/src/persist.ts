@@ -5,7 +5,7 @@ import type { ZooKeeper } from './zookeeper.ts'
 
 /**
  * Retries an operation after a lost connection or session, for as long as the client is open. The first
- * attempt may have succeeded without a response, so this is only for idempotent requests.
+ * attempt may have succeeded without a response, so use this function only for idempotent requests.
  */
 export async function persist<T>(zk: ZooKeeper, attempt: () => Promise<T>): Promise<T> {
   let oversizedAttempts = 0

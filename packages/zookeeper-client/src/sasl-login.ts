@@ -65,8 +65,8 @@ function startDigest(credentials: Credentials, random: Random, events: SaslEvent
 }
 
 /**
- * The Kerberos credentials that have authenticated successfully before. If they fail later, the cause is an
- * outage or a key rotation, so the client must keep retrying instead of stopping.
+ * The Kerberos credentials that have authenticated successfully before. If such credentials fail later, the
+ * cause is an outage or a key rotation, so the client must keep retrying instead of stopping.
  */
 const proven = new WeakSet<KerberosOptions>()
 

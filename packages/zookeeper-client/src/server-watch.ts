@@ -41,7 +41,7 @@ const firstAttemptTimeoutMs = 250
 const handshakeTimeoutMs = 2_500
 /**
  * Minimum time to wait for the remaining servers after the first server has replied to a probe. If the first
- * reply took longer than this, the client waits that long instead.
+ * reply took longer than this minimum, the client waits as long as the first reply took.
  */
 const minRollCallGraceMs = 50
 const rollCallTimeoutMs = 2_000
@@ -53,8 +53,9 @@ const rollCallWord = Buffer.from('isro', 'latin1')
 const askedServers = 2
 /**
  * How long the client waits for other servers to confirm that its own server has failed, before it asks
- * again. The unit is the ensemble's failover timeout. The shorter wait, `furtherServers`, applies if there
- * are different servers to ask next, because the servers just asked may be unreachable or have no leader.
+ * again. The unit is the ensemble's failover timeout. The shorter wait, `furtherServers`, applies if the
+ * client can ask different servers next. Moving on early helps, because the servers that were just asked may
+ * be unreachable or have no leader.
  */
 const questionTimeouts = { sameServers: 2, furtherServers: 1 }
 /**
@@ -224,9 +225,9 @@ export class ServerWatch {
     }
     this.#hasShortHandshakeTimeout = true
     this.#replaced = []
-    // The minimum reconnect delay leaves time to probe the servers first. The maximum delay grows with the
-    // ping interval, which a server raises when it has many clients, so that a large number of clients do not
-    // all reconnect at once.
+    // The minimum reconnect delay leaves time to probe the servers first. A server with many clients raises
+    // the ping interval. The maximum delay grows with that interval, so that the many clients do not all
+    // reconnect at once.
     const minMs = minRollCallGraceMs + 10
     const maxMs = Math.min(maxReconnectDelayMs, minMs + Math.ceil(this.#terms.pingIntervalMs / 20))
     return { pingIntervalMs: this.#terms.pingIntervalMs, reconnect: { minMs, maxMs } }

@@ -165,8 +165,9 @@ export abstract class SessionClient implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const settle = (state: State): boolean => {
         if (state === 'connecting' || (state === 'expired' && this.state === 'connecting')) return false
-        // Do not report a closing session as connected. It rejects requests immediately, so a caller that
-        // retried them would spin, and keep the client from reading the server's reply to the close request.
+        // Do not report a closing session as connected. Such a session rejects requests immediately, so a
+        // caller that retried its requests would spin. That loop would keep the client from reading the
+        // server's reply to the close request.
         if (state === 'connected' && this.#isClosed) return false
         stop()
         timer?.cancel()
@@ -237,8 +238,9 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * @internal Drops a listener's one-shot watches on a path, without a request or an event. The server keeps
-   * its single watch for the path until the znode changes or the connection ends.
+   * @internal Drops a listener's one-shot watches on a path. Sends no request to the server, and no event to
+   * the listener. The server keeps its single watch for the path until the znode changes or the connection
+   * ends.
    */
   forgetWatches(path: string, listener: WatchListener): void {
     this.watches.remove(['data', 'exist', 'child'], path, listener)
@@ -247,8 +249,8 @@ export abstract class SessionClient implements AsyncDisposable {
   // ---- requests -------------------------------------------------------------------------------------------
 
   /**
-   * Sends a request. `read` decodes the reply, before any later reply is handled. `outcome` may turn an error
-   * code into a result.
+   * Sends a request. The `read` callback decodes the reply, and runs before any later reply is processed. The
+   * `outcome` callback may turn an error code into a result.
    */
   protected request<T>(
     op: number,
@@ -282,8 +284,9 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * @internal Reads znodes as of one moment; a missing znode is null. Returns null if the server is older
-   * than ZooKeeper 3.6, if the request or its reply is too large, or if the connection breaks.
+   * @internal Reads several znodes atomically. The entry for a missing znode is null. The whole result is
+   * null if the server is older than ZooKeeper 3.6, if the request or its reply is too large, or if the
+   * connection breaks.
    */
   async readAtomically(paths: readonly string[]): Promise<(Znode | null)[] | null> {
     const body = multiReadBody(paths.map(path => this.full(path)))

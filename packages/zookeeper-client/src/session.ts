@@ -387,8 +387,9 @@ export class Session {
       return this.#refused('the server requires authentication')
     switch (xid) {
       case specialXid.notification:
-        // Do not record this zxid as seen. The transaction may trigger more watch events, and if the
-        // connection broke before they arrived, the next server would not resend them.
+        // Do not record this event's zxid as seen, because the same transaction may trigger more watch
+        // events. If the connection broke before those events arrived, the next server would assume that the
+        // client already had them.
         this.#events.watch(watcherEvent.read(reader), zxid)
         break
       case specialXid.ping:

@@ -72,8 +72,8 @@ export class WatchRegistry {
   }
 
   /**
-   * Removes one listener of a path, or all if `only` is null. Returns the removed listeners and the event for
-   * each.
+   * Removes the listener `only` from a path, or all listeners of the path if `only` is null. Returns each
+   * removed listener with the type of the removal event that it must receive.
    */
   remove(
     kinds: readonly WatchKind[],

@@ -4,7 +4,7 @@ import { errorCode } from '@vivarium/zookeeper-protocol'
 import { failoverTerms, failoverXid } from '@vivarium/zookeeper-protocol/internal'
 import { outcome, scripted, settled } from './scripted-server.ts'
 
-test('a client does not ask other servers whether its slow server has failed if the slow server lacks fast failover', async () => {
+test('if a slow server lacks fast failover, its client does not ask other servers whether it has failed', async () => {
   const { zk, clock, network, join } = scripted()
   const visit = await join()
   const reading = outcome(zk.exists('/a'))

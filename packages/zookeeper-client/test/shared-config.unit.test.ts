@@ -17,7 +17,7 @@ const ports: Schema<number[]> = {
   },
 }
 
-test('readers never see a mixture of two updates, whatever the order of their keys', () =>
+test('readers never see a mixture of two updates, whatever the order of the keys in each update', () =>
   SimulatedClients.run(async clients => {
     const open = async () => SharedConfig.open(await clients.connect(), '/config', credentials)
     const [a, b, reader] = [await open(), await open(), await open()]

@@ -151,9 +151,9 @@ class Entry {
   }
 
   /**
-   * Whether the other members may have entered and left the barrier (a "round") while this member's session
-   * was expired. A round deletes `count` member znodes and the `ready` znode, so fewer deletions prove that
-   * no round has ended.
+   * Whether this member may have missed a whole round while its session was expired. In a round, the other
+   * members enter and leave the barrier, which deletes `count` member znodes and the `ready` znode. Fewer
+   * deletions than that prove that no round has ended.
    */
   #mayHaveMissedRound(view: View): boolean {
     const before = this.#lastClosed

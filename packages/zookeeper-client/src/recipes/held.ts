@@ -21,9 +21,9 @@ import { removeOwn } from './znodes.ts'
  */
 export class Held implements AsyncDisposable {
   /**
-   * Fencing token: greater than the tokens of all earlier holders. Send it along with every write to a store
-   * that remembers the highest token and rejects lower ones. Then a holder that was paused without noticing
-   * can do no harm.
+   * Fencing token: greater than the tokens of all earlier holders. Send the token with every write to an
+   * external store, and make the store reject tokens below the highest that it has seen. A former holder that
+   * was paused without noticing then cannot overwrite its successor's writes.
    */
   readonly token: bigint
   /**

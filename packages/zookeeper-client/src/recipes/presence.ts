@@ -33,8 +33,8 @@ import { inTurnFor, Turns } from './turns.ts'
 const presences = new WeakMap<ZooKeeper, Map<string, Presence[]>>()
 
 /**
- * An ephemeral znode that the client creates again when it is gone, for example after the session has
- * expired.
+ * An ephemeral znode that the client recreates whenever the znode disappears, for example after the session
+ * has expired.
  */
 export class Presence implements AsyncDisposable {
   readonly path: string
@@ -184,8 +184,8 @@ export class Presence implements AsyncDisposable {
   }
 
   /**
-   * Reads the parent, and then the znode. The parent is null if it is missing, or if the client may not read
-   * it.
+   * Reads the parent znode, and then the stat of this znode. In the result, `parent` is null if the parent is
+   * missing or the client may not read it.
    */
   async #read(options: { watch?: () => void }): Promise<{ parent: Znode | null; stat: Stat | null }> {
     const [parent = null, stat] = await Promise.all([

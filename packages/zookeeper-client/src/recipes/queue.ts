@@ -87,10 +87,10 @@ async function take(
     const found = await abortable(zk, persist(zk, read), signal)
     if (found === undefined || signal?.aborted) return null
     // Read the item again, pipelined with the deletion, to get the data of the znode that is really deleted.
-    // If Curator created the queue, it is a container znode, whose item names restart after it has been
-    // empty. So if this process was paused after the first read, `path` may now be a newer item. The second
-    // read sees the newer item, unless this client's server has not yet applied its creation. If the second
-    // read fails, use the data from the first read.
+    // If Curator created the queue, the queue is a container znode. The server deletes such a znode when it
+    // is empty, and the item names then start over. So if this process was paused after the first read,
+    // `path` may now be a newer item. The second read sees the newer item, unless this client's server has
+    // not yet applied its creation. If the second read fails, use the data from the first read.
     const latest = read().catch(() => undefined)
     const dataOfItem = async () => ((await latest) ?? found).data ?? Buffer.alloc(0)
     try {

@@ -19,8 +19,8 @@
  * - A write that the servers allow never fails because of its receipt.
  * - Receipts do not pile up. A client that may not delete a receipt creates no more receipts below that
  *   parent.
- * - The client looks for the receipt with a write. A read may come from a follower that lacks the transaction
- *   yet.
+ * - The client checks for the receipt with a write request, because a read could be answered by a follower
+ *   that lacks the transaction yet.
  */
 import { errorCode, parentOf, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { abortable, warnOf, withDeadline } from '../abortable.ts'
@@ -74,9 +74,9 @@ interface Write {
 }
 
 /**
- * Applies operations atomically, at most once. Returns false if the connection was lost and they were not
- * applied; the caller then reads again and retries. Rejects with a MultiError if an operation fails, and with
- * an UnknownOutcomeError if there is no way to tell.
+ * Applies operations atomically, at most once. Returns false if the connection was lost and the operations
+ * were not applied; the caller then reads again and retries. Rejects with a MultiError if an operation fails,
+ * and with an UnknownOutcomeError if the client cannot find out whether the operations were applied.
  */
 export async function commitOnce(zk: ZooKeeper, write: Write): Promise<boolean> {
   if (zk.state !== 'connected') {

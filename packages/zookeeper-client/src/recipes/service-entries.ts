@@ -1,6 +1,6 @@
-// The JSON in the znode of a service instance, as Curator's `JsonInstanceSerializer` reads and writes it.
-// Jackson stores the Java class of a payload with it: as the property `@class` of an object, and as
-// `[class, value]` for a list or a long.
+// Encodes and decodes the JSON in a service instance's znode, in the format of Curator's
+// `JsonInstanceSerializer`. That serializer uses Jackson, which also stores the payload's Java class. An
+// object gets the property `@class`, and a list or a long is written as `[class, value]`.
 import { isJsonObject, tryParseJson } from '@vivarium/platform/internal/base'
 
 /** A running instance of a service. */

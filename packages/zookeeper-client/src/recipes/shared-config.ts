@@ -56,8 +56,8 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   }
 
   /**
-   * Reads the settings and keeps them up to date. `defaults` determines the type of each setting, and its
-   * value while it has no znode. Use `setting()` to validate values with a schema.
+   * Reads the settings and keeps them up to date. `defaults` determines the type of each setting, and the
+   * value to use while the setting has no znode. Use `setting()` to validate values with a schema.
    *
    * @example await using config = await SharedConfig.open(zk, '/config/billing', { batchSize: 10 })
    */

@@ -134,8 +134,8 @@ export class TreeMirror implements Source<TreeChange[]> {
   }
 
   /**
-   * Stores the content of a znode in the local copy. A new znode above the depth limit is added to `toList`,
-   * so that its children are fetched next.
+   * Stores the content of a znode in the local copy. If the znode is new and its children are within the
+   * depth limit, it is added to `toList`, so that its children are fetched next.
    */
   #applyData(path: string, znode: Znode | null, toList: Set<string>): void {
     const known = this.#entries.get(path)

@@ -76,7 +76,8 @@ export function uniqueId(zk: ZooKeeper): string {
 
 /**
  * Waits until a znode is changed or deleted, the client's state changes, or the signal aborts. If `czxid` is
- * given, a znode with a different czxid has been recreated, and the original znode is reported as gone.
+ * given and the znode has a different czxid, the znode has been recreated, so the original znode is reported
+ * as gone.
  */
 export async function untilChanged(
   zk: ZooKeeper,
