@@ -12,7 +12,7 @@ const unresolvedCodes: ReadonlySet<string> = new Set(['ENOTFOUND', 'EAI_AGAIN'])
 
 /**
  * Retries `listen` every second while the server's own host name does not resolve. After other errors, gives
- * up after `maxAttempts` attempts (0: never). Rejects with the last error.
+ * up after `maxAttempts` attempts (0 means no limit). Rejects with the last error.
  */
 export async function listenWithRetries<T>(
   listen: () => Promise<T>,

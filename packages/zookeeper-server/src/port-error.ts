@@ -17,7 +17,7 @@ const problems: Record<string, readonly [problem: string, fix: (key: string, fil
 
 /**
  * Explains to an operator why this server cannot listen at an address. `key` is the setting in `file` that
- * names it.
+ * specifies the address.
  */
 export function cannotBind(
   error: NodeJS.ErrnoException,

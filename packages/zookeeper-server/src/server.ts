@@ -29,8 +29,9 @@ import type { DataTree } from './tree/data-tree.ts'
 import type { ServerWorld } from './world.ts'
 
 /**
- * A ZooKeeper server: standalone, or a member of an ensemble if its settings name others. Builds the parts,
- * starts and stops them. Holds no state outside itself, so that one process can run several servers.
+ * A ZooKeeper server. It runs standalone, or as a member of an ensemble if the settings list other servers.
+ * This class builds, starts and stops the server's components. There is no global state, so one process can
+ * run several servers.
  */
 export class ZooKeeperServer {
   readonly stats: ServerStats = new ServerStats()
@@ -171,8 +172,8 @@ export class ZooKeeperServer {
   }
 
   /**
-   * With `sslQuorum`, members use TLS between each other, and each must have a certificate. With
-   * `portUnification`, they may also connect without TLS.
+   * With `sslQuorum`, members use TLS between each other, and each member must have a certificate. With
+   * `portUnification`, members may also connect without TLS.
    */
   #quorumWorld(): ServerWorld {
     const { quorumTls, values } = this.#settings

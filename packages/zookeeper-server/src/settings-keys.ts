@@ -55,7 +55,8 @@ export const prometheusProvider = 'org.apache.zookeeper.metrics.prometheus.Prome
 const yesNo = (extra: { default: 'yes' | 'no'; about: string }) => string({ oneOf: ['yes', 'no'], ...extra })
 
 /**
- * Every key of `zoo.cfg` but the `server.N`, `group.N` and `weight.N` lines, as ZooKeeper 3.9 spells them.
+ * The keys of `zoo.cfg`, spelt as in ZooKeeper 3.9. The `server.N`, `group.N` and `weight.N` keys are not
+ * included.
  */
 export const keys = {
   dataDir: string({ default: null, about: 'Directory for snapshots, the epoch files and myid.' }),

@@ -73,8 +73,8 @@ export class ServerStats {
   /** Time from a transaction's proposal until a quorum had it, measured by the leader. */
   readonly quorumAckLatency: Quantiles = new Quantiles()
   /**
-   * Times from a transaction's proposal by the leader until this server received it, learned of its commit,
-   * and applied it.
+   * The next three metrics start when the leader proposes a transaction. They end when this server receives
+   * the proposal, learns of the commit, and applies the transaction, respectively.
    */
   readonly proposalLatency: Quantiles = new Quantiles()
   readonly commitPropagationLatency: Quantiles = new Quantiles()
@@ -142,8 +142,8 @@ export class ServerStats {
 }
 
 /**
- * Returns the time since `leadersMs`, a time from the leader's clock. Never negative, although the clocks may
- * differ.
+ * Returns the time that has passed since `leadersMs`, which is a timestamp from the leader's clock. The
+ * result is never negative, even if the leader's clock is ahead of this server's clock.
  */
 export function msSince(leadersMs: bigint, clock: Clock): number {
   return Math.max(0, clock.wallMs() - Number(leadersMs))

@@ -32,7 +32,7 @@ export function identitiesIn(
 }
 
 /**
- * `user:base64(hash("user:password"))`, the identity behind a digest password. Source:
+ * Returns the identity that a digest password proves: `user:base64(hash("user:password"))`. Source:
  * DigestAuthenticationProvider.
  */
 function digestIdentity(userAndPassword: string, hash: string): string {

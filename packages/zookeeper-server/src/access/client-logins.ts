@@ -19,7 +19,7 @@ export interface ClientLogins {
   /** Users who bypass all ACLs. */
   readonly superUsers: ReadonlySet<string>
   /**
-   * The authentication schemes of which a client must use at least one before its first request; null if
+   * A client must authenticate with at least one of these schemes before its first request; null if
    * authentication is optional.
    */
   readonly requiredSchemes: ReadonlySet<string> | null

@@ -18,8 +18,9 @@ export interface MemberLoginSettings {
 }
 
 /**
- * For a rolling upgrade, an operator enables the three settings one at a time, each on all servers:
- * `enableSasl`, `learnerRequireSasl`, `serverRequireSasl`. Throws a ConfigError for any other order.
+ * Reads the SASL settings for authentication between members. For a rolling upgrade, an operator enables
+ * three settings in this order, each on all servers: `enableSasl`, `learnerRequireSasl`, `serverRequireSasl`.
+ * Throws a ConfigError if a setting is enabled while an earlier setting is not.
  */
 export function readMemberLogins(
   values: AccessValues,

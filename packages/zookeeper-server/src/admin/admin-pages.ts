@@ -3,8 +3,8 @@ import { jsonText } from './json.ts'
 import type { AdminView } from './view.ts'
 
 /**
- * Returns a page of Apache's AdminServer: a command, or the list of all commands at `commandUrl`. Returns
- * null for any other path.
+ * Returns a page in the format of Apache's AdminServer. The page at `commandUrl` lists all commands, and each
+ * page below that path holds the output of one command. Returns null for any other path.
  */
 export function adminPage(
   path: string,

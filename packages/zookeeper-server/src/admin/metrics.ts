@@ -118,8 +118,9 @@ const summaries: Read<Sampled> = {
 }
 
 /**
- * Apache's metrics of queues, threads and caches that this server does not have, and of steps that it does
- * not measure. They are reported without samples, so that programs that look for their names keep working.
+ * Apache's metrics for which this server has no values. They describe queues, threads and caches that this
+ * server lacks, or steps that it does not measure. These metrics are reported without samples, so that
+ * programs that expect the metric names keep working.
  */
 const idleGauges = `
   connection_drop_probability non_mtls_local_conn_count non_mtls_remote_conn_count outstanding_tls_handshake`

@@ -30,8 +30,8 @@ type OwnedServer = Pick<ZooKeeperServer, 'database' | 'role' | 'stats'>
 const allPermissions = Object.values(permission).filter(bit => bit !== permission.ALL)
 
 /**
- * Guards a command that returns or replaces all data. It requires all permissions on `/`, and is
- * rate-limited.
+ * Guards a command that returns or replaces all data. The caller needs all permissions on `/`, and the
+ * command is rate-limited.
  */
 export class CommandGuard {
   readonly #command: 'snapshot' | 'restore'

@@ -32,8 +32,8 @@ export class RestoreCommand {
   async #answer(request: CommandRequest, snapshot: AsyncIterable<Buffer>): Promise<CommandAnswer> {
     const refusal = this.#guard.refusalOf(request)
     if (refusal !== null) return refusal
-    // In Apache ZooKeeper, a restored ensemble member diverges from the others, and loses the restored znodes
-    // at its next restart.
+    // Refuse to restore a member of an ensemble. Apache ZooKeeper allows such a restore, but the member then
+    // diverges from the other members, and loses the restored znodes at its next restart.
     if (this.#isMember)
       return this.#guard.refuse(
         409,

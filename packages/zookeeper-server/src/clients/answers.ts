@@ -36,9 +36,9 @@ export class Answers {
   }
 
   /**
-   * Records the latency of the buffered replies. Call it once they have all been sent. `lastZxid` is the
-   * newest transaction in the tree. All replies share one timestamp, because reading the clock for each reply
-   * would cost more than recording it.
+   * Records the latency of the buffered replies. Call this method once all those replies have been sent.
+   * `lastZxid` is the newest transaction in the tree. All replies share one timestamp, because reading the
+   * clock for each reply would cost more than recording the reply's latency.
    */
   leave(clock: Clock, lastZxid: bigint, stats: ServerStats): void {
     if (this.#reads.count === 0 && this.#updates.count === 0) return

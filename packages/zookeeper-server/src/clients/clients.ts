@@ -303,7 +303,8 @@ export class Clients implements ConnectionHost {
   }
 
   /**
-   * Divides the limit on outstanding requests between the voters. Like Apache, it does not count the leader.
+   * Sets this server's share of `globalOutstandingLimit`. As in Apache ZooKeeper, the limit is divided by the
+   * number of voters other than the leader.
    */
   shareLimit(voters: number): void {
     const { globalOutstandingLimit } = this.#settings.values

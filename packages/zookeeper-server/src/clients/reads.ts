@@ -120,8 +120,8 @@ function mayRead(acl: readonly Acl[], context: ReadContext, permissions: number 
 }
 
 /**
- * Reads the path at the start of a request, and finds its znode by the bytes of the path. Callers that need
- * the path as text use `pathAt`.
+ * Reads the path at the start of a request, and looks up the znode without decoding the path to a string.
+ * Callers that need the path as text use `pathAt`.
  */
 function namedNode(reader: ByteReader, { tree }: ReadContext): Znode | undefined {
   const at = reader.position

@@ -8,7 +8,8 @@ const keptBytes = 256 * 1024
 const keptWriters = 64
 
 /**
- * Shares memory for replies between connections, because few of them have replies to send at the same time.
+ * A pool of reply buffers that all connections share. Sharing saves memory, because only a few connections
+ * have replies to send at any one time.
  */
 export class ReplyWriters {
   readonly #idle: ByteWriter[] = []

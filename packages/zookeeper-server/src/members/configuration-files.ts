@@ -36,7 +36,7 @@ export class ConfigurationFiles {
 
   /**
    * Returns the configuration that was proposed but not committed when this server stopped; null if there was
-   * none. Throws a ConfigError.
+   * none. Throws a ConfigError if the file is invalid.
    */
   async readProposed(): Promise<Configuration | null> {
     const text = (await this.#disk.readFile(this.#nextPath).catch(nullIfMissing))?.toString('utf8')

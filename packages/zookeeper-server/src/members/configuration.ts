@@ -126,8 +126,8 @@ export function configurationIn(entry: Buffer): Configuration {
 }
 
 /**
- * Reads the members from `server.N`, `group.N` and `weight.N` lines. Throws ConfigError naming line, problem
- * and fix.
+ * Reads the members from `server.N`, `group.N` and `weight.N` lines. If a line is invalid, throws a
+ * ConfigError that names the line, the problem and the fix.
  */
 export function readConfiguration(
   properties: ReadonlyMap<string, Property>,

@@ -14,8 +14,9 @@ import {
 } from './configuration.ts'
 
 /**
- * Returns the configuration that a client requests in transaction `zxid`: a complete one, or changes to
- * `current`. Throws a Refusal. Source: the reconfig case of PrepRequestProcessor.
+ * Returns the new configuration that a client requests in transaction `zxid`. The request holds either a
+ * complete member list or changes to `current`. Throws a Refusal if the request is not acceptable. Source:
+ * the reconfig case of PrepRequestProcessor.
  */
 export function reconfigured(
   current: Configuration,

@@ -12,8 +12,9 @@ import {
 const staggerMs = 250
 
 /**
- * Connects to the first address that accepts the connection. Tries one after another, and moves on
- * immediately if a connection is refused. Rejects with an error that names each address if all fail.
+ * Connects to the first address that accepts the connection. Tries the addresses in order, and moves on
+ * immediately if a connection is refused. If all attempts fail, rejects with an error that names each
+ * address.
  */
 export function connectToAny<A extends Address>(
   { network, clock }: { network: Network; clock: Clock },

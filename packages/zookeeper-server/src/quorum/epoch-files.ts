@@ -7,8 +7,8 @@ import { versionFolder } from '../storage/file-names.ts'
 
 /**
  * Stores the epochs that a server has accepted (`acceptedEpoch`) and joined (`currentEpoch`) in Apache's
- * files. They are replaced atomically and synced, because a server that forgot an accepted epoch could help
- * to elect two leaders.
+ * files. The files are replaced atomically and synced, because a server that forgot an accepted epoch could
+ * help to elect two leaders.
  */
 export class EpochFiles {
   readonly #disk: Disk
@@ -38,8 +38,8 @@ export class EpochFiles {
       'restore both epoch files and the log from the same backup, or empty this data directory except for myid: the server then copies everything from the others'
     if (files.#current < epochOfData && files.#accepted >= epochOfData) {
       // The server stopped after it had adopted a leader's history, but before it had stored that leader's
-      // epoch. Its data is a prefix of that history, so it is safe to set `currentEpoch` to the epoch of its
-      // last transaction.
+      // epoch. This server's data is a prefix of that history, so it is safe to set `currentEpoch` to the
+      // epoch of the last local transaction.
       log.warn(
         `The file currentEpoch says ${files.#current}, but the last transaction is from epoch ${epochOfData}: correcting the file`,
       )

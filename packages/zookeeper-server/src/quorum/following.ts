@@ -27,8 +27,8 @@ import { ObserverMaster } from './observer-master.ts'
 import { PeerStream } from './peer-stream.ts'
 
 /**
- * Backoff before the first retry, because a newly elected leader may not be listening yet. It doubles up to
- * the configured interval.
+ * Backoff before the first retry, because a newly elected leader may not be listening yet. The backoff
+ * doubles up to the configured interval.
  */
 const firstRetryMs = 5
 const maxConnectAttempts = 5
@@ -77,8 +77,8 @@ export class Following implements Upstream, LogListener {
     this.#guard = guard
     this.#leader = leader
     // Request a full snapshot if this server refused the last leader, or could not apply this leader's
-    // transactions. Otherwise a leader with a different history that has reached the same zxid would send an
-    // empty DIFF, and the difference would go unnoticed.
+    // transactions. Otherwise a leader could have a different history that ends at the same zxid. That leader
+    // would send an empty DIFF, and the difference would go unnoticed.
     this.#wantsSnapshot = guard.doubted === leader || guard.refusal !== null
     this.isObserver = context.own.isObserver
     const { database, clients } = context

@@ -43,7 +43,8 @@ export class Learners {
   }
 
   /**
-   * Call when a learner has sent its id. Closes an older connection of the same server, which must be dead.
+   * Call when a learner has sent its id. If that learner has an older connection, the older connection must
+   * be dead, and is closed.
    */
   introduced(handler: LearnerHandler): void {
     this.#greeting.delete(handler)

@@ -30,8 +30,9 @@ export interface LoginOutcome {
 }
 
 /**
- * Authenticates quorum peers to each other, on both ports, before any other message. Only the initial message
- * on the election port comes earlier. Source: SaslQuorumAuthLearner, SaslQuorumAuthServer.
+ * Authenticates quorum peers to each other, on both the quorum port and the election port. On the quorum
+ * port, authentication comes first. On the election port, it directly follows the initial message. Source:
+ * SaslQuorumAuthLearner, SaslQuorumAuthServer.
  */
 export class MemberLogins {
   readonly #mechanisms: MemberMechanisms | null
@@ -41,8 +42,8 @@ export class MemberLogins {
   #admittedNow = 0
 
   /**
-   * `mechanisms`: null if peers need not authenticate. `counts` counts the results of inbound
-   * authentications.
+   * `mechanisms` is null if peers need not authenticate. The results of inbound authentications are tallied
+   * in `counts`.
    */
   constructor(
     mechanisms: MemberMechanisms | null,
@@ -125,7 +126,7 @@ export class MemberLogins {
 
   /**
    * Runs a SASL exchange. `start` is called before the first message arrives. `take` is called with each SASL
-   * message, or with null if the peer sends something other than a SASL message. It returns whether
+   * message, or with null if the peer sends something other than a SASL message. `take` returns whether
    * authentication is complete, and throws if authentication has failed.
    */
   #exchange(

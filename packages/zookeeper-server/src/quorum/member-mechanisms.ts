@@ -101,8 +101,8 @@ export class MemberMechanisms {
   }
 
   /**
-   * Any user of the realm can get a ticket, so the principal must be that of a member's host. Source:
-   * SaslQuorumServerCallbackHandler.
+   * Accepts a Kerberos peer only if its principal names the host of an ensemble member. A valid ticket is not
+   * enough, because any user of the realm can get a ticket. Source: SaslQuorumServerCallbackHandler.
    */
   async #authorize({ principal }: KerberosPeer): Promise<SaslStep> {
     const hosts = await Promise.all(this.#memberHosts().map(host => this.#principalHost(host)))

@@ -11,7 +11,8 @@ export interface MemberContext extends RoleContext, MemberLimits {
   readonly own: Peer
   readonly membership: Membership
   /**
-   * Uses a configuration that was committed. Returns true if this server's role or leader changed with it.
+   * Activates a committed configuration. Returns true if the new configuration changes this server's role or
+   * its leader.
    */
   activate(configuration: Configuration, nextLeader: Sid | null): boolean
   readonly clients: Clients
@@ -46,7 +47,7 @@ interface MemberLimits {
   readonly connectRetryMs: number
   readonly listenOnAll: boolean
   /**
-   * The port on which a follower serves observers (0: none), and how many bytes each of them may lag behind.
+   * The port on which a follower serves observers (0: none), and how many bytes each observer may lag behind.
    */
   readonly observerMaster: { port: number; sizeLimit: number }
   /** The limits of a reconfiguration. */

@@ -71,7 +71,7 @@ export class ObserverMaster implements LearnerMaster {
 
   /**
    * Sends a committed transaction to the observers. `nextLeader` is given only for a reconfiguration, and
-   * leads from then on.
+   * names the server that leads under the new configuration.
    */
   commit(zxid: bigint, entry: Buffer, nextLeader?: Sid): void {
     for (const learner of this.#learners) learner.commit(zxid, entry, nextLeader)
@@ -98,8 +98,8 @@ export class ObserverMaster implements LearnerMaster {
 
   epochAccepted(learner: LearnerHandler, _currentEpoch: bigint, lastZxid: bigint): void {
     const { lastProcessedZxid } = this.#context.database.tree
-    // The observer is ahead of this follower. The leader has committed the observer's transactions from this
-    // epoch, so refuse the observer instead of making it truncate them.
+    // The observer is ahead of this follower. An observer receives only committed transactions, so its extra
+    // transactions from this epoch must not be truncated. Refuse the observer instead.
     if (lastZxid > lastProcessedZxid && lastZxid >> 32n === this.#epoch) {
       throw new Error(
         `observer ${learner.sid} is ahead of this server: its last zxid is 0x${formatZxid(lastZxid)}, the last committed here 0x${formatZxid(lastProcessedZxid)}`,

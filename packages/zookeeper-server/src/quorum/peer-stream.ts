@@ -11,8 +11,9 @@ const maxIdentityBytes = 1024 * 1024
 const maxBufferedBytes = 16 * 1024 * 1024
 
 /**
- * A connection between leader and learner. It carries quorum packets without a length prefix and, after SNAP,
- * a database as raw bytes. Everything written in one event-loop tick is sent together.
+ * A connection between leader and learner. The connection carries quorum packets, which have no length
+ * prefix. A SNAP packet is followed by a whole database as raw bytes. Everything written in one event-loop
+ * tick is sent together.
  */
 export class PeerStream implements ByteSource {
   readonly #connection: Connection
@@ -145,8 +146,9 @@ export class PeerStream implements ByteSource {
   /** Resolves when more bytes have arrived; rejects if the connection ends first. */
   more(): Promise<void> {
     if (this.#error !== null) return Promise.reject(this.#error)
-    // The buffered bytes do not suffice, so continue reading even above the limit. Memory stays bounded,
-    // because packets have a maximum size, and a database is read in pieces.
+    // The caller needs more bytes than are buffered, so resume reading even though the buffer is above its
+    // size limit. Memory stays bounded, because packets have a maximum size, and a database is read in
+    // pieces.
     if (this.#isPaused) {
       this.#isPaused = false
       this.#connection.resume()

@@ -51,7 +51,8 @@ const readOnlyAfterMs = 2_000
 const repairBackoffMs = 2_000
 
 /**
- * A member of an ensemble. It elects a leader, leads or follows, and starts a new election when that ends.
+ * A member of an ensemble. The member takes part in an election, and then leads or follows. When that role
+ * ends, the member starts a new election.
  */
 export class QuorumPeer implements Voter {
   readonly #world: ServerWorld
@@ -190,8 +191,8 @@ export class QuorumPeer implements Voter {
   }
 
   /**
-   * Follows the leader that a reconfiguration named, but only once. If that server does not lead, an election
-   * follows.
+   * Skips the election and adopts the leader that a reconfiguration has named. The appointment is used only
+   * once: if the named server does not take the lead, a normal election follows.
    */
   #takeAppointment(leader: Sid): PeerState {
     this.#appointed = null

@@ -21,8 +21,8 @@ import { expireSessions } from './session-expiry.ts'
 const quotaWarningEveryMs = 1000
 
 /**
- * Replicates transactions: on the leader through the other servers, on a standalone server through its own
- * disk.
+ * Makes transactions durable. A leader replicates them to the other servers, and a standalone server only
+ * writes them to its own disk.
  */
 export interface Quorum {
   /** Proposes a transaction, and calls `commit` once a quorum has it on disk. zxids are consecutive. */
@@ -108,8 +108,8 @@ export class Ordering extends Serving {
   }
 
   /**
-   * Applies the oldest pending transaction, which is now committed, and answers the client if it is connected
-   * here.
+   * Applies the oldest pending transaction, which is now committed, and replies to the requesting client if
+   * that client is connected to this server.
    */
   commit(zxid: bigint): void {
     const prepared = this.#inFlight.shift()

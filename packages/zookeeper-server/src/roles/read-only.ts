@@ -8,8 +8,9 @@ import { LocalSessions } from './local-sessions.ts'
 import type { RoleContext } from './serving.ts'
 
 /**
- * The role of a member without a quorum, for clients that accept stale data (`readonlymode.enabled`). Its
- * sessions exist only here and end with this role. It rejects all writes.
+ * The role of a member without a quorum, for clients that accept stale data (`readonlymode.enabled`).
+ * Sessions that are opened in this role exist only on this server, and end when the role ends. All writes are
+ * rejected.
  */
 export class ReadOnly implements Role {
   readonly name = 'read-only'

@@ -199,8 +199,8 @@ export abstract class Serving implements Role {
     if (txn.type === 'closeSession')
       this.#audited.sessionClosing(header.clientId, database.tree.ephemeralsOf(header.clientId))
     const applied = database.apply(decoded, entry)
-    // The transaction that makes a local session global comes before the write that needs it, and has the
-    // xid 0.
+    // Do not audit createSession. A write may first need a createSession transaction that makes its local
+    // session global. That transaction has the xid 0, and must not be mistaken for the write.
     if (txn.type !== 'createSession') this.#audited.committed(header, applied)
     return applied
   }

@@ -3,8 +3,8 @@ import { type ConnectRequest, formatZxid } from '@vivarium/zookeeper-protocol'
 import type { ServerSettings } from '../settings.ts'
 
 /**
- * Whether a client has seen newer transactions than this server has. It must find another server, or its
- * reads would go back in time.
+ * Whether a client has seen newer transactions than this server has. Such a client must connect to another
+ * server, or its reads would go back in time.
  */
 export function hasSeenMore(
   { sessionId, lastZxidSeen }: ConnectRequest,

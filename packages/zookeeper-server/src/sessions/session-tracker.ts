@@ -68,7 +68,7 @@ export class SessionTracker {
   }
 
   /**
-   * Extends every session, so that it expires no earlier than `graceMs` plus its own timeout from now.
+   * Extends every session, so that its timeout starts to run only `graceMs` from now.
    * @internal
    */
   extendAll(graceMs: number, nowMs: number): void {

@@ -1,6 +1,6 @@
 /**
- * Adler-32 of `bytes`, continued from `seed` (1 at the beginning), unsigned. The checksum of ZooKeeper's
- * files.
+ * Returns the unsigned Adler-32 checksum of `bytes`, as used in ZooKeeper's files. To checksum data in
+ * pieces, pass the previous result as `seed`.
  */
 export function adler32(bytes: Uint8Array, seed = 1): number {
   let a = seed & 0xffff

@@ -4,7 +4,8 @@ import { ConfigError, type DirectorySetting, type Disk } from '@vivarium/platfor
 import { versionFolder } from './file-names.ts'
 
 /**
- * For `datadir.autocreate=false`. Rejects with a ConfigError if nobody has prepared one of the directories.
+ * Implements `datadir.autocreate=false`: rejects with a ConfigError if an operator has not created all the
+ * directories.
  */
 export async function requireDirectories(
   disk: Disk,

@@ -1,5 +1,6 @@
 /**
- * A data directory that cannot be used. The message names the file, the position, the problem and the fix.
+ * Thrown if a data directory cannot be used. The message names the file, the position, the problem and the
+ * fix.
  */
 export class DataError extends Error {
   override name = 'DataError'

@@ -132,8 +132,8 @@ export class Database {
   }
 
   /**
-   * Loads the data from disk. Rejects with a DataError if it is invalid. If there is none, and `mayCreate` is
-   * false, stores nothing and returns false.
+   * Loads the data from disk. Rejects with a DataError if the data is invalid. If the disk has no data and
+   * `mayCreate` is false, stores nothing and returns false.
    */
   async open(mayCreate = true): Promise<boolean> {
     const { disk, clock } = this.#world
@@ -169,8 +169,8 @@ export class Database {
   }
 
   /**
-   * Replaces the corrupt part of the log with another server's records if they fit, and then loads everything
-   * again.
+   * Replaces the corrupt part of the log with `records` from another server, and then reloads the database.
+   * Changes nothing unless `records` are provably the lost records.
    */
   async repairLog(records: Buffer): Promise<RepairOutcome> {
     if (this.#damage === null || !(await repairLog(this.#world.disk, this.#damage, records))) return 'unfit'
@@ -311,8 +311,8 @@ export class Database {
     const written = this.#schedule.snapshotBegun()
     await writeSnapshot(disk, this.#folders.snapshots, this.tree, this.sessions, packing)
     if (this.#isRestored) {
-      // The older logs are this server's own history, which may differ from the leader's. They must never be
-      // sent to a learner.
+      // Remove the logs from before the leader's snapshot. They hold this server's own history, which may
+      // differ from the leader's history, so they must never be sent to a learner.
       await this.#removeLogs()
       await this.#removeSnapshotsAfter(this.tree.lastProcessedZxid)
       this.keepsReplacedFiles = false
@@ -364,9 +364,9 @@ export class Database {
   }
 
   /**
-   * Replaces the whole database with `tree`, as in a single transaction, and returns its zxid. There must be
-   * no writes in the meantime. The old state stays on disk as a snapshot. If this rejects, the old state is
-   * still in use, unless `onFailure` was called.
+   * Replaces the whole database with `tree`, as if in a single transaction, and returns the zxid of that
+   * change. There must be no writes in the meantime. The old state stays on disk as a snapshot. If this
+   * rejects, the old state is still in use, unless `onFailure` was called.
    */
   async replaceBy(tree: DataTree): Promise<bigint> {
     const { disk } = this.#world
@@ -413,7 +413,8 @@ export class Database {
   }
 
   /**
-   * Committed transactions from `fromZxid` on, from the log files; null if they do not reach back that far.
+   * Reads committed transactions from the log files, starting at `fromZxid`. Returns null if the log files do
+   * not reach back that far.
    */
   async readLog(fromZxid: bigint, maxBytes: number): Promise<CommittedTxn[] | null> {
     try {

@@ -154,8 +154,8 @@ class RecordReader {
   }
 
   /**
-   * Reads until the buffer has `length` bytes. If the file is too short, reads nothing, so that a wrong
-   * length does not allocate memory.
+   * Reads until the buffer has `length` bytes. If the file is too short, reads nothing, so that a corrupt
+   * length field cannot cause a huge allocation.
    */
   async #read(length: number): Promise<void> {
     if (length > this.#sizeBytes - this.#position) return

@@ -8,9 +8,10 @@ export const logMagic = 0x5a4b4c47
 export const logVersion = 2
 export const logHeaderBytes = 16
 /**
- * The position of the header field that holds the last zxid before this file. The first transaction of an
- * epoch may follow any zxid, so without this field, the loss of the previous file's tail would go unnoticed.
- * Apache's servers use the field as `dbid`: they write 0, and only ever print the value.
+ * The position of the header field that holds the last zxid before this file. The zxids alone cannot show a
+ * gap before the first transaction of an epoch, because that transaction may follow any zxid. Without this
+ * field, the loss of the previous file's tail would go unnoticed. Apache's servers use the field as `dbid`:
+ * they write 0, and only ever print the value.
  */
 export const beforeAt = 8
 

@@ -2,8 +2,8 @@ import type { DiskFile } from '@vivarium/platform'
 import { isOutOfSpace } from '@vivarium/platform/internal'
 
 /**
- * Zeros are written up to this far ahead of the records, if the file grows in steps of at least twice this
- * size.
+ * The maximum distance by which zeros are written ahead of the records. The distance is also limited to half
+ * of the step by which the file grows.
  */
 const maxBytesAhead = 1024 * 1024
 /** Apache's rule (FilePadding): the file is extended when less space than this is left. */
@@ -64,8 +64,8 @@ export class LogPadding {
 
   #fillBehind(end: number): void {
     if (this.#zeros === null || this.#filling !== null || this.#filledTo - end >= this.#aheadBytes) return
-    // If the records have reached the end of the zeros, leave a gap, so that the next records do not have to
-    // wait for zeros.
+    // If the records have caught up with the zeros, start the next zeros a little further ahead. The next
+    // records can then be written into that gap without waiting for the zeros.
     const from = this.#filledTo > end ? this.#filledTo : end + Math.ceil(this.#aheadBytes / 16)
     const to = Math.min(from + this.#piece.length, this.#length)
     if (to <= from) return

@@ -175,8 +175,9 @@ const zxidOf = [recordHeadBytes + zxidAt, recordHeadBytes + zxidAt + 8] as const
 const maxFlippedBytes = 8
 
 /**
- * Whether `left`, the remains of a corrupt record, can only be a damaged copy of `record`. Different records
- * are often similar, so a small difference is no proof if both the zxid and the checksum differ.
+ * Whether `left`, the remains of a corrupt record, can only be a damaged copy of `record`. Unrelated records
+ * are often similar, so a small number of differing bytes is not proof by itself. The zxid or the checksum
+ * must also match.
  */
 function resembles(record: Buffer, left: Buffer): boolean {
   const isSame = ([start, end]: readonly [number, number]) =>

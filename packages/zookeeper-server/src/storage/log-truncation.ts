@@ -7,8 +7,8 @@ import { logHeaderBytes } from './log-format.ts'
 
 /**
  * Removes all transactions after `zxid` from the log files in `folder`. The log must be closed. If the log
- * does not contain `zxid`, rejects and changes nothing, unless `mayLackIt` is set. Set it if a snapshot ends
- * exactly at `zxid`.
+ * does not contain `zxid`, rejects and changes nothing, unless `mayLackIt` is set. Set that option if a
+ * snapshot ends exactly at `zxid`.
  */
 export async function truncateLog(
   disk: Disk,

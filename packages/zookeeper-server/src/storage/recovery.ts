@@ -21,8 +21,8 @@ export interface Recovered {
   committed: CommittedTxn[]
   isEmpty: boolean
   /**
-   * Whether the log ends before the snapshot. The snapshot then came from a leader or a backup and does not
-   * continue the log.
+   * Whether the log ends before the snapshot. If so, the snapshot came from a leader or a backup, and the log
+   * belongs to an older history.
    */
   isLogStale: boolean
   /** The newest log file that was replayed, and the end of its last record; null if there was none. */

@@ -12,8 +12,8 @@ export interface SnapshotLimits {
    */
   bytes: number
   /**
-   * The next snapshot is due when the log after the last one has this many transactions per znode
-   * (`snapLogFactor`).
+   * The next snapshot is due when this many transactions per znode have been logged since the previous
+   * snapshot (`snapLogFactor`).
    */
   txnsPerZnode: number
 }

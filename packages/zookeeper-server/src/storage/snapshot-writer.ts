@@ -19,8 +19,8 @@ const unsyncedBytes = 8 * 1024 * 1024
 
 /**
  * Serialises the database as the body of a snapshot: sessions, ACLs, znodes, end mark, in chunks. The tree
- * may change between two chunks, so the result is fuzzy. Replaying the transactions after the first chunk's
- * `lastProcessedZxid` corrects it.
+ * may change between two chunks, so the result is fuzzy. To get a consistent tree, replay all transactions
+ * after the zxid at which the first chunk was produced.
  */
 export function* serializeDatabase(tree: DataTree, sessions: ReadonlyMap<bigint, number>): Generator<Buffer> {
   const startZxid = tree.lastProcessedZxid
@@ -67,8 +67,8 @@ function writeAcls(out: ByteWriter, tree: DataTree): void {
 }
 
 /**
- * Writes a snapshot file in Apache's format. It is synced and then renamed, so that a file of that name is
- * complete. Resolves with its path.
+ * Writes a snapshot file in Apache's format, and resolves to the file's path. The file gets its final name
+ * only after it has been synced, so a file with that name is always complete.
  */
 export async function writeSnapshot(
   disk: Disk,
@@ -123,8 +123,8 @@ export async function writeSnapshot(
 }
 
 /**
- * Writes in order and computes the running checksum. A seal is the checksum of all bytes before it, followed
- * by `/`.
+ * Writes bytes in order, and keeps a running checksum. The writer can add a "seal", which consists of the
+ * checksum of all preceding bytes, followed by `/`.
  */
 class SealedWriter {
   readonly #file: DiskFile

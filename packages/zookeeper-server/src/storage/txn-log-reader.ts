@@ -90,7 +90,7 @@ export async function readCommitted(
 export async function newestLogged(disk: Disk, folder: string): Promise<bigint | null> {
   const files = await listFiles(disk, folder, 'log')
   let newest: bigint | null = null
-  // A file that was created just before a crash may be empty. Then the previous one has the newest
+  // A file that was created just before a crash may be empty. In that case, the previous file has the newest
   // transaction.
   for (const [index, file] of [...files.entries()].reverse()) {
     for await (const batch of readLogFile(disk, file.path, index === files.length - 1))

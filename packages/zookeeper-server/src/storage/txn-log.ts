@@ -43,8 +43,8 @@ interface Batch {
 const keptBatchBytes = 4 * 1024 * 1024
 
 /**
- * The transaction log in Apache's format. Appends are group-committed: everything that arrives during one
- * write to the disk is written by the next. Listeners are notified in order, and only of durable
+ * The transaction log in Apache's format. Appends are group-committed: all transactions that arrive during
+ * one disk write go into the next disk write. Listeners are notified in order, and only of durable
  * transactions.
  *
  * After a failed write or sync, the log acknowledges nothing more and calls `onFailure` once, because a
@@ -85,8 +85,8 @@ export class TxnLog {
   }
 
   /**
-   * Appends a transaction that follows transaction `before` (0: it is the first). Notifies the listener once
-   * it is durable.
+   * Appends a transaction, and notifies the listener once the transaction is durable. `before` is the zxid of
+   * the preceding transaction, or 0 if there is none.
    */
   append(zxid: bigint, before: bigint, entry: Buffer, listener: LogListener | null): void {
     if (this.#hasFailed) return

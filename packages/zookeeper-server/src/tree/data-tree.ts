@@ -9,8 +9,8 @@ import { type StoredZnode, ZnodeStore } from './znodes/znode-store.ts'
 
 export interface TreeOptions {
   /**
-   * Whether TTL znodes are enabled (`extendedTypesEnabled`). Only then does the owner field distinguish them
-   * from ephemerals.
+   * Whether TTL znodes are enabled (`extendedTypesEnabled`). If they are disabled, a TTL in a znode's owner
+   * field is read as the session id of an ephemeral znode.
    */
   extendedTypes: ExtendedTypes
   /** Whether to compute a digest of all znodes (`digest.enabled`). */
@@ -54,7 +54,8 @@ export class DataTree {
   readonly #digest = new DigestSum()
   #dataSizeBytes = 0
   /**
-   * While a snapshot is being written: the original ACL keys of znodes whose ACL has changed since its start.
+   * The original ACL keys of the znodes whose ACL has changed since the current snapshot began; null while no
+   * snapshot is being written.
    */
   aclsBeforeSnapshot: Map<string, number> | null = null
 
@@ -106,8 +107,8 @@ export class DataTree {
   }
 
   /**
-   * Returns the znode for the path in a read. The empty path is also the root, because Apache's tree has it
-   * under both paths.
+   * Returns the znode that a read request names. The empty path means the root, because Apache ZooKeeper
+   * stores the root under both '' and '/'.
    */
   named(path: string): Znode | undefined {
     return this.nodes.get(path === '' ? '/' : path)

@@ -54,8 +54,9 @@ function isSystemPath(path: Buffer, length: number): boolean {
 }
 
 /**
- * Returns a znode's digest: CRC-32 over path, data and stored stat. The tree's digest is the sum of all. So
- * servers that applied the same transactions have the same digest. Source: DigestCalculator (version 2).
+ * Returns a znode's digest: CRC-32 over path, data and stored stat. The tree's digest is the sum of all znode
+ * digests, so servers that applied the same transactions have the same digest. Source: DigestCalculator
+ * (version 2).
  */
 export function nodeDigest(node: DigestedNode): number {
   const { dataLength, pathCrc } = node

@@ -15,7 +15,8 @@ export const ownerKinds = ['none', 'session', 'container', 'ttl'] as const
 export type OwnerKind = (typeof ownerKinds)[number]
 
 /**
- * Whether there are TTL znodes. ZooKeeper 3.5.3 marked them with the sign bit alone (`emulate353TTLNodes`).
+ * Whether TTL znodes are enabled. The value '3.5.3' selects the encoding of ZooKeeper 3.5.3, which marked a
+ * TTL znode only by the sign bit of its owner field (`emulate353TTLNodes`).
  */
 export type ExtendedTypes = boolean | '3.5.3'
 

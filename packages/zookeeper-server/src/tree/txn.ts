@@ -20,8 +20,8 @@ import {
 import type { TreeDigest } from './digest.ts'
 
 /**
- * A change of the tree or the sessions. A failed request also becomes a transaction, with an error and its
- * own zxid.
+ * A change of the tree or the sessions. A failed request also becomes a transaction, which holds the error
+ * and gets its own zxid.
  */
 export type Txn =
   | {

@@ -22,9 +22,9 @@ export type WatchMode = 'one-shot' | 'persistent' | 'recursive'
 const bit = { 'one-shot': 1, persistent: 2, recursive: 4 } as const
 
 /**
- * A table of watches: path → watcher → modes. A server has two, one for the data and existence of znodes and
- * one for their children. Registering the same watch twice has no further effect. A one-shot watch is removed
- * when it is triggered, the others stay.
+ * A table of watches: path → watcher → modes. A server has two such tables: one for data and existence
+ * watches, and one for child watches. Registering the same watch twice has no further effect. A one-shot
+ * watch is removed when it is triggered. Persistent watches stay.
  */
 class WatchTable {
   readonly #byPath = new Map<string, Map<Watcher, number>>()
@@ -84,8 +84,9 @@ class WatchTable {
   }
 
   /**
-   * Notifies the watchers of `path` that are authorized to read it, except `except`. Events of the znode
-   * itself also reach recursive watchers of its ancestors.
+   * Notifies the watchers of `path` that are authorized to read the znode. Watchers in the set `except` are
+   * skipped. An event about the znode itself, rather than its child list, also goes to recursive watchers of
+   * the znode's ancestors.
    */
   fire(
     type: number,

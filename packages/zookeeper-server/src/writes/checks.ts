@@ -72,8 +72,8 @@ export class Checks {
   }
 
   /**
-   * Rejects a write that exceeds a hard limit, and reports one that exceeds a soft limit. Includes pending
-   * writes.
+   * Rejects a write that exceeds a hard quota, and reports a write that exceeds a soft quota. The usage
+   * includes writes that are proposed but not applied yet.
    */
   quota(path: string, count: number, bytes: number): void {
     const { onQuotaExceeded } = this.#options

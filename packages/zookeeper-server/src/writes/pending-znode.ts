@@ -16,9 +16,9 @@ export interface NodeView extends DigestedNode {
 const noAcl: readonly Acl[] = []
 
 /**
- * A znode as a proposed transaction will leave it. Get one from `PendingChanges.copyOf` or `newZnode`, change
- * it, and hand it to `PendingChanges.set`. After its transaction is applied the object is reused, so that a
- * write allocates none.
+ * The state that a znode will have once a proposed transaction is applied. Get an instance from
+ * `PendingChanges.copyOf` or `newZnode`, change it, and pass it to `PendingChanges.set`. Instances are reused
+ * after their transaction is applied, so that a write need not allocate a new instance.
  */
 export class PendingZnode implements NodeView {
   path = ''

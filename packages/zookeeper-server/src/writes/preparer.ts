@@ -45,9 +45,9 @@ interface PrepareOptions extends WriteOptions {
 }
 
 /**
- * Turns requests into transactions, on the leader or a standalone server. This is the only place where writes
- * are checked, against the tree as it will be after all pending proposals. Every request gets a zxid, even a
- * rejected one, and every server can apply the resulting transaction at any later time.
+ * Turns requests into transactions, on the leader or a standalone server. Writes are checked only here. The
+ * checks use the tree as it will be after all pending proposals are applied. Every request gets a zxid, even
+ * a rejected one, and every server can apply the resulting transaction at any later time.
  */
 export class Preparer {
   readonly #sessions: SessionTracker

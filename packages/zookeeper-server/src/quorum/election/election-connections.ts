@@ -68,8 +68,8 @@ export interface Dialled {
 
 /**
  * Maintains one connection between each pair of servers, on the election ports. The server with the larger id
- * opens the connection; the server with the smaller id connects only to ask it to do so. If several messages
- * are waiting for a server, only the newest is sent. Source: QuorumCnxManager.
+ * opens the connection; the server with the smaller id connects only to ask the other server to connect back.
+ * If several messages are waiting for a server, only the newest is sent. Source: QuorumCnxManager.
  */
 export class ElectionConnections {
   readonly #network: Network
@@ -285,7 +285,8 @@ export class ElectionConnections {
   }
 
   /**
-   * Reconnects to a server after its connection was lost. If that fails, elections do not wait for its vote.
+   * Reconnects to a server after its connection was lost. If the attempt fails, elections do not wait for
+   * that server's vote.
    */
   #reconnect(sid: Sid): void {
     const nowMs = this.#clock.monotonicMs()

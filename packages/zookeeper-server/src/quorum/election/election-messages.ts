@@ -23,9 +23,9 @@ export function initialMessage(sid: Sid, addresses: readonly Address[]): Buffer 
 }
 
 /**
- * Parses the initial message at the start of `bytes`. Returns the sender's id, the sender's addresses at
- * which other servers can reach it, and the position at which the message ends. Returns null if the message
- * is incomplete.
+ * Parses the initial message at the start of `bytes`. Returns the sender's id, the addresses at which the
+ * sender can be reached, and the position at which the message ends. Returns null if the message is
+ * incomplete.
  */
 export function readInitialMessage(bytes: Buffer): { sid: Sid; addresses: Address[]; end: number } | null {
   if (bytes.length < 8) return null
@@ -89,7 +89,8 @@ export function hasFailoverMark(frame: Buffer): boolean {
 }
 
 /**
- * Returns the members as the sender knows them; null for servers before 3.5. Throws a MalformedBytesError.
+ * Returns the ensemble configuration that the sender has included in a vote; null if the sender is older than
+ * ZooKeeper 3.5. Throws a MalformedBytesError if the vote is malformed.
  */
 export function configTextIn(frame: Buffer): string | null {
   if (frame.length < 44 || frame.readInt32BE(36) < 2) return null

@@ -3,9 +3,9 @@ import { type Address, formatAddress, type Listener } from '@vivarium/platform'
 const isLocal = (host: string) => /^(localhost|127\.|::1$)/.test(host)
 
 /**
- * Returns a warning if this server's host name resolves to a loopback address, as with Debian's default
- * /etc/hosts, so that its peers cannot reach it. Otherwise returns null. `others` are the addresses of the
- * other members.
+ * Returns a warning if this server's host name resolves to a loopback address, and null otherwise. With such
+ * a name, the other members cannot reach this server. A common cause is Debian's default /etc/hosts. `others`
+ * are the addresses of the other members.
  */
 export function misleadingName(
   key: string,

@@ -17,7 +17,7 @@
  *
  * No verdict affects Zab's safety. A verdict only closes a connection, as the network may do at any time.
  *
- * Pure: heartbeats and time are inputs.
+ * This class does no I/O: the caller passes in the heartbeats and the time.
  */
 import { backoff } from '@vivarium/platform'
 import { peerState, type QuorumRule, type Sid } from '@vivarium/zab'
@@ -73,8 +73,8 @@ interface Watched {
    */
   deposedUntilMs: number | null
   /**
-   * How often the member was recently suspected by mistake, and the time until which it therefore gets an
-   * extended timeout.
+   * `falseSuspicions` counts how many times the member was recently suspected by mistake. As a result, the
+   * member gets an extended timeout until `backoffUntilMs`.
    */
   falseSuspicions: number
   backoffUntilMs: number
@@ -189,9 +189,9 @@ export class FailureDetector {
   }
 
   /**
-   * Starts a grace period of `graceMs`, whose remainder the next leader adds to the timeouts of client
-   * sessions. Call it when fast failover makes this server stop leading or following before `syncLimit` has
-   * expired.
+   * Starts a grace period of `graceMs`. The next leader extends all client sessions by the time that is left
+   * of this period. Call this method when fast failover makes this server stop leading or following before
+   * `syncLimit` has expired.
    */
   leftEarly(nowMs: number): void {
     this.#graceUntilMs = nowMs + this.#options.graceMs
@@ -200,9 +200,9 @@ export class FailureDetector {
   // ---- verdicts -------------------------------------------------------------------------------------------
 
   /**
-   * Converts a number of a peer's heartbeats to this server's heartbeat intervals. For example, 5 heartbeats
-   * take 10 intervals if the peer's interval is twice as long. The result is multiplied by the peer's
-   * `tolerance`.
+   * Returns how many of this server's heartbeat intervals a peer needs to send the given number of
+   * heartbeats. For example, 5 heartbeats take 10 intervals if the peer's interval is twice as long. The
+   * result is multiplied by the peer's `tolerance`.
    */
   #intervalsOf({ last, tolerance }: Watched, heartbeats: number): number {
     return Math.ceil(heartbeats * tolerance * Math.max(1, last.intervalMs / this.#options.intervalMs))
@@ -254,8 +254,9 @@ export class FailureDetector {
 
   /**
    * Returns the members that have been LOOKING for a leader for a whole failure timeout. These members count
-   * towards the quorum that declares the leader failed. They cannot always say so themselves: a member that
-   * started after the leader failed has never had a heartbeat from the leader, and so never suspects it.
+   * towards the quorum that declares the leader failed. Such a member cannot always report the leader as a
+   * suspect: if the member started after the leader failed, it has never had a heartbeat from the leader, and
+   * so never suspects the leader.
    */
   #leaderless(): Sid[] {
     return [...this.#watched].filter(([, { looking }]) => looking >= maxMissed).map(([sid]) => sid)

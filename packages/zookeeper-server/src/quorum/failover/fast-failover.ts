@@ -407,7 +407,10 @@ export class FastFailover implements Greeter {
     return [...this.#links].filter(isCutOff).map(([sid]) => sid)
   }
 
-  /** Whether a quorum of voters is running, but too few of them can connect to this server for it to lead. */
+  /**
+   * Whether this server is unreachable as a leader: a quorum of voters is running, but the voters that can
+   * connect to this server do not form a quorum with it.
+   */
   get isUnreachable(): boolean {
     const running = [...this.#links].filter(([sid]) => this.#detector.fresh(sid) !== null)
     const reaching = running.filter(([, link]) => link.isReachedByPeer)

@@ -94,8 +94,8 @@ export class HistoryGuard {
   get #committedZxid(): bigint {
     const last = this.#database.lastLoggedZxid
     if (this.#wasStandalone) return last
-    // If the log has a proposal from epoch N, all its transactions from earlier epochs are committed, because
-    // a leader commits the history that it inherits before it makes its first proposal.
+    // If the log has a proposal from epoch N, all logged transactions from earlier epochs are committed. The
+    // reason is that a leader commits its inherited history before making its first proposal.
     const proven = counterOf(last) === 0n ? 0n : last - counterOf(last)
     return proven > this.#committed ? proven : this.#committed
   }

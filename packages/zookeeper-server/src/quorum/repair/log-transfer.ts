@@ -34,7 +34,8 @@ export function encodeLogRequest({ sid, before, maxBytes }: LogRequest): Buffer 
 }
 
 /**
- * Reads the request at the start of `bytes`; null while it is incomplete, undefined if it is something else.
+ * Parses the log request at the start of `bytes`. Returns null if more bytes are needed, and undefined if the
+ * bytes belong to a different protocol.
  */
 export function readLogRequest(bytes: Buffer): LogRequest | null | undefined {
   if (bytes.length < 8) return null

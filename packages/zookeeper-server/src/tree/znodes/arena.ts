@@ -33,8 +33,8 @@ interface Page {
 
 /**
  * A slab allocator for many small pieces of data outside the JavaScript heap, where they cost the garbage
- * collector nothing. The address of a block is a number. A page has blocks of one size, and an empty page can
- * be reused for any size. Address 0 is never used.
+ * collector nothing. The address of a block is a number. All blocks in a page have the same size, and an
+ * empty page can be reused for any size. Address 0 is never used.
  */
 export class Arena {
   readonly #segments: Buffer[] = []

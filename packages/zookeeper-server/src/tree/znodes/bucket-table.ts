@@ -5,16 +5,17 @@ const bucketsPerSegment = 1 << segmentShift
 const firstMask = 255
 
 /**
- * Finds rows by the hash of their path. The rows of a bucket are linked. The table grows by linear hashing:
- * adding a row splits at most one bucket, so no single call has to rebuild the whole table.
+ * A hash table that finds a znode's storage row by the hash of the znode's path. The rows in a bucket form a
+ * linked list. The table grows by linear hashing: adding a row splits at most one bucket, so no single call
+ * has to rebuild the whole table.
  */
 export class BucketTable {
   readonly #rows: Rows
   /** The first row of each bucket; 0 if it is empty. */
   readonly #segments: Int32Array[] = []
   /**
-   * Buckets 0 … `#mask` (a power of two minus one) are in use. Those before `#split` have already been split
-   * in two.
+   * Buckets 0 … `#mask` (a power of two minus one) are in use. The buckets before `#split` have already been
+   * split in two.
    */
   #mask = firstMask
   #split = 0

@@ -45,8 +45,8 @@ const rowUnits = rowBytes / unitBytes
 const maxBesideBytes = 384
 
 /**
- * Rows of equal size, each with its content, either after the row or in a separate block. A row is identified
- * by its address.
+ * Stores fixed-size rows, each with variable-size content. The content lies either directly after its row or
+ * in a separate block. A row is identified by its address.
  */
 export class Rows {
   readonly #memory: Arena

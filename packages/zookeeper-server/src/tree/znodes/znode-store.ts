@@ -42,9 +42,9 @@ interface Cursor {
 }
 
 /**
- * All znodes by path, and the tree that they form. They are stored outside the JavaScript heap, so that
- * millions of them cost the garbage collector nothing. Rows are linked into a tree and found by a hash of the
- * path.
+ * Stores all znodes outside the JavaScript heap, so that even millions of znodes cost the garbage collector
+ * nothing. Each znode occupies a fixed-size row. The rows are linked into a tree, and are also indexed by a
+ * hash of the path.
  */
 export class ZnodeStore implements Iterable<Znode> {
   readonly acls: AclTable = new AclTable()
@@ -141,9 +141,9 @@ export class ZnodeStore implements Iterable<Znode> {
   // ---- walks ----------------------------------------------------------------------------------------------
 
   /**
-   * Returns every znode, parents before their children. The tree may change in the meantime: a znode that
-   * exists all the time is returned once, and one that is created in the meantime may be returned. Throws if
-   * all znodes are replaced, because a snapshot would then be incomplete.
+   * Returns every znode, parents before their children. The tree may change during the iteration. A znode
+   * that exists throughout is returned exactly once, and a znode that is created during the iteration may or
+   * may not be returned. Throws if all znodes are replaced, because a snapshot would then be incomplete.
    */
   *[Symbol.iterator](): Generator<Znode> {
     const cursor: Cursor = { next: this.#root, isCut: false }
@@ -170,8 +170,8 @@ export class ZnodeStore implements Iterable<Znode> {
   }
 
   /**
-   * Returns a znode and all its descendants, parents before their children. They must not change in the
-   * meantime.
+   * Returns a znode and all its descendants, parents before their children. The subtree must not change
+   * during the iteration.
    */
   *subtreeOf(znode: Znode): Generator<Znode> {
     for (let { row } = znode; row !== 0; row = this.#after(row, znode.row)) yield new Znode(this.#memory, row)

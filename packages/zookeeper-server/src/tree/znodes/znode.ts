@@ -19,8 +19,8 @@ const noData = Buffer.alloc(0)
 const shortBytes = 128
 
 /**
- * One znode: a view of its row that is cheap to create. Valid until the znode is removed. Returned buffers
- * share its memory, so use or copy them before the next change.
+ * A lightweight view of the row that stores one znode. The view is valid until the znode is removed. Buffers
+ * that the view returns share the row's memory, so use or copy them before the next change.
  */
 export class Znode {
   readonly row: number
