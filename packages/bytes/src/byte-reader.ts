@@ -83,8 +83,8 @@ export class ByteReader {
   }
 
   /**
-   * Reads an int64 as a number, and throws if it does not fit into 53 bits. For offsets, timestamps and
-   * sizes.
+   * Reads an int64 as a number, and throws if it does not fit into 53 bits. Use this method for offsets,
+   * timestamps and sizes.
    */
   safeInt64(): number {
     const at = this.advance(8, 'int64')

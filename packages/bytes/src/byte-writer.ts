@@ -161,8 +161,8 @@ export class ByteWriter {
   }
 
   /**
-   * Returns the written bytes from a position on. They share memory with the writer, and change when it is
-   * reused.
+   * Returns the written bytes, starting at position `from`. The result shares memory with the writer, so it
+   * changes when the writer is reused.
    */
   written(from = 0): Buffer {
     return this.#buffer.subarray(from, this.#length)

@@ -11,8 +11,8 @@ const hashes = new Int32Array(slots)
 const texts: string[] = new Array(slots).fill('')
 
 /**
- * Decodes UTF-8 text. Frequently repeated text is interned in a cache, which costs a fraction of decoding it
- * again, and gives the garbage collector less to do. Text that is seen only once does not enter the cache.
+ * Decodes UTF-8 text. Frequently repeated text is interned in a cache. A cache lookup is much cheaper than
+ * decoding the text again, and creates less garbage. Text that is seen only once does not enter the cache.
  */
 export function commonText(bytes: Buffer, start: number, end: number): string {
   if (end - start > maxBytes) return bytes.toString('utf8', start, end)

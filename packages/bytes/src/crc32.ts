@@ -20,8 +20,8 @@ for (let at = 256; at < tables.length; at++) {
 }
 
 /**
- * Computes the CRC-32 (ISO 3309) of the first `length` bytes, as an unsigned number. To compute it in parts,
- * pass the CRC of the bytes before as `seed`.
+ * Computes the CRC-32 (ISO 3309) of the first `length` bytes, as an unsigned number. To compute a CRC in
+ * parts, set `seed` to the CRC of the preceding bytes.
  */
 export function crc32(bytes: Uint8Array, seed = 0, length: number = bytes.length): number {
   if (length > shortBytes) {

@@ -10,8 +10,8 @@ type Compute = (bytes: Uint8Array, seed: number) => number
 let compute: Compute | null = null
 
 /**
- * Computes the CRC-32C (Castagnoli) as an unsigned number. To compute it in parts, pass the CRC of the bytes
- * before as `seed`.
+ * Computes the CRC-32C (Castagnoli) as an unsigned number. To compute a CRC in parts, set `seed` to the CRC
+ * of the preceding bytes.
  */
 export function crc32c(bytes: Uint8Array, seed = 0): number {
   compute ??= native() ?? portable()

@@ -15,8 +15,8 @@ type OnFrame = (bytes: Buffer, start: number, end: number) => void
 /**
  * Splits a stream into frames as ZooKeeper and Kafka use them: an int32 length, then the payload.
  *
- * A frame that arrives in one chunk is a slice of that chunk. A frame in several chunks is copied together
- * once. The length is checked before memory is allocated.
+ * A frame that arrives in one chunk is a slice of that chunk. A frame that spans several chunks is assembled
+ * with a single copy. The length is checked before memory is allocated.
  */
 export class FrameDecoder {
   readonly #maxFrameBytes: number
@@ -71,8 +71,8 @@ export class FrameDecoder {
   }
 
   /**
-   * Completes the held frame with bytes of `chunk` and returns the rest, which is empty if the frame is still
-   * incomplete.
+   * Adds bytes from `chunk` to the partial frame that earlier chunks have left, and calls `onFrame` if that
+   * completes the frame. Returns the unused rest of `chunk`, which is empty if the frame is still incomplete.
    */
   #completeHeldFrame(chunk: Buffer, onFrame: OnFrame): Buffer {
     let rest = chunk
