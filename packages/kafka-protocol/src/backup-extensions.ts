@@ -1,7 +1,7 @@
 import { api, array, bool, bytes, int16, int32, int64, string, uuid } from './schema.ts'
 
-// The requests of `vivarium backup`, `restore` and `undelete`. ApiVersions lists them only for Vivarium's own
-// client.
+// The requests of `vivarium backup`, `restore` and `undelete`. A broker advertises these requests in
+// ApiVersions only to Vivarium's own client.
 
 const outcome = {
   throttleTimeMs: int32(),
@@ -12,8 +12,8 @@ const offsets = array({ partition: int32(), offset: int64(), metadata: string() 
 
 /**
  * Pauses or resumes commits on a transaction coordinator. The pause request succeeds once the markers of all
- * earlier commits have been written, and the pause expires after `timeoutMs`. The resume request fails if the
- * pause has already ended.
+ * earlier commits have been written. A pause expires by itself after `timeoutMs`. The resume request fails if
+ * the pause has already ended.
  */
 export const pauseCommits = api(
   { key: 20_020, name: 'PauseCommits', versions: [0, 0], flexibleFrom: 0 },
@@ -22,9 +22,9 @@ export const pauseCommits = api(
 )
 
 /**
- * Verifies the segments of a replica that hold a range of offsets. A backup uses this request to tell a gap
- * that compaction has left from a gap that damage has caused. The response gives the range that those
- * segments cover.
+ * Verifies the segments of a replica that hold a range of offsets. A backup sends this request to find out
+ * whether a gap in the offsets was caused by compaction or by damage. The response gives the offset range
+ * that the verified segments cover.
  */
 export const verifySegments = api(
   { key: 20_029, name: 'VerifySegments', versions: [0, 0], flexibleFrom: 0 },
@@ -70,7 +70,10 @@ export const restoreOffsets = api(
   outcome,
 )
 
-/** Lists the deleted topics that are still kept, with this broker's replicas of them. */
+/**
+ * Lists the deleted topics whose data is still kept for an undelete, and this broker's replicas of those
+ * topics.
+ */
 export const describeKeptTopics = api(
   { key: 20_023, name: 'DescribeKeptTopics', versions: [0, 0], flexibleFrom: 0 },
   { name: string({ nullableSince: 0 }) },
@@ -93,8 +96,8 @@ export const describeKeptTopics = api(
        */
       groups: array({ groupId: string(), offsets }),
       /**
-       * The brokers that are down and may still store data of the topic, either as assigned replicas or as
-       * drained brokers.
+       * The brokers that are down and may still store data of the topic, either because they were assigned a
+       * replica or because they have been drained.
        */
       absentBrokers: array(int32(), { tag: 0, taggedSince: 0 }),
     }),

@@ -1,11 +1,13 @@
 import { api, array, bool, bytes, int16, int32, int64, string } from './schema.ts'
 
-// Requests of Vivarium's own brokers and tools. ApiVersions does not list them for other clients.
+// Requests that only Vivarium's own brokers and tools send. ApiVersions does not advertise these requests to
+// other clients.
 
 /**
  * Asks a broker what it knows about the given producers, both as a transaction coordinator and as a replica.
- * Unlike ListTransactions, the response lists the `__transaction_state` partitions that it covers, so the
- * caller can prove that no coordinator knows a producer.
+ * Unlike ListTransactions, the response lists the `__transaction_state` partitions that the broker has
+ * searched. Once the responses cover every partition, the caller can prove that no coordinator knows a given
+ * producer.
  */
 export const traceProducers = api(
   { key: 20_003, name: 'TraceProducers', versions: [0, 0], flexibleFrom: 0 },

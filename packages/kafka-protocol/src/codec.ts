@@ -20,8 +20,8 @@ const cache = new WeakMap<Fields, Map<number, Codec>>()
  * Returns the codec for one version of a message. Codecs are created on first use.
  *
  * The caller may give a value for a field that this version lacks. By default, writing such a value throws,
- * because dropping it would change the meaning of a request. Use `isLenient` for responses, whose version the
- * client has chosen: the value is then dropped.
+ * because dropping it would change the meaning of a request. With `isLenient`, the value is dropped instead.
+ * Set `isLenient` for responses, because the client has chosen their version.
  */
 export function codecOf(fields: Fields, version: number, isFlexible: boolean, isLenient = false): Codec {
   const versions = cache.get(fields) ?? new Map<number, Codec>()

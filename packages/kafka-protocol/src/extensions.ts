@@ -3,8 +3,8 @@ import { api, array, float64, int16, int32, int64, string, uuid } from './schema
 // Requests that only Vivarium's brokers serve. Their keys are far above Apache's, and those of other vendors.
 
 /**
- * Describes the remote logs of all topics, past and present, with a given name. Any broker can respond, from
- * the store alone.
+ * Describes the remote logs of every topic that has or once had the given name. Any broker can respond,
+ * because the answer comes only from remote storage.
  */
 export const describeRemoteLogs = api(
   { key: 20_000, name: 'DescribeRemoteLogs', versions: [0, 0], flexibleFrom: 0 },

@@ -37,8 +37,8 @@ const requestHeader = {
 }
 
 /**
- * The rest of a flexible response header, after the correlation id. A constant, because codecs are cached by
- * their fields.
+ * The rest of a flexible response header, after the correlation id. This object is a shared constant, because
+ * the codec cache uses the identity of a fields object as its key.
  */
 const onlyTaggedFields = {}
 
@@ -136,8 +136,8 @@ export function encodeRequestPieces<Q extends Fields, R extends Fields>(
 }
 
 /**
- * Encodes a response with its length prefix. The result is in pieces, so that record batches need not be
- * copied.
+ * Encodes a response with its length prefix. The result is a list of buffers, so that record batches need not
+ * be copied.
  */
 export function encodeResponse<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,

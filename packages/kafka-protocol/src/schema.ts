@@ -1,6 +1,6 @@
 /**
- * Says which versions of a message have a field, and how. The options are those of Kafka's own JSON
- * declarations.
+ * Declares which versions of a message have a field, and how the field is encoded. The options correspond to
+ * the options in Kafka's own JSON declarations.
  *
  *     groupInstanceId: string({ since: 3, nullableSince: 3, default: null })
  */

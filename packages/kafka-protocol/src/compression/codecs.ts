@@ -4,8 +4,8 @@ import { createRequire } from 'node:module'
 const require = createRequire(import.meta.url ?? __filename)
 
 /**
- * Codecs are loaded when a batch needs them: some platforms lack their binaries, and most programs do not
- * need them.
+ * A codec is loaded only when a batch needs it, because most programs use none of these codecs, and some
+ * platforms lack the native binaries.
  */
 export const snappy = onDemand<typeof import('snappy')>('snappy', () => require('snappy'))
 export const lz4 = onDemand<typeof import('lz4-napi')>('lz4-napi', () => require('lz4-napi'))

@@ -4,8 +4,8 @@ import { MalformedBytesError } from '@vivarium/bytes'
 import { lz4, snappy } from './codecs.ts'
 
 /**
- * The records of a batch as a compression codec stores them; `type` is an index into `compressionTypes`. Only
- * gzip and zstd have levels.
+ * Compresses the records of a batch. `type` is an index into `compressionTypes`. `level` applies only to gzip
+ * and zstd.
  */
 export function compress(type: number, records: Buffer, level?: number): Buffer {
   switch (type) {
@@ -28,8 +28,8 @@ export function compress(type: number, records: Buffer, level?: number): Buffer 
 }
 
 /**
- * Decompresses the records of a batch. Throws if the result would exceed `maxBytes`, before it allocates that
- * memory: a few hostile bytes can claim to expand to gigabytes.
+ * Decompresses the records of a batch. Throws if the result would exceed `maxBytes`. The limit is checked
+ * before the memory is allocated, because a few hostile bytes can claim to expand to gigabytes.
  */
 export function decompress(type: number, stored: Buffer, maxBytes: number): Buffer {
   try {

@@ -8,7 +8,7 @@ const replicaStates = array({
 })
 
 /**
- * Describes the controller quorum of a KRaft cluster. Our brokers do not serve it. See
+ * Describes the controller quorum of a KRaft cluster. Our brokers do not serve this request. See
  * DescribeQuorumRequest.json in Apache Kafka.
  */
 export const describeQuorum = api(

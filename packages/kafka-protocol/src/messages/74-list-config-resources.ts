@@ -2,7 +2,7 @@ import { api, array, type Infer, int8, int16, int32, string } from '../schema.ts
 
 /**
  * Lists resources that can have a configuration (KIP-1142). See ListConfigResourcesRequest.json in Apache
- * Kafka, which supports it only without ZooKeeper.
+ * Kafka. Apache's brokers support this request only in KRaft mode.
  */
 export const listConfigResources = api(
   { key: 74, name: 'ListConfigResources', versions: [0, 1], flexibleFrom: 0 },

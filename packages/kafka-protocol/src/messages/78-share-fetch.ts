@@ -15,8 +15,8 @@ import {
 import { acknowledgementBatch, leaderAndEpoch, nodeEndpoint, partitionsByTopicId } from './common-structs.ts'
 
 /**
- * A member of a share group acquires records, and acknowledges earlier ones (KIP-932). See
- * ShareFetchRequest.json in Apache Kafka.
+ * A member of a share group acquires records, and acknowledges records that it acquired earlier (KIP-932).
+ * See ShareFetchRequest.json in Apache Kafka.
  */
 export const shareFetch = api(
   { key: 78, name: 'ShareFetch', versions: [0, 2], flexibleFrom: 0 },

@@ -3,8 +3,8 @@ import { initializeShareGroupState } from './83-initialize-share-group-state.ts'
 import { stateBatch } from './common-structs.ts'
 
 /**
- * The leader of a share partition stores changes to its state (KIP-932). See WriteShareGroupStateRequest.json
- * in Apache Kafka.
+ * The leader of a share partition stores changes to the share partition's state (KIP-932). See
+ * WriteShareGroupStateRequest.json in Apache Kafka.
  */
 export const writeShareGroupState = api(
   { key: 85, name: 'WriteShareGroupState', versions: [0, 1], flexibleFrom: 0 },

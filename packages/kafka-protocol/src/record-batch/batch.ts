@@ -8,8 +8,8 @@ export const batchHeaderBytes = 61
 export const batchOverheadBytes = 12
 
 /**
- * The size of the smallest message in formats 0 and 1, which has only a checksum, the format version, the
- * attributes, and the lengths of the key and value.
+ * The size of the smallest message in formats 0 and 1. Such a message has only a checksum, the format
+ * version, the attributes, and the lengths of the key and value.
  */
 const minMessageBytes = 14
 const legacyAt = { crc: 12, attributes: 17, timestamp: 18 } as const
@@ -52,8 +52,8 @@ export class BatchCursor {
   }
 
   /**
-   * Moves to the next batch. Returns false if there is no complete one. Throws a CorruptBatchError if its
-   * size is invalid.
+   * Moves to the next batch. Returns false if no complete batch is left. Throws a CorruptBatchError if the
+   * next batch has an invalid size.
    */
   next(): boolean {
     const start = this.#next
@@ -126,9 +126,9 @@ export class BatchCursor {
   }
 
   /**
-   * The time after which compaction may remove the batch's tombstones, or the marker of a control batch; null
-   * if the log cleaner has not processed the batch yet. The time is stored in the base timestamp field
-   * (KAFKA-8522).
+   * The time after which compaction may remove the batch's tombstones, or its transaction marker if it is a
+   * control batch. Null if the log cleaner has not processed the batch yet. The time is stored in the base
+   * timestamp field (KAFKA-8522).
    */
   get deleteHorizonMs(): number | null {
     return !this.isLegacy && (this.attributes & 64) !== 0 ? this.baseTimestampMs : null

@@ -18,7 +18,7 @@ export const headerAt = {
   recordCount: 57,
 } as const
 
-/** Writes the length and the checksum of a batch that is otherwise complete, and returns it. */
+/** Writes the length and the checksum of a batch that is otherwise complete, and returns the batch. */
 export function sealBatch(batch: Buffer): Buffer {
   batch.writeInt32BE(batch.length - headerAt.partitionLeaderEpoch, headerAt.length)
   batch.writeUInt32BE(crc32c(batch.subarray(headerAt.attributes)), headerAt.crc)

@@ -18,9 +18,9 @@ export function batchFromMessageSet(bytes: Buffer, maxBytes: number): Buffer {
 
 /**
  * Converts record batches into a message set for consumers older than Kafka 0.11. The set begins at
- * `fromOffset` and has at most `maxBytes`, but at least one message. The old formats cannot hold headers,
- * producer ids or control batches, so these are dropped. Messages are not compressed, so that the set can end
- * after any of them.
+ * `fromOffset` and is limited to `maxBytes`, except that the first message is always included. The old
+ * formats cannot hold headers, producer ids or control batches, so these are dropped. Messages are not
+ * compressed, so that the set can be cut off after any message.
  */
 export function messageSetFromBatches(
   batches: readonly Buffer[],

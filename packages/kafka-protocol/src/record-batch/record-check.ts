@@ -14,8 +14,9 @@ export type LookAtRecord = (timestampDelta: number, hasKey: boolean) => void
 
 /**
  * Checks that the decompressed records of a batch are `count` valid records with consecutive offsets, and
- * nothing else. Skips from length to length without decoding keys and values, because brokers do this for
- * everything they store. Returns the largest timestamp, relative to the batch. Throws a MalformedBytesError.
+ * nothing else. Brokers run this check on every batch that they store, so for speed it reads only the lengths
+ * of keys and values, and skips their contents. Returns the largest timestamp delta of the records. Throws a
+ * MalformedBytesError if the check fails.
  */
 export function checkRecords(records: Uint8Array, count: number, look: LookAtRecord | null = null): number {
   const limit = records.length
@@ -82,8 +83,8 @@ function varint(cursor: Cursor): number {
 }
 
 /**
- * Reads a zigzag number of up to ten bytes. Arithmetic instead of shifts, because timestamps need more than
- * 32 bits.
+ * Reads a zigzag number of up to ten bytes. Uses arithmetic instead of bit shifts, because shifts are limited
+ * to 32 bits and timestamps need more.
  */
 function varlong(bytes: Uint8Array, from: number): number {
   let value = 0

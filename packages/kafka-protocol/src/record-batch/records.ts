@@ -104,8 +104,8 @@ function writeBytes(out: ByteWriter, bytes: Buffer | null): void {
 }
 
 /**
- * Decodes all records of all batches in a buffer. For coordinators and tools: it is too slow for Produce and
- * Fetch.
+ * Decodes all records of all batches in a buffer. This function is meant for coordinators and tools, and is
+ * too slow for handling Produce and Fetch requests.
  */
 export function* decodeRecords(buffer: Buffer): Generator<DecodedRecord> {
   const batch = new BatchCursor(buffer)

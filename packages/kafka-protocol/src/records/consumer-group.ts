@@ -1,7 +1,7 @@
 import { array, bytes, int8, int32, int64, stored, string, struct, uuid } from '../schema.ts'
 
-// The records of a group with the consumer protocol (KIP-848) in `__consumer_offsets`. Their names and
-// versions are those of Apache's JSON files.
+// The records that `__consumer_offsets` holds for a group that uses the consumer protocol (KIP-848). The
+// records have the same names and versions as in Apache's JSON files.
 
 const ofGroup = { groupId: string() }
 const ofMember = { groupId: string(), memberId: string() }

@@ -1,7 +1,8 @@
 import { array, bool, bytes, type Infer, int8, int32, int64, string, struct, typed, uuid } from '../schema.ts'
 
-// The records of `__remote_log_metadata`, which lists the segments in remote storage (KIP-405). Their names
-// are those of Apache's JSON files. Apache declares two more types, and never writes them to the topic.
+// The records of `__remote_log_metadata`, which lists the segments in remote storage (KIP-405). The records
+// have the same names as in Apache's JSON files. Apache declares two more record types, which are omitted
+// here because Apache never writes them to the topic.
 
 const topicIdPartition = struct({ name: string(), id: uuid(), partition: int32() })
 const remoteLogSegmentId = struct({ topicIdPartition, id: uuid() })

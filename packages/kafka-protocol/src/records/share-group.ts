@@ -1,7 +1,7 @@
 import { array, int8, int32, stored, string, uuid } from '../schema.ts'
 
-// The records of a share group in `__consumer_offsets` (KIP-932). Their names and versions are those of
-// Apache's JSON files.
+// The records of a share group in `__consumer_offsets` (KIP-932). The records have the same names and
+// versions as in Apache's JSON files.
 
 const ofGroup = { groupId: string() }
 const ofMember = { groupId: string(), memberId: string() }

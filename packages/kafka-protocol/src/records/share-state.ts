@@ -1,8 +1,9 @@
 import { array, int8, int16, int32, int64, stored, string, uuid } from '../schema.ts'
 
-// The records in `__share_group_state`: a share group's start offset in a partition, and the records that
-// were acknowledged out of order (KIP-932). Their names and versions are those of Apache's JSON files. A
-// snapshot record holds the whole state, and later update records hold only the changes.
+// The record types of `__share_group_state` (KIP-932). That topic stores a share group's start offset in each
+// partition, and the offsets that were acknowledged out of order. The types have the same names and versions
+// as in Apache's JSON files. A snapshot record holds the whole state, and later update records hold only the
+// changes.
 
 const ofPartition = { groupId: string(), topicId: uuid(), partition: int32() }
 const stateBatches = array({

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 
 /**
- * A program's account at an OAuth provider, with which it gets tokens for itself (client credentials, RFC
- * 6749 section 4.4).
+ * The credentials with which a program requests its own tokens from an OAuth provider (client credentials,
+ * RFC 6749 section 4.4).
  */
 export interface OAuthAccount {
   /** The provider's token endpoint: https, or http on this machine. */
@@ -186,8 +186,9 @@ async function limitedText(response: Response): Promise<string> {
 }
 
 /**
- * Reads a token and its expiry: the claim `exp` of a JWT, or else `expires_in` of the response. Only brokers
- * check signatures.
+ * Reads the token and its expiry time from the provider's response. The expiry comes from the claim `exp` if
+ * the token is a JWT with that claim, and otherwise from the response's `expires_in`. The token's signature
+ * is not checked here, because the brokers check it.
  */
 function readToken(answer: string): Token | null {
   const { access_token: text, expires_in: seconds } = parseObject(answer)

@@ -10,8 +10,8 @@ export const scramHashes = {
 export type ScramMechanism = keyof typeof scramHashes
 
 /**
- * The credential that a server stores instead of a password (RFC 5802). It is enough to verify a client, but
- * not to impersonate that client.
+ * The credential that a server stores instead of a password (RFC 5802). The credential is enough to verify a
+ * client, but not to impersonate that client.
  */
 export interface ScramCredential {
   readonly salt: Buffer

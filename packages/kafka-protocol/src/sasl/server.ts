@@ -9,9 +9,9 @@ import {
 } from './scram.ts'
 
 /**
- * The result of one step of a SASL exchange on the server: either the reply to send, together with the user
- * once the client is authenticated, or the reason for a failure. `lifetimeMs` is how long the authentication
- * stays valid, if the mechanism limits that.
+ * The result of one step of a SASL exchange on the server. A successful step has the reply to send, and also
+ * the user once the client is authenticated. A failed step has the reason for the failure. `lifetimeMs` is
+ * how long the authentication stays valid, if the mechanism limits that.
  */
 export type SaslStep =
   | {
