@@ -257,7 +257,7 @@ test('without autoCommit, a consumer that starts at the end commits nothing', as
   assert.deepEqual(await committed(), ['-1'])
 })
 
-test('a seek before the first assignment wins over the committed offset', async t => {
+test('a seek before the first assignment overrides the committed offset', async t => {
   const { topic, producer, admin, subscribe } = await scene(t)
   await producer.send({ topic, messages: numbered(5) })
   await admin.setOffsets({ groupId: topic, topic, partitions: [{ partition: 0, offset: '1' }] })

@@ -296,7 +296,7 @@ test('messages without a key are spread round-robin over the partitions with a l
   assert.deepEqual(chosen([1, 1], { partition: 0, key: 'k' }), [0, 0, 0, 0])
 })
 
-test('the round-robin assigner respects each member’s subscription, and is offered alongside the assignors of other clients', async () => {
+test('the round-robin assigner respects each member’s subscription, and is advertised alongside the assignors of other clients', async () => {
   const cluster = { findTopicPartitionMetadata: () => [0, 1, 2].map(partitionId => ({ partitionId })) }
   const assigner = PartitionAssigners.roundRobin({ cluster } as never)
   const members = Object.entries({ y: ['a'], x: ['a', 'b'], z: ['a'] }).map(([memberId, topics]) => ({

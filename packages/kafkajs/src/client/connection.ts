@@ -29,7 +29,8 @@ const minRetryForMs = 5_000
 export const connections = new WeakMap<object, Connection>()
 
 /**
- * The `Cluster` of one producer, consumer or admin client. It is opened on demand, and again after `close`.
+ * Holds the `Cluster` of one producer, consumer or admin client. The `Cluster` is opened on first use, and is
+ * reopened if the client is used again after `close`.
  */
 export class Connection {
   readonly context: Context

@@ -2,7 +2,7 @@ import { KafkaJSNonRetriableError } from '../types/errors.ts'
 
 /**
  * Throws if an argument is invalid. The error messages are the same as in kafkajs, because applications and
- * their tests match on them.
+ * their tests compare against the exact text.
  */
 export function need(condition: unknown, message: string): asserts condition {
   if (!condition) throw new KafkaJSNonRetriableError(message)

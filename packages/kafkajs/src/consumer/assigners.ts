@@ -93,8 +93,9 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
 export const PartitionAssigners: { roundRobin: PartitionAssigner } = { roundRobin }
 
 /**
- * Returns the assignors that a consumer offers. A consumer that offers the default kafkajs assigner also
- * offers the assignors of Java's client and librdkafka, so that it can join their groups.
+ * Returns the assignors that a consumer advertises when it joins a group. If the consumer uses the default
+ * kafkajs assigner, the result also has the assignors of Java's client and librdkafka. The consumer can then
+ * join a group whose members use those clients.
  */
 export function assignorsOf(
   { groupId, partitionAssigners = [roundRobin] }: ConsumerConfig,

@@ -42,8 +42,9 @@ export function groupOptionsOf(context: Context, config: ConsumerConfig) {
     Number(heartbeatInterval) < Number(sessionTimeout),
     `Consumer heartbeatInterval (${heartbeatInterval}) must be lower than sessionTimeout (${sessionTimeout}). It is recommended to set heartbeatInterval to approximately a third of the sessionTimeout.`,
   )
-  // Default to a shorter fetch wait time than kafkajs, so that `seek` and `resume` take effect sooner. The
-  // wait time affects batching only if `minBytes` is set, so the kafkajs default is kept in that case.
+  // Default to a shorter fetch wait time than kafkajs, so that `seek` and `resume` take effect sooner. If
+  // `minBytes` is above 1, a shorter wait would also make batches smaller, so keep the kafkajs default in
+  // that case.
   const { maxWaitTimeInMs = minBytes > 1 ? 5_000 : 500 } = config
   return {
     groupId,

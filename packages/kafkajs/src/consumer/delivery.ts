@@ -65,8 +65,8 @@ export class Delivery {
   }
 
   /**
-   * Delivers the records to the handler. Resolves when the offsets of all records have been resolved, or when
-   * the remaining records must be fetched again. Rejects with an error that must crash the consumer.
+   * Delivers the records to the handler. Returns when all records have been marked as processed, or when the
+   * remaining records must be fetched again. Rejects only with errors that must crash the consumer.
    */
   async run(): Promise<void> {
     for (let records = this.#records; records.length > 0 && !this.#mustStop; ) {

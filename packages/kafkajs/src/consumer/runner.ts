@@ -114,7 +114,8 @@ export class Runner {
 
   /**
    * Stops the consumer, and resolves when it has left the group. Does not wait for running handlers or for
-   * `restartOnFailure`, because they may call this method themselves.
+   * `restartOnFailure`, because those callbacks may have called `stop` themselves, and waiting would then
+   * deadlock.
    */
   async stop(): Promise<void> {
     this.#stopping.abort()

@@ -49,7 +49,7 @@ export class Dispatcher {
   readonly #partitioner: ReturnType<ICustomPartitioner> | null
   /**
    * For each topic, a promise for the most recent `send` that is waiting for metadata. The promise resolves
-   * when that call's records have been passed to the producer, or rejected.
+   * when that call has either passed its records to the producer or failed.
    */
   readonly #waiting = new Map<string, Promise<unknown>>()
 

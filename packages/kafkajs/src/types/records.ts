@@ -20,8 +20,8 @@ type Received = {
 }
 
 /**
- * A consumed record. The adapter's records always have headers. The variant without headers exists only so
- * that code which also handles the oldest kafkajs message format still compiles.
+ * A consumed record. The adapter's records always have headers. The variant without headers stands for the
+ * oldest message format of kafkajs. It exists only so that code which handles that format still compiles.
  */
 export type KafkaMessage =
   | (Received & { headers: IHeaders; size?: never })
