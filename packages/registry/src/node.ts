@@ -28,8 +28,8 @@ export interface WriteResult<T> {
 }
 
 /**
- * One instance of the registry, without its HTTP layer: it consumes the topic, and writes to it if it is the
- * leader.
+ * One instance of the registry, without its HTTP layer. Every instance consumes the schemas topic, and the
+ * leader also writes to that topic.
  */
 export class RegistryNode {
   readonly env: SchemaEnv
@@ -138,8 +138,8 @@ export class RegistryNode {
   }
 
   /**
-   * Calls `decide` once all earlier changes have been applied to the state, and writes the change that it
-   * returns. Only the leader may write. Rejects with a RegistryError.
+   * Calls `decide` once all earlier changes have been applied to the state, and writes the change that
+   * `decide` returns. Only the leader may write. On failure, rejects with a RegistryError.
    */
   write<T>(decide: (env: SchemaEnv) => Change<T>): Promise<WriteResult<T>> {
     const done = this.#last.then(() => this.#write(decide))
@@ -174,8 +174,8 @@ export class RegistryNode {
   }
 
   /**
-   * Applies a change immediately, and writes it in the background. Only for tests: if the brokers then reject
-   * the record, this instance knows a schema that others do not.
+   * Applies a change immediately, and writes it in the background. Use this method only in tests: if the
+   * brokers reject the record, this instance is left with a schema that the other instances do not have.
    */
   writeLater<T>(decide: (env: SchemaEnv) => Change<T>): T {
     const { state } = this.env

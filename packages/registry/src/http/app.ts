@@ -118,7 +118,8 @@ async function change(c: Context, options: AppOptions & { own: Hono }): Promise<
       const response = await (writer === 'self' ? own.fetch(again()) : sendTo(writer))
       if (performance.now() >= deadlineMs || !(await shouldRetry(method, response))) return response
     } catch (error) {
-      // Do not retry a DELETE that may have reached the leader: if it succeeded, the retry would fail.
+      // Do not retry a DELETE that may have reached the leader. If the first attempt has succeeded, the retry
+      // would fail, because there is nothing left to delete.
       const mayRetry = method !== 'DELETE' || error instanceof UnreachableError
       if (!mayRetry || performance.now() >= deadlineMs) throw errors.forwarding((error as Error).message)
     }

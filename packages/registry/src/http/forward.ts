@@ -29,8 +29,8 @@ export class UnreachableError extends Error {
 }
 
 /**
- * Forwards a request to the leader. Rejects with an UnreachableError if it was not sent, or with another
- * error if no response arrives.
+ * Forwards a request to the leader. Rejects with an UnreachableError if the request was not sent, and with a
+ * different error if the request was sent but no response arrives.
  */
 export function forward(
   to: Identity,

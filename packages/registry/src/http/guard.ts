@@ -3,9 +3,9 @@ import type { Context, MiddlewareHandler } from 'hono'
 import { RegistryError } from '../errors.ts'
 
 /**
- * Rejects cross-site requests from browsers (CSRF). Other clients are not affected. If `isLocal` is set, the
- * registry serves only this machine, so it also rejects browser requests for a non-loopback host name, which
- * indicate DNS rebinding.
+ * Rejects cross-site requests from browsers (CSRF). Other clients are not affected. `isLocal` means that the
+ * registry serves only this machine. In that case, the guard also rejects a browser request whose Host header
+ * is not a loopback name, because such a request indicates DNS rebinding.
  */
 export function guard(isLocal: boolean): MiddlewareHandler {
   return async (c, next) => {

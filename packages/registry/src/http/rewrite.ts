@@ -1,9 +1,9 @@
 import type { SchemaState } from '../store/state.ts'
 
 /**
- * Returns the canonical path of a request: without empty segments, with the context in the subject's name
- * (`/contexts/.staging/subjects/orders` is `/subjects/:.staging:orders`), and with aliases replaced unless
- * `state` is null.
+ * Returns the canonical path of a request. Removes empty segments, and moves the context into the subject's
+ * name, so that `/contexts/.staging/subjects/orders` becomes `/subjects/:.staging:orders`. Also resolves
+ * subject aliases, unless `state` is null.
  */
 export function canonicalPath(url: URL, state: SchemaState | null): string {
   const query = new URLSearchParams(url.search)

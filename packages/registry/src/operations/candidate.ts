@@ -31,7 +31,7 @@ export function candidateOf(
   subject: string,
   given: GivenSchema,
 ): Candidate {
-  // If a client sends no schema text, it changes only the metadata or rules of the newest version.
+  // A request without schema text changes only the metadata or rules of the newest version.
   const source = given.schema.trim() === '' ? state.latest(subject) : given
   if (source === null) throw errors.invalidSchema('it is empty')
   const references = (source.references ?? []).map(reference => {

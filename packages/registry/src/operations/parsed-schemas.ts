@@ -20,8 +20,8 @@ export class ParsedSchemas {
   }
 
   /**
-   * Parses a schema that is meant for `subject`. Throws a RegistryError if the schema is too invalid even for
-   * a compatibility check.
+   * Parses a schema that is meant for `subject`. Throws a RegistryError if the schema has errors so severe
+   * that not even a compatibility check is possible.
    */
   parse(subject: string, { schema: text, schemaType = 'AVRO', references = [] }: SchemaContent): Schema {
     const used = this.#textsOf(subject, references)

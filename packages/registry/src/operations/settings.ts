@@ -45,8 +45,8 @@ export function removeConfig(
 
 /**
  * Changes the mode of a subject or context. IMPORT mode accepts schemas with ids from another registry.
- * Unless `isForced` is set, entering it therefore fails if schemas exist, and permanently deletes any
- * soft-deleted schemas.
+ * Those ids could collide with existing ids, so a switch to IMPORT mode fails if live schemas exist, and
+ * permanently deletes any soft-deleted schemas. `isForced` skips both the check and the deletion.
  */
 export function changeMode(
   state: SchemaState,

@@ -46,8 +46,8 @@ export interface Schema extends ParsedSchema {
   /** The text to store for a client that asks for normalization. */
   readonly normalizedForClient: string
   /**
-   * Whether another schema of the same type differs only in formatting. The order of fields matters here,
-   * whereas `meaning` ignores it.
+   * Whether another schema of the same type differs only in formatting. Unlike a comparison of `meaning`,
+   * this check treats a different order of fields as a difference.
    */
   isIdentical(other: Schema): boolean
   /** Whether a top-level type has a field of this name. */

@@ -98,8 +98,9 @@ export function canonicalContract({ metadata, ruleSet }: Contract): Contract {
 }
 
 /**
- * Whether a client's data contract equals the contract of a stored version. If only one of the two has the
- * property `confluent:version`, the other is assumed to have the stored version's number.
+ * Whether a client's data contract equals the contract of a stored version. If the client's contract lacks
+ * the property `confluent:version`, that property is ignored. If only the stored contract lacks the property,
+ * the stored version's number is used as its value.
  */
 export function isSameContract(given: Contract, stored: Contract & { readonly version: number }): boolean {
   const { version } = stored

@@ -186,8 +186,8 @@ export class Election {
   }
 
   /**
-   * Whether this member belongs to the current generation. Throws a ServerError for codes that are not
-   * retriable.
+   * Whether the coordinator's error code shows that this member belongs to the current generation. Throws a
+   * ServerError for any error that rejoining the group does not fix.
    */
   #isPartOf(code: number): boolean {
     if (code === errorCode.NONE) return true

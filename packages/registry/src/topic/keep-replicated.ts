@@ -3,7 +3,7 @@ import { ReplicationKeeper } from '@vivarium/kafka-client/internal'
 import type { Log } from '@vivarium/platform'
 
 const checkMs = 5_000
-/** A problem that lasts is logged again at this interval. */
+/** The interval at which a persistent replication problem is logged again. */
 const remindMs = 3_600_000
 
 /**

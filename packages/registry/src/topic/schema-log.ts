@@ -34,9 +34,9 @@ export class SchemaLog {
     const found = await this.#cluster.topics([this.#topic])
     if (found.length === 0) {
       const replicas = Math.min(replicationFactor, this.#cluster.brokers.size)
-      // If there are too few brokers, record the replica count in the topic's configuration, which allows the
-      // registry to add replicas later. Otherwise omit the entry, because hosted Kafka services, which always
-      // have enough brokers, reject most configuration keys.
+      // If there are too few brokers, record the replica count in the topic's configuration. That entry
+      // allows the registry to add replicas later. With enough brokers, omit the entry, because hosted Kafka
+      // services reject most configuration keys. Such services always have enough brokers.
       const configs = {
         'cleanup.policy': 'compact',
         ...(replicas < replicationFactor && replicationRecord(replicas)),

@@ -52,8 +52,8 @@ export class SchemaWriter {
   }
 
   /**
-   * Writes records in one batch. Returns the offset after them. Rejects with a ClaimLostError if the claim is
-   * no longer valid.
+   * Writes records in one batch. Returns the offset after the last record. Rejects with a ClaimLostError if
+   * this instance must call `claim` again before it may write.
    */
   async append(changes: readonly SchemaRecord[], timeoutMs: number): Promise<number> {
     const timestampMs = this.#cluster.clock.wallMs()

@@ -82,7 +82,7 @@ test('a file of an edition keeps its features', () => {
   ])
 })
 
-test('.proto files are parsed however an editor has saved them', () => {
+test('.proto files are parsed regardless of how an editor has saved them', () => {
   assert.equal(parse(`\uFEFF${everything.replaceAll('\n', '  \r\n')}`).meaning, everything)
 })
 

@@ -70,8 +70,8 @@ export function fullName({ name, namespace }: Pick<Named, 'name' | 'namespace'>)
 /** Maximum nesting depth of types. */
 const maxDepth = 200
 /**
- * Maximum length of a full name. Each type repeats its namespace, so without a limit memory would grow faster
- * than the text.
+ * Maximum length of a full name. A schema can state a namespace once, yet the full name of every type repeats
+ * it. Without a limit, a short schema with a long namespace could use a huge amount of memory.
  */
 const maxNameLength = 2_000
 const word = /^[\p{L}_][\p{L}\p{N}_]*$/u

@@ -16,9 +16,9 @@ interface State {
 }
 
 /**
- * Serializes a schema exactly as Java's Avro library does, so that Confluent's registry recognises it. The
- * types in `known` are written by name only, because other subjects define them. `sorted` orders custom
- * attributes and aliases by name.
+ * Serializes a schema exactly as Java's Avro library does, so that Confluent's registry recognises the text
+ * as the same schema. The types in `known` are written by name only, because other subjects define them.
+ * `sorted` orders custom attributes and aliases by name.
  */
 export function avroText(type: AvroType, known: Iterable<NamedType> = [], { sorted = false } = {}): string {
   return JSON.stringify(written(type, '', { known: new Set(known), sorted }))

@@ -37,8 +37,8 @@ export class WorkBudget {
 
   /**
    * Returns no reasons if `check` passes for any candidate, and otherwise the reasons for the first
-   * candidate. One is enough: a value satisfies all candidates, so any of them can prove that it satisfies
-   * the reader's schema.
+   * candidate. The candidates are constraints that all hold for each of the writer's values. So one passing
+   * candidate is enough to prove that the reader's schema accepts those values.
    */
   anyOf<T>(candidates: readonly T[], check: (candidate: T) => Reasons): Reasons {
     let first: Reasons | undefined
@@ -52,9 +52,9 @@ export class WorkBudget {
   }
 
   /**
-   * Returns the schemas that apply to a property. If RE2 does not support a `patternProperties` pattern, its
-   * match is unknown. `bound` then selects either `all` schemas that may apply, or only the schemas that are
-   * `certain` to apply.
+   * Returns the schemas that apply to a property. If RE2 does not support a `patternProperties` pattern, it
+   * is unknown whether that pattern matches the property's name. `bound` then selects either `all` schemas
+   * that may apply, or only the schemas that are `certain` to apply.
    */
   schemasFor(object: Subschema, name: string, bound: 'all' | 'certain'): Subschema[] {
     const declared = object.map('properties').get(name)

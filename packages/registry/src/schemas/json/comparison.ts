@@ -75,7 +75,8 @@ class Comparison implements Comparator {
   #all(writer: Conjunction, reader: Subschema, path: string): Reasons {
     if (writer.types.size === 0) return fine
     const { constraints } = conjunctionOf(reader)
-    // Constraints mostly keep their order, so look for an unchanged constraint just after the previous match.
+    // The reader's and the writer's constraints are mostly in the same order, so start each search for an
+    // unchanged constraint just after the previous match.
     let next = 0
     const found = constraints.flatMap(constraint => {
       const nearby = writer.constraints.slice(next, next + 8)
@@ -108,7 +109,8 @@ class Comparison implements Comparator {
       case 'enum':
         return enumReasons(writer, reader.values, path)
       case 'not':
-        // `not` reverses the comparison: the less the reader's schema excludes, the more it accepts.
+        // `not` reverses the comparison: the writer's `not` must exclude every value that the reader's `not`
+        // excludes.
         return old.some(oldSchema => accepts(now.one('not'), oldSchema.one('not'))) ||
           areDisjoint(writer, conjunctionOf(now.one('not')!), this.budget)
           ? fine
@@ -160,7 +162,7 @@ class Comparison implements Comparator {
 
   /**
    * Checks that each of the writer's alternatives is accepted by one of the reader's branches. If the reader
-   * uses `oneOf`, no second branch may accept it.
+   * uses `oneOf`, no other branch of the reader may match a value of that alternative.
    */
   #alternatives(writer: Conjunction, reader: Alternatives, path: string): Reasons {
     const own = writer.constraints.filter(isAlternatives)
@@ -174,8 +176,9 @@ class Comparison implements Comparator {
 
   #branches(writer: Conjunction, split: Alternatives, reader: Alternatives, path: string): Reasons {
     const partners = this.#equalBranches(split.branches, reader.branches)
-    // A value of the writer's `oneOf` matches none of the writer's other branches, so it can also match only
-    // those reader branches that have changed.
+    // A value that matches one branch of the writer's `oneOf` matches none of the writer's other branches. So
+    // the value cannot match the reader's unchanged copies of those branches either, and only the reader's
+    // changed branches need to be checked for overlap.
     const taken = new Set(split.kind === 'oneOf' ? partners : [])
     const rivals = reader.branches
       .keys()

@@ -30,7 +30,10 @@ function haveDisjointEnums(a: Conjunction, b: Conjunction): boolean {
   return small.keys().every(value => !large.has(value))
 }
 
-/** Whether one of the two schemas requires a property for which the schemas allow no common value. */
+/**
+ * Whether some property distinguishes the two schemas: at least one schema requires the property, and no
+ * value of the property is valid in both schemas.
+ */
 function haveDiscriminator(a: Conjunction, b: Conjunction, budget: WorkBudget, depth: number): boolean {
   const [first, second] = [typedSchemas(a), typedSchemas(b)]
   return [...requiredOf([...first, ...second])].some(name => {

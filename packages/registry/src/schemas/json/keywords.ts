@@ -103,8 +103,8 @@ const annotations: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Whether a keyword is known not to restrict values. Kafka Connect and Confluent's tags have their own
- * prefixes.
+ * Whether a keyword is known not to restrict values. This includes the keywords of Kafka Connect
+ * (`connect.*`) and of Confluent (`confluent:*`).
  */
 export function isAnnotation(name: string): boolean {
   return annotations.has(name) || name.startsWith('connect.') || name.startsWith('confluent:')

@@ -1,5 +1,5 @@
-// The files that a schema can import without a reference. Serializers do not send them, because Confluent's
-// registry knows them.
+// The files that a schema can import without a reference. Serializers do not register these files, because
+// they are built into Confluent's registry.
 import * as wkt from '@bufbuild/protobuf/wkt'
 import type { File } from './descriptors.ts'
 

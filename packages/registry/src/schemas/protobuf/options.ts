@@ -34,8 +34,8 @@ const optionSchemas: ReadonlyMap<string, DescMessage> = new Map(
 )
 
 /**
- * Converts options between text and descriptor. An option whose definition is not imported, which Confluent's
- * registry accepts, is kept as an `uninterpreted_option`.
+ * Converts options between text and descriptor. Confluent's registry accepts an option even if the file does
+ * not import the option's definition. Such an option is kept as an `uninterpreted_option`.
  */
 export class Options {
   readonly #symbols: Symbols

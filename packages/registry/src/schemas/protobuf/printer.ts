@@ -25,9 +25,9 @@ export const keptEntryComment = '// Declared, so that the messages after it keep
 
 export interface PrintStyle {
   /**
-   * The order of fields. `oneofs last` is the order in which Confluent's registry stores them; `sorted`
-   * orders fields by number, and imports by name. Messages always keep their order, because records refer to
-   * them by index.
+   * The order of fields. `oneofs last` is the order in which Confluent's registry stores fields; `sorted`
+   * orders fields by number, and imports by name. Messages always keep their order, because a record
+   * identifies its message type by index.
    */
   readonly order?: 'oneofs last' | 'sorted'
   /** Writes every map as `map<…>`, even if that shifts the indexes of the messages after its entry type. */

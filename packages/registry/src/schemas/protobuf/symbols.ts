@@ -2,8 +2,8 @@ import { InvalidSchemaError } from '../schema.ts'
 import { type Enum, eachMessage, type Field, type File, type Message, scopeOf } from './descriptors.ts'
 
 /**
- * Maximum length of a full name. Each name repeats its scope, so without a limit memory would grow faster
- * than the text.
+ * Maximum length of a full name. Every full name includes the enclosing scope, which the file states only
+ * once. Without a limit, a short file with a long scope name could use a huge amount of memory.
  */
 const maxNameLength = 2_000
 
