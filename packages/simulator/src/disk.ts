@@ -6,7 +6,7 @@ import type { ProcessLifetime } from './machine.ts'
 import { WindowsRules } from './windows-rules.ts'
 
 /**
- * The number of sectors at the end of an open file that `corrupt` never loses, because they may contain a
+ * The number of sectors at the end of an open file that `corrupt` never erases. These sectors may contain a
  * record that is still being written. Together, these sectors are longer than any record.
  */
 const spareSectors = 4
@@ -129,8 +129,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Corrupts one of the files for which `isStored` is true: flips a bit, loses a sector, or writes a sector
-   * to the wrong position. Never loses the last sectors of an open file, because that would be
+   * Corrupts one of the files for which `isStored` is true: flips a bit, erases a sector, or writes a sector
+   * to the wrong position. Never erases the last sectors of an open file, because that would be
    * indistinguishable from a power loss. Returns a description of the damage, or null if there is no file to
    * corrupt.
    */
@@ -222,9 +222,9 @@ export class SimulatedDisk {
   }
 
   /**
-   * Makes the directory entries of a folder durable, as well as the entries that lead to the folder. The
-   * latter become durable even with the fault `isLying`, because a completely empty disk would make the data
-   * loss too easy to detect.
+   * Makes the directory entries of a folder durable, as well as the entries that lead to the folder. With the
+   * fault `isLying`, only the entries that lead to the folder become durable. If those were lost too, the
+   * disk would be completely empty, and the data loss would be too easy to detect.
    */
   #settleNames(path: string): void {
     const way = this.#walk(path).filter(node => node instanceof Folder)

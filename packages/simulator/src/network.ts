@@ -19,8 +19,8 @@ const windowBytes = 64 * 1024
 const firstEphemeralPort = 40_000
 
 /**
- * Connections between machines. They keep the order of bytes, but can be slow, blocked or broken, and split
- * data anywhere.
+ * Connections between machines. A connection keeps the order of bytes, but it can be slow, blocked or broken,
+ * and it can split the data into chunks at any position.
  */
 export class SimulatedNetwork {
   faults: NetworkFaults = { ...healthyNetwork }
@@ -68,8 +68,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Refuses connections from one host to another until `heal`, and resets the open ones, as a rejecting
-   * firewall does.
+   * Refuses connections from one host to another until `heal`, and resets the open connections, as a
+   * rejecting firewall does.
    */
   reject(from: string, to: string): void {
     this.#rejected.add(`${from}>${to}`)
@@ -80,8 +80,8 @@ export class SimulatedNetwork {
   /**
    * Drops connection attempts to a host for `durationMs`, as when DNS still has the old address of a
    * restarted pod. Connections that the host opens work in both directions, and the host can connect to
-   * itself. If `from` is given, only those hosts are affected. A dropped attempt runs into its timeout, even
-   * if the host becomes reachable before then.
+   * itself. If `from` is given, only attempts from those hosts are dropped. A dropped attempt runs into its
+   * timeout, even if the host becomes reachable before then.
    */
   makeUnreachable(host: string, durationMs: number, from: readonly string[] = ['*']): void {
     for (const source of from)

@@ -26,7 +26,8 @@ export class WindowsRules {
   }
 
   /**
-   * Returns the name as the folder spells it, ignoring case; or the name itself if there is no such entry.
+   * Looks `name` up in the folder, ignoring case, and returns the spelling of the matching entry. Returns
+   * `name` unchanged if no entry matches.
    */
   spelling(folder: Folder, name: string): string {
     if (folder.names.has(name)) return name
