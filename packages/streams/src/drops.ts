@@ -11,8 +11,8 @@ export function droppedNote(reason: DropReason): string {
 type Position = Pick<RecordInfo, 'topic' | 'partition' | 'offset'>
 
 /**
- * A record further in the future than this causes a warning. The error from a wrong time zone is smaller than
- * this.
+ * A record causes a warning if its timestamp is more than this far ahead of the wall clock. The limit is one
+ * day, so that a wrong time zone alone causes no warning.
  */
 export const suspiciousAheadMs = 86_400_000
 

@@ -148,7 +148,8 @@ export class Task implements TaskContext {
     this.#nodes = new Set(nodes)
     this.#committedNotes = notes
     this.#build(nodes)
-    // Load every drop counter now, because a note that is never read would be missing from the next commit.
+    // The counters of dropped records are stored as notes in the offset metadata. A commit includes only the
+    // notes that have been loaded, so load every counter now.
     for (const reason of dropReasons) this.note(droppedNote(reason))
   }
 

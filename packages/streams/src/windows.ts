@@ -7,7 +7,7 @@ export interface WindowOptions {
   emit?: 'update' | 'close'
   /**
    * With `emit: 'close'`, windows also close when a partition has had no input for this long. Off by default,
-   * because the wall clock then affects which records count as late.
+   * because with this option, the wall clock affects which records count as late.
    */
   idle?: Duration
   /** Retention: how long windows can be queried after their end; at least as long as they are open. */

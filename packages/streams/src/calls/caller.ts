@@ -58,8 +58,9 @@ export class Caller {
         const verdict = await breaker!.hold(attempt!, error)
         if (verdict === 'probe') continue
         if (verdict === 'failed' || ++pauses > maxPauses) throw error
-        // If the service recovered almost immediately, blame the record for the next failure. After a real
-        // outage, the next failure may mean that the service is down again.
+        // If other calls succeeded almost immediately, there was no real outage, so blame the record if its
+        // call fails again. After a real outage, do not blame the record, because the service may have gone
+        // down again.
         isRecordAtFault = verdict === 'recovered'
         if (!isRecordAtFault) retries = 0
       }

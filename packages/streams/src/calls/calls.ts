@@ -119,8 +119,8 @@ export class Calls {
   }
 
   /**
-   * Calls `onRecord` with the record of the next result, then forwards that result. Throws the last attempt's
-   * error if all attempts failed.
+   * Takes the oldest call, which must have finished. Passes the call's input record to `onRecord`, and then
+   * forwards the call's result. Throws the last attempt's error if all attempts failed.
    */
   handOn(onRecord: (record: KeptRecord) => void): void {
     const { record, outcome, handOn } = this.#waiting.shift()!

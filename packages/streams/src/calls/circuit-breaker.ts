@@ -21,7 +21,7 @@ export interface BreakerHost {
 
 /** One attempt of a call. */
 export interface Attempt {
-  /** The number of pauses that had begun before this attempt. */
+  /** How many times the circuit breaker had paused the step before this attempt began. */
   readonly pauses: number
   /** Whether it began during a pause. */
   readonly isProbe: boolean
@@ -36,8 +36,8 @@ const outageMs = 1_000
 /**
  * Distinguishes a service outage from bad records. A call that has exhausted its retries does not fail.
  * Instead, the breaker holds the call and pauses the step. The calls for subsequent records then probe the
- * service. Their number doubles in each round, so that the probes get past a run of bad records. If there are
- * no more records, the held calls take turns as probes. The first successful call ends the pause.
+ * service. The number of probes doubles in each round, so that the probes get past a run of bad records. If
+ * there are no more records, the held calls take turns as probes. The first successful call ends the pause.
  */
 export class CircuitBreaker {
   readonly limits: BreakerLimits
@@ -121,8 +121,8 @@ export class CircuitBreaker {
     const pause = this.#pause!
     const wasOutage = this.#isOutage
     pause.ms += elapsedMs
-    // Nothing is left to probe with, and the call for the newest record succeeded, so assume that the service
-    // is up.
+    // No further record is available as a probe, and the call for the newest record succeeded, so assume that
+    // the service is up.
     if (this.#host.isStarved() && this.#newestSuccess === this.#calls) return this.#end('recovered')
     const cause = pause.error instanceof Error ? pause.error.message : String(pause.error)
     if (pause.ms >= this.limits.maxPauseMs) {

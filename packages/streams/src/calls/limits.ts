@@ -53,8 +53,8 @@ export interface CallLimits {
 }
 
 /**
- * Maximum number of pending calls per key. They run sequentially, and must finish within the transaction
- * timeout.
+ * Maximum number of pending calls per key. The limit is low because the calls of one key run sequentially,
+ * and must all finish within the transaction timeout.
  */
 export const maxCallsPerKey = 4
 const maxBackoffMs = 60_000

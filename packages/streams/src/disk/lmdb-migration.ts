@@ -66,8 +66,8 @@ async function copyEntries(name: string, rows: Iterable<Row>, engine: Engine): P
 }
 
 /**
- * Decodes an entry with a long id. Its key begins with the store's name and a space; its value begins with
- * the length of the id, followed by the id.
+ * Decodes an entry with a long id. The entry's key begins with the store's name and a space. The entry's
+ * value begins with the length of the id, followed by the id.
  */
 function longEntry(key: Id, value: Buffer): [store: string, id: Id, stored: Buffer] {
   const idEnd = 4 + value.readUInt32BE(0)
@@ -75,8 +75,8 @@ function longEntry(key: Id, value: Buffer): [store: string, id: Id, stored: Buff
 }
 
 /**
- * The offset is stored under the changelog's name, and the other checkpoint fields under that name plus a
- * suffix.
+ * Copies the changelog checkpoints from LMDB to `engine`. In LMDB, the key of a checkpoint's offset is the
+ * changelog's name, and the key of each other field is that name plus a suffix.
  */
 function copyMarks(rows: Iterable<Row>, engine: Engine): void {
   const facts = new Map(Array.from(rows, ([key, value]) => [key, value.toString()]))

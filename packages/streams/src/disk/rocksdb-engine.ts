@@ -25,7 +25,8 @@ RocksDatabase.config({
   // Flush the largest memtable of any database. RocksDB's default policy would repeatedly flush the database
   // that is being written, while idle databases keep their memory.
   writeBufferManagerFlushPolicy: 'largestAcrossDBs',
-  // No transactions are used, so avoid the default, which allocates 2.5 MB of locks for each database.
+  // We use no RocksDB transactions, so avoid the default validation policy, which allocates 2.5 MB of locks
+  // for each database.
   occValidation: 'serial',
 })
 
@@ -51,8 +52,8 @@ export class RocksDbEngine implements Engine {
   readonly #folder: string
   readonly #db: RocksDatabase
   /**
-   * A second handle to the same database, which bypasses the write-ahead log. The log would double the writes
-   * of a long restore.
+   * A second handle to the same database. Writes through this handle bypass the write-ahead log, so that a
+   * long restore does not write every entry twice.
    */
   readonly #unlogged: RocksDatabase
   /** Stores with unlogged writes since the last flush. */

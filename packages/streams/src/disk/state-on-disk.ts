@@ -104,8 +104,8 @@ async function openDatabase(folder: string, onClosed: () => void, warn: Warn): P
 }
 
 /**
- * Replaces the database with the state of an earlier release, if any. After a crash, the migration simply
- * starts over.
+ * If an earlier release has left state in the folder `legacy`, migrates that state into a fresh `database`.
+ * After a crash, the migration simply starts over.
  */
 async function migrateOnce(legacy: string, database: string, warn: Warn): Promise<void> {
   const dataFile = join(legacy, 'data.mdb')

@@ -50,8 +50,8 @@ const parameters = {
   table: orSubstitute(objects.table, objects.globalTable),
   name: {
     words: 'a string that names the step',
-    // Existing JavaScript programs have stored state under names that are not strings, so these names must
-    // stay valid.
+    // Some existing JavaScript programs pass a name that is not a string, such as a number. Their state is
+    // stored under that name, so such names must stay valid.
     fits: (value: unknown) => ['string', 'number', 'bigint', 'boolean'].includes(typeof value),
   },
   other: {

@@ -4,7 +4,7 @@ import { type Flow, plainText, valueFormat } from './builder.ts'
 
 /**
  * Repartitions by key through an internal topic, unless the records are already partitioned by key.
- * `isChange`: the records are table updates, each with its old value.
+ * `isChange` is true if the records are table updates, each of which also carries the row's old value.
  */
 export function repartitionIfNeeded(
   flow: Flow,

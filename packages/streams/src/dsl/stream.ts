@@ -109,8 +109,8 @@ export class Stream<K, V> {
   }
 
   /**
-   * Gives each record a new key and value. Keys that are not strings need a `format` before records are
-   * grouped by them.
+   * Gives each record a new key and value. If the new keys are not strings, you must give their `format` in
+   * order to group by key later.
    *
    * @example orders.map(order => [order.product, order.amount])
    */

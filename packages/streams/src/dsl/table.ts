@@ -36,8 +36,8 @@ export function historyStore(
 }
 
 /**
- * The latest value of each key. The type `Deleted` is `null` if rows can be deleted, otherwise `never`. It is
- * added to the value type of `toStream()`.
+ * A table, which holds the latest value of each key. The type parameter `Deleted` is `null` if rows can be
+ * deleted, and otherwise `never`. The values of `toStream()` have the type `V | Deleted`.
  */
 export class Table<K, V, Deleted extends null = null> {
   /** For use by downstream steps. */
@@ -61,8 +61,9 @@ export class Table<K, V, Deleted extends null = null> {
   filter(test: (value: V, key: K) => boolean): Table<K, V> {
     checkArguments('filter', { test })
     const filtered = this.#derive<V, null>(tableFilter(test), this.flow.value)
-    // Without old values, every update of a filtered-out row emits a tombstone. Kafka Streams allows that
-    // only for source tables.
+    // A filter that does not get a row's old value emits a tombstone for every update of a filtered-out row.
+    // Kafka Streams emits these redundant tombstones only for source tables, so request old values for any
+    // other table.
     if (isComputed(this.flow.node)) enableSendingOldValues(filtered.flow.node)
     return filtered
   }

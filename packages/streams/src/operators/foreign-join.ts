@@ -5,9 +5,10 @@ import { timestamped } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator, Row } from '../topology.ts'
 
-// A foreign-key join exchanges two kinds of message. Each left row sends a subscription to the partition of
-// the right table that has its foreign key. Each change of a right row sends a response to all its
-// subscribers. A response identifies the left value that it answers, so that stale responses can be ignored.
+// A foreign-key join exchanges two kinds of message. Each left row subscribes to the right row that its
+// foreign key names, by sending a subscription to that right row's partition. When a right row changes, a
+// response goes to every left row that has subscribed to it. A response identifies the left value that it
+// answers, so that stale responses can be ignored.
 
 export interface ForeignJoin {
   readonly kind: 'inner' | 'left'

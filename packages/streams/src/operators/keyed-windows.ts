@@ -45,8 +45,8 @@ export function windowView(spec: StoreSpec, shape: Shape): (task: TaskContext) =
 }
 
 /**
- * The common part of sliding and session windows, whose bounds depend on the records of a key. Emits each
- * update of a window, or only its final result.
+ * The code that sliding windows and session windows share. For both kinds, the bounds of a window depend on
+ * the records of its key. Emits either each update of a window or only the window's final result.
  */
 export class KeyedWindows {
   readonly time: { value: number }

@@ -10,8 +10,9 @@ import { KeyedWindows, windowView } from './keyed-windows.ts'
  * `sizeMs` apart. A record at time t defines two windows: a left window [t − size, t], and a right window
  * [t + 1, t + 1 + size], which exists only if it contains records.
  *
- * A new window can therefore be initialised from the latest window that starts before it: that window
- * contains either exactly the earlier records that belong in the new window, or none of them.
+ * A new window can therefore be initialised from its predecessor, the latest window with an earlier start.
+ * The predecessor either contains exactly those earlier records that belong in the new window, or contains
+ * none of those records.
  */
 export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Folding): Operator {
   const { sizeMs, graceMs } = windows
@@ -40,8 +41,8 @@ export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Fold
           // The right window gets this result, which does not include the new record.
           const latest = containing[0]
           const right = latest !== undefined && latest.timestampMs > t ? { ...latest } : undefined
-          // A late record counts only in the windows that are still open, and creates no window that starts
-          // after it, as in Kafka Streams.
+          // As in Kafka Streams, a late record counts only in the windows that are still open. It also
+          // creates no window that starts after the record's timestamp.
           const previousMs = [containing.find(({ timeMs }) => timeMs === leftMs), before]
             .map(item => item?.timestampMs ?? t)
             .find(timestampMs => timestampMs < t)

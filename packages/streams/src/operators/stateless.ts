@@ -13,7 +13,8 @@ export type Callback = (value: any, key: any, record: RecordInfo) => any
 export const source: Operator = { type: 'source', build: (_task, next) => [next] }
 
 /**
- * Checks the result of a user's predicate. Rejects a promise, which would be truthy whatever it resolves to.
+ * Checks the result of a user's predicate. Throws if the result is a promise, because a promise is truthy
+ * even if it resolves to false.
  */
 export function holds(result: unknown): boolean {
   if (result instanceof Promise)
@@ -87,8 +88,8 @@ export function merge(inputCount: number): Operator {
 }
 
 /**
- * Finds the first matching predicate, and forwards its index in the handler's `old` argument. Only tables use
- * that argument otherwise.
+ * Finds the first matching predicate, and passes that predicate's index to the next step as the argument
+ * `old`. The argument is free for this purpose, because only tables have old values.
  */
 export function choose(tests: readonly Callback[]): Operator {
   return {

@@ -68,8 +68,8 @@ export function storeView(spec: StoreSpec): (task: TaskContext) => View {
 }
 
 /**
- * Keeps the latest value of each key: the first step of a table that is read from a topic or made from a
- * stream.
+ * Stores the latest value of each key. This operator is the first step of every table that is read from a
+ * topic or made from a stream.
  */
 export function tableStore(spec: StoreSpec, type = 'table'): Operator {
   return {

@@ -26,8 +26,8 @@ const maxWarmups = 2
 
 /**
  * Assigns tasks evenly and stickily: if possible, a task stays on its current worker, or goes to a worker
- * that has its state. A stateful task moves only to a worker that has caught up with its changelogs, if there
- * is such a worker (KIP-441). Pure: the same input gives the same assignment.
+ * that has the task's state. If any worker has caught up with a stateful task's changelogs, the task is
+ * assigned only to such a worker (KIP-441). Pure: the same input gives the same assignment.
  */
 export function assignTasks(
   tasks: readonly string[],
@@ -50,7 +50,7 @@ export function assignTasks(
   const hasRoom = (worker: Assignee) =>
     worker.active.length < least || (worker.active.length === least && extra > 0)
 
-  // A worker that must give up tasks first gives up the tasks for which another worker has caught-up state.
+  // If a worker has too many tasks, prefer to move the tasks for which another worker has up-to-date state.
   const isReadyElsewhere = (task: string, { processId }: Worker) =>
     ordered.some(other => other.processId !== processId && other.ready.includes(task))
   for (const list of ['owned', 'held'] as const)
@@ -71,7 +71,10 @@ export function assignTasks(
   )
 }
 
-/** Keeps each task on a worker that has caught-up state, until the task's future owner has warmed up. */
+/**
+ * Postpones the move of a task whose new owner does not have up-to-date state yet. The task runs on a worker
+ * that has the state, while the new owner restores a warm-up replica.
+ */
 function waitForState(tasks: readonly string[], workers: readonly Assignee[]): void {
   let warmups = 0
   for (const task of tasks) {

@@ -3,9 +3,10 @@ import { commitOffsets, offsetsOf, partitionsOf } from '@vivarium/kafka-client/i
 import type { Topology } from '../topology.ts'
 
 /**
- * Implements `startAt: 'latest'` by committing the end offsets of those topics when the application starts
- * for the first time. On later starts, a partition without a committed offset is read from the beginning, so
- * that no new record is missed. With `isReadCommitted`, the last stable offset is used as the end offset.
+ * Implements `startAt: 'latest'` for the topics that have this option, by committing their end offsets when
+ * the application starts for the first time. On later starts, a partition without a committed offset is read
+ * from the beginning, so that no new record is missed. With `isReadCommitted`, the last stable offset is used
+ * as the end offset.
  */
 export async function skipEarlierRecords(
   cluster: Cluster,
@@ -26,8 +27,8 @@ export async function skipEarlierRecords(
           groupId,
         })
       } catch (error) {
-        // UNKNOWN_MEMBER_ID means that another instance has joined the group, so it has already committed
-        // these offsets.
+        // UNKNOWN_MEMBER_ID means that another instance has joined the group. Instances commit these offsets
+        // before they join, so the error can be ignored.
         if (!(error instanceof ServerError) || error.code !== errorCodes.UNKNOWN_MEMBER_ID) throw error
       }
     }

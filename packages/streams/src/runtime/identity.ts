@@ -11,9 +11,9 @@ export interface IdentityRecord {
 }
 
 /**
- * The persistent identity of an instance. Only one running instance holds it at a time. After a crash, the
- * next holder reuses two ids of its predecessor: the transactional id, which aborts the open transaction, and
- * the member id, so that the group does not wait for the session timeout.
+ * The persistent identity of an instance. Only one running instance holds an identity at a time. After a
+ * crash, the next holder reuses two ids of its predecessor. Reusing the transactional id aborts the
+ * predecessor's open transaction. Reusing the member id saves the group from waiting for the session timeout.
  */
 export interface Identity {
   /** The record of a predecessor that did not shut down gracefully; otherwise null. */
@@ -27,8 +27,8 @@ export interface Identity {
 export const transientIdentity: Identity = { inherited: null, save: () => {}, release: () => {} }
 
 /**
- * Returns the id of a static member. It depends only on the two names, not on anything stored on disk. It is
- * a hash, so that different pairs of names give different ids.
+ * Returns the id of a static member. The id is a hash of `applicationId` and `instanceId`, so it differs for
+ * each such pair, and does not depend on anything stored on disk.
  */
 export function staticId(applicationId: string, instanceId: string): string {
   return createHash('sha256').update(`${applicationId} ${instanceId}`).digest('hex').slice(0, 32)

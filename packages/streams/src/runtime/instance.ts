@@ -52,7 +52,8 @@ const maxTurnMs = 10
 const purgeEveryMs = 30_000
 /**
  * The time after which brokers abort an open transaction, as in Kafka Streams. After an instance crashes,
- * other instances wait this long for its offsets, unless they can abort its transaction themselves.
+ * its open transaction keeps the new owners of its tasks from reading the committed offsets. The new owners
+ * wait this long, unless they can abort the transaction themselves.
  */
 const transactionTimeoutMs = 10_000
 
@@ -98,8 +99,9 @@ export class Instance {
   /** Whether tasks had more work at the end of the last turn. */
   #isBusy = false
   /**
-   * The number of records that each task processes per round. It grows while rounds are quick. With slow
-   * records, a large batch could make a round exceed the session or transaction timeout.
+   * The number of records that each task processes per round. The number starts small, and grows only while
+   * rounds finish quickly. If records are slow to process, a large batch could make a round exceed the
+   * session or transaction timeout.
    */
   #batchSize = 1
 
@@ -225,8 +227,8 @@ export class Instance {
       this.warn(
         'the instance is closing without a final commit, so its most recent records will be processed again',
       )
-    // Clear the saved identity. The group will fence this transactional id, and would also fence a successor
-    // that reused it.
+    // Clear the saved identity. The remaining members will fence this instance's transactional id, so a
+    // successor that reused the id would be fenced too.
     else this.#folders.identity.save(null)
     await this.#release()
     this.#done.resolve()
@@ -272,7 +274,8 @@ export class Instance {
     while (!this.#isClosing) {
       const fetched = await this.#reader.poll(this.#isBusy ? 0 : Math.min(100, this.#commitEveryMs))
       // Clear the flag, so that the next `poll` waits unless a task has work. During a rebalance, the code
-      // below may never wait for I/O, and without a waiting `poll`, broker responses would never be read.
+      // below may never wait for I/O. If `poll` did not wait either, this loop would starve the event loop,
+      // and broker responses would never be read.
       this.#isBusy = false
       // A task that restarts before this runs fetches from its last commit, and must not get these records.
       const recipients = [...this.tasks.running.values()]
@@ -317,8 +320,8 @@ export class Instance {
   }
 
   /**
-   * After a retriable error, all work since the last commit is repeated, even if the brokers are down for a
-   * long time. Other errors stop the instance.
+   * Runs `act`. After a retriable error, rolls back and restarts all tasks from the last commit. The rollback
+   * is retried for as long as the brokers are down. Other errors stop the instance.
    */
   async #attempt(act: () => Promise<void>): Promise<void> {
     let error = await catchRecoverable(act)
@@ -425,7 +428,8 @@ export class Instance {
       lost: () =>
         this.#exclusively(async () => {
           this.#membership = null
-          // If there is no assignment yet, only a predecessor's member id has expired, and no work is lost.
+          // If this instance has no assignment yet, the expired member id is the one that it took over from
+          // its predecessor. No work is lost in that case.
           if (this.work === noWork) return
           const error = new Error('this instance was removed from its consumer group')
           this.#emit({ type: 'retrying', error })

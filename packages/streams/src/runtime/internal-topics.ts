@@ -74,8 +74,8 @@ export async function prepareDeadLetters(
 }
 
 /**
- * Sets CreateTime on internal topics that were created with LogAppendTime, and warns if it lacks the
- * permission.
+ * Changes the timestamp type of internal topics from LogAppendTime to CreateTime. Warns if the application is
+ * not authorized to make that change.
  */
 export async function ensureCreateTime(
   cluster: Cluster,

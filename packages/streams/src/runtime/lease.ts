@@ -10,8 +10,8 @@ export class Lease {
    */
   isStale = false
   /**
-   * Whether the local state has caught up with the changelogs, during this lease or the previous lease. After
-   * that, the state lags only a little.
+   * Whether the local state has caught up with the changelogs, at some point during this lease or the
+   * previous lease of the same task. State that has caught up once lags only a little afterwards.
    */
   hasCaughtUp: boolean
   isOver = false

@@ -49,8 +49,8 @@ export interface Work {
   /** Transactional ids of all members. */
   readonly producers?: readonly string[]
   /**
-   * Topics that each pattern matches, in the order of the patterns. Instances must agree on them, because
-   * they define the tasks.
+   * Topics that each pattern matches, in the order of the patterns. All instances must use the same lists,
+   * because the matched topics determine the tasks.
    */
   readonly matches?: readonly (readonly string[])[]
   /**
@@ -172,8 +172,8 @@ export function decodeWork({ userData }: Assignment): Work {
 }
 
 /**
- * Returns a task's input partitions, which Kafka's tools show as the member's assignment. Some may not exist,
- * if one input topic has fewer partitions than the others.
+ * Returns a task's input partitions, which Kafka's tools show as the member's assignment. If the input topics
+ * differ in their partition counts, the result may include partitions that do not exist.
  */
 function partitionsOf(topology: Topology, task: string): TopicPartition[] {
   const topics = topology.subTopologies[subOf(task)]!.sources.flatMap(({ source }) => source!.topics)

@@ -21,8 +21,8 @@ export function notesText(notes: Iterable<readonly [name: string, value: number]
 
 /**
  * Encodes named numbers compactly, as in `1700000000000 8Pkl2aQ=0 …`. The greatest number comes first. Each
- * entry then has a hash of its name, and its distance from the greatest number in base 36. The numbers of one
- * task are close together, so the distances are short.
+ * following entry has the form `hash=distance`: a hash of the name, and how far the entry's number is below
+ * the greatest number, in base 36. The numbers of one task are close together, so the distances are short.
  */
 function shortText(notes: readonly (readonly [string, number])[]): string {
   const greatest = Math.max(...notes.map(([, value]) => value))

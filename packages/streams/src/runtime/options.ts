@@ -6,8 +6,8 @@ import type { RecordError } from '../record-error.ts'
 export interface StartOptions extends ClusterOptions {
   /**
    * `at-least-once`: after a failure some records may be processed again. `exactly-once`: results, state and
-   * offsets are committed together or not at all; consumers must read committed records only. Needs brokers
-   * with transactions.
+   * offsets are committed together or not at all; consumers of the results must use `read_committed`.
+   * `exactly-once` needs brokers that support transactions.
    */
   guarantee?: 'at-least-once' | 'exactly-once'
   /**
@@ -17,8 +17,8 @@ export interface StartOptions extends ClusterOptions {
    */
   state?: 'memory' | { folder: string }
   /**
-   * Size of the instance's cache of deserialized store entries, estimated from their stored size: 32 MiB by
-   * default.
+   * Maximum size of the instance's cache of deserialized store entries: 32 MiB by default. The memory that an
+   * entry uses is estimated from its serialized size.
    */
   maxCacheBytes?: number
   /**
@@ -86,8 +86,8 @@ export interface QueryOptions extends QueryClientOptions {
   /** By default, any free port. */
   port?: number
   /**
-   * Name or address at which others reach this instance. By default `host`; if that is a wildcard, the
-   * address through which this machine reaches the brokers.
+   * Name or address at which other instances and programs reach this instance. The default is `host`. If
+   * `host` is a wildcard, the default is the local address through which this machine reaches the brokers.
    */
   advertisedHost?: string
   /** By default, the port that it listens on. */

@@ -121,9 +121,9 @@ export class Output {
   }
 
   /**
-   * Commits without a transaction, in an order in which a crash between two steps can only repeat work.
-   * Results are written before the state that marks them as emitted, and a merged session is written before
-   * its parts are deleted.
+   * Commits without a transaction. The steps are ordered so that a crash between two steps can cause work to
+   * be repeated, but never lost. Results are written before the state that marks them as emitted, and a
+   * merged session window is written before the windows that it replaces are deleted.
    */
   async #commitInSteps(tasks: readonly RunningTask[], member: Membership): Promise<void> {
     const claims = tasks.flatMap(({ claim }) => claim)

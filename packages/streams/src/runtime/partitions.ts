@@ -25,7 +25,8 @@ export function planPartitions(
       counts.set(name, count)
     }
   const meeting = copartitionedTopics(topology)
-  // Partition counts depend on each other. Each round resolves at least one more topic.
+  // The partition count of an internal topic can depend on other internal topics. Each round determines the
+  // count of at least one more topic, so one round per topic is enough.
   for (let round = 0; round <= own.size; round++) {
     for (const [name, wanted] of own) {
       const partners = meeting.filter(topics => topics.includes(name)).flat()

@@ -222,7 +222,8 @@ export class RunningTask {
   }
 
   /**
-   * Offsets that have changed since the last commit. The first partition's offset carries the task's notes.
+   * Returns the offsets that have changed since the last commit. The task's notes (named numbers that must
+   * survive a restart) are stored in the metadata of the first partition's offset.
    */
   uncommittedOffsets(): PartitionOffset[] {
     const notes = notesText(Array.from(this.task.notes, ([name, { value }]) => [name, value]))

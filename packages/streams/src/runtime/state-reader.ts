@@ -51,9 +51,9 @@ const acceptableLag = 10_000
 const tombstoneRetentionMs = 86_400_000
 
 /**
- * Restores state from changelogs while other tasks keep processing. It restores both the stores that an
- * active task needs before it can start, and standby replicas. Reading continues from the end of the local
- * state.
+ * Restores state from changelogs while other tasks keep processing. This covers standby replicas, and the
+ * stores that an active task needs before it can start. Each changelog is read from the offset that the local
+ * state has already reached.
  */
 export class StateReader {
   readonly #cluster: Cluster
@@ -166,8 +166,9 @@ export class StateReader {
       const origin = `${this.#cluster.clusterId} ${topics[i]!.topicId}`
       // Earlier releases stored no origin, and brokers before Kafka 2.8 have no topic ids.
       const isAhead = offset > (ownEnds.get(changelog) ?? Number.POSITIVE_INFINITY)
-      // Ignore the last offset, which may be a transaction marker. Compaction never removes the last record
-      // anyway.
+      // A store that lacks only the changelog's last offset is not behind, because that offset may be a
+      // transaction marker. If that offset holds a record instead, the store will still get the record,
+      // because compaction never removes the last record of a log.
       const isBehind = offset < (ends.get(changelog) ?? 0) - 1
       const stored = engine.originOf(changelog)
       const isForeign = isAhead || (stored ?? origin) !== origin
@@ -182,9 +183,10 @@ export class StateReader {
   }
 
   /**
-   * Returns the changelogs' end offsets. These lie past any open transactions, so that restoring waits until
-   * the transactions complete. This matters because the previous owner's commit marker may not have reached
-   * the changelog yet, and because committed records may follow the open transaction of a crashed instance.
+   * Returns the changelogs' end offsets. These offsets lie past any open transactions, so that restoring
+   * waits until the transactions complete. This matters because the previous owner's commit marker may not
+   * have reached the changelog yet, and because committed records may follow the open transaction of a
+   * crashed instance.
    */
   async #endsOf(stores: readonly StoreSpec[], partition: number): Promise<Map<string, number>> {
     const own = stores.filter(spec => !spec.isSourceTopic).map(spec => ({ topic: spec.changelog, partition }))
@@ -205,8 +207,8 @@ export class StateReader {
   }
 
   /**
-   * Restores one store at a time, so that the first tasks can start early. Standby replicas are read in
-   * parallel.
+   * Lets only one store of the active tasks restore at a time, so that the first tasks can start early.
+   * Standby replicas are exempt from this limit.
    */
   #scheduleRestores(): void {
     const restoring = [...this.#readings.values()].filter(({ end }) => end !== null)

@@ -11,8 +11,8 @@ export interface TaskStatus {
 /** A running application. */
 export interface Running extends AsyncDisposable {
   /**
-   * Resolves when the application was closed; rejects if it cannot continue, which crashes the process unless
-   * the rejection is handled.
+   * Resolves when the application has been closed, and rejects if the application cannot continue. If you do
+   * not handle the rejection, it crashes the process.
    */
   readonly done: Promise<void>
   readonly status: TaskStatus

@@ -28,8 +28,8 @@ export interface Commit {
 }
 
 /**
- * The origin (source cluster and topic) recorded for a store while it is being cleared. It matches no real
- * topic, so clearing starts over if a crash interrupts it.
+ * The placeholder that is recorded as a store's origin (source cluster and topic) while the store is being
+ * cleared. The placeholder matches no real topic, so after a crash, a partly cleared store is cleared again.
  */
 export const clearedOrigin = 'cleared'
 

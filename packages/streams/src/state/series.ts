@@ -63,9 +63,9 @@ export class SeriesStore {
   }
 
   /**
-   * Returns the items that a step is still waiting on, as selected by `isAwaited`. Call it when the task
-   * starts. While `isAwaited` is true for an item, the store keeps returning the same object for it, so that
-   * the step sees changes to the item.
+   * Returns the items that a step is still waiting on, as selected by `isAwaited`. Call this method when the
+   * task starts. While `isAwaited` is true for an item, the store always represents that item by the same
+   * object, so that the step sees changes to the item.
    */
   hold(streamTimeMs: number, isAwaited: (item: Item) => boolean): { id: Id; item: Item }[] {
     this.#isAwaited = isAwaited

@@ -102,7 +102,7 @@ for (const [kind, options, isBad, withinMs] of [
     assert.deepEqual(await stage.committed(), values.filter(isGood))
   })
 
-test('an input of only bad records causes a single pause of maxPause, and a later outage is waited out again', async () => {
+test('if all records are bad, the task pauses only once, for maxPause, and still pauses for a later outage', async () => {
   const stage = await calling({ circuitBreaker: { maxPause: '10s' } })
   await stage.write(valuesOf(2_000, () => true))
   await stage.untilDone(2_000, 20_000)
