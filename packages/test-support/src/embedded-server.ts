@@ -6,8 +6,8 @@ import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform
 import { readSettings, type ServerWorld, ZooKeeperServer } from '@vivarium/zookeeper-server'
 
 /**
- * A standalone server on a free port, in the test's process. At the end, it is stopped and its folder is
- * deleted.
+ * A standalone server on a free port, in the test's process. Disposing of this object stops the server and
+ * deletes its folder.
  */
 export interface EmbeddedServer extends AsyncDisposable {
   readonly server: ZooKeeperServer
@@ -26,7 +26,7 @@ export async function temporaryFolder(): Promise<AsyncDisposable & { path: strin
 }
 
 /**
- * Starts a server with its data in `folder`, or in a temporary one. `world` replaces the real clock, disk,
+ * Starts a server with its data in `folder`, or in a temporary folder. `world` replaces the real clock, disk,
  * network or random numbers.
  */
 export async function startServer(

@@ -1,10 +1,10 @@
 // Ports for servers that must know their port before they start, such as the members of an ensemble. All
 // other servers bind port 0.
 //
-// No other process takes such a port between its allocation and its use, for two reasons. The port is above
-// the range that `startCluster` uses, and below the ephemeral range that the system uses for outgoing
-// connections and for port 0. And this process reserves the port until it exits, by binding the UDP port of
-// the same number. Other tests skip ports that are reserved in this way.
+// No other process takes such a port between its allocation and its use, for two reasons. First, the port is
+// above the range that `startCluster` uses, and below the ephemeral range that the system uses for outgoing
+// connections and for port 0. Second, this process binds the UDP port of the same number, which reserves the
+// port until the process exits. Other tests skip ports that are reserved in this way.
 import { createSocket, type Socket } from 'node:dgram'
 import { createServer } from 'node:net'
 

@@ -96,8 +96,8 @@ export class InspectableCluster implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the new broker and the others know each other. `settings`: extra lines of its
-   * server.properties.
+   * Starts a broker, and resolves when that broker and the other brokers know each other. `settings` are
+   * extra lines for the new broker's server.properties.
    */
   async startBroker(id: number, settings: readonly string[] = []): Promise<KafkaBroker> {
     const path = await this.writeSettings(id, settings)
@@ -152,8 +152,8 @@ export class InspectableCluster implements AsyncDisposable {
   }
 
   /**
-   * Moves the brokers' clock forward in one step. After more than 20 seconds they may drop their connection
-   * to ZooKeeper.
+   * Moves the brokers' clock forward in one step. A step of more than 20 seconds may make the brokers drop
+   * their connections to ZooKeeper.
    */
   advanceClock(ms: number): void {
     if (this.#movableClock === null) throw new Error('start the cluster with { hasMovableClock: true }')

@@ -28,8 +28,9 @@ export class Processes implements AsyncDisposable {
   }
 
   /**
-   * Starts `count` servers and waits until they serve. They are Apache's if APACHE_ZOOKEEPER_CLASSPATH is
-   * set. `jaas` is the content of a JAAS file with the users who may authenticate with SASL.
+   * Starts `count` servers and waits until they serve. If APACHE_ZOOKEEPER_CLASSPATH is set, starts Apache's
+   * servers instead of ours. `jaas` is the content of a JAAS file with the users who may authenticate with
+   * SASL.
    */
   static async start(count: number, { jaas }: { jaas?: string } = {}): Promise<Processes> {
     const ensemble = await Processes.configure(count, { config: { extendedTypesEnabled: 'true' } })
@@ -90,8 +91,8 @@ export class Processes implements AsyncDisposable {
   }
 
   /**
-   * Replaces the members in the configuration of these servers. The lines are complete `server.N` lines,
-   * including the client port.
+   * Replaces the member list in the configuration files of the servers `ids`. Each element of `lines` is a
+   * complete `server.N` line, including the client port.
    */
   async setMembers(lines: readonly string[], ids: readonly number[]): Promise<void> {
     for (const id of ids) {

@@ -4,8 +4,8 @@ import type { TargetKind } from './target.ts'
 const stallMs = 50
 const memoryFactor = 8
 /**
- * How often an input is run again after it has exceeded a CPU or memory limit. Contention, the JIT compiler
- * or the garbage collector can push one run over a limit, but not this many runs in a row.
+ * How many times an input is run again after it has exceeded a CPU or memory limit. Contention, the JIT
+ * compiler or the garbage collector can push one run over a limit, but not this many runs in a row.
  */
 const repetitions = 8
 

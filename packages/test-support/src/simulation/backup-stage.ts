@@ -33,8 +33,8 @@ export async function readAll(cluster: Cluster, topic: string): Promise<Received
 }
 
 /**
- * Starts a simulated cluster with a backup store. If `from` is given, the store starts with the backups of
- * that fixture.
+ * Starts a simulated cluster with a backup store. If `from` names an earlier fixture, the store starts with
+ * that fixture's backups.
  */
 export async function stage({
   seed = 1,

@@ -167,8 +167,8 @@ export async function start({ world, ensemble, brokers }: SimulatedCluster): Pro
 }
 
 /**
- * Advances the virtual time until a task has finished. Rejects after a minute, since a healthy cluster needs
- * less.
+ * Advances the virtual time until a task has finished. Rejects after one virtual minute, because a healthy
+ * cluster finishes the task sooner.
  */
 export function during<T>(world: World, what: string, task: Promise<T>): Promise<T> {
   return untilFinished(world, task, what)

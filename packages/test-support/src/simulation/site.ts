@@ -58,9 +58,10 @@ export class Site {
   }
 
   /**
-   * Makes a starting broker behave like Apache's brokers, which at first respond that a topic does not exist.
-   * Vivarium's brokers normally hold client requests until they know all topics. The wrong responses end
-   * before a client would conclude that the topic is really missing.
+   * Makes a starting broker behave like Apache's brokers, which wrongly report existing topics as unknown
+   * until they have received the metadata. Vivarium's brokers normally hold client requests until they know
+   * all topics. The broker gives the wrong responses only briefly, and stops before a client would conclude
+   * that the topic is really missing.
    */
   #answerEarly({ earlyRequests }: Pick<KafkaBroker, 'earlyRequests'>): void {
     let untilMs: number | null = null
