@@ -68,16 +68,16 @@ const maxYieldFactor = 5
 
 /**
  * Fast leader election. Each server first votes for itself and tells the others. When it learns of a better
- * candidate, it votes for that one and tells the others again. Once a quorum votes for the same server, that
- * one leads.
+ * candidate, it votes for that candidate and announces the new vote. Once a quorum votes for the same server,
+ * that server leads.
  *
  * A server that the others cannot connect to would be a useless leader, so it yields: it does not propose
  * itself, and votes for any candidate whose history is as new as its own. It proposes itself ("stands") only
  * if there is no such candidate. All servers still rank the candidates in the same order, so the other
- * servers need not know that it yields.
+ * servers need not know that a server is yielding.
  *
- * Pure: messages and time are inputs. Compatible with Apache's FastLeaderElection, so both can vote in one
- * election.
+ * Pure: messages and time are inputs. Compatible with Apache's FastLeaderElection, so Vivarium's and Apache's
+ * servers can vote in the same election.
  */
 export class Election {
   readonly #options: Omit<ElectionOptions, keyof Electorate>
@@ -166,8 +166,8 @@ export class Election {
    * Records a vote that arrived between elections, and was therefore not counted.
    *
    * The sender must repeat that vote. An Apache server does not reply to a worse vote in the same round, and
-   * can take up to a minute to resend its vote unprompted. It does reply to a vote from a later round, so the
-   * next election skips the missed round.
+   * can take up to a minute to resend its vote unprompted. An Apache server does reply to a vote from a later
+   * round, so the next election skips the missed round.
    * @internal
    */
   missed({ round }: Vote): void {
@@ -258,8 +258,8 @@ export class Election {
   }
 
   /**
-   * Handles another server's vote while this server is deferring to other candidates and has not chosen a
-   * candidate in that round.
+   * Handles another server's vote while this server is deferring to other candidates and has not yet chosen a
+   * candidate in the round of that vote.
    */
   #yieldTo(n: Notification, nowMs: number): void {
     if (!this.#rule.voters.has(n.leader) || n.zxid === -1n) return
@@ -274,8 +274,9 @@ export class Election {
     const isAwaited = (sid: Sid) =>
       sid !== this.#options.myId && !this.#votes.has(sid) && !this.#absent.has(sid)
     if (![...this.#rule.voters].some(isAwaited)) return this.#stand(nowMs)
-    // The other candidate has an older history than this server. Its voters wait only `finalizeMs` for a
-    // better candidate before they elect it, so propose this server within half that time.
+    // The other candidate has an older history than this server. The servers that vote for that candidate
+    // wait only `finalizeMs` for a better candidate before they conclude the election. So propose this server
+    // within half that time.
     this.#standAtMs = Math.min(this.#standAtMs, nowMs + this.#options.finalizeMs / 2)
   }
 
@@ -320,8 +321,8 @@ export class Election {
       this.#announce()
       this.#countOwn()
     } else if (this.#isBetter(this.#vote, n)) {
-      // The sender may have missed the better vote, because it was still following a leader when the vote was
-      // announced.
+      // Send this server's better vote again. The sender may have missed the first announcement, because the
+      // sender was still following a leader at that time.
       this.#answer(n.sender)
     }
     this.#count(n, nowMs)
@@ -359,7 +360,8 @@ export class Election {
 
   /**
    * Handles a vote from a server that is already FOLLOWING or LEADING, and joins the established leader if
-   * there is one. Only the current configuration counts: the next one may never have been committed.
+   * there is one. Only a quorum of the current configuration counts, because a pending reconfiguration may
+   * never have been committed.
    */
   #receivedSettled(n: Notification): void {
     if (n.round === this.#round) {
@@ -465,8 +467,8 @@ export class Election {
   }
 
   /**
-   * Schedules an early resend of this server's notification. The voters are in an election, and report its
-   * result only to a server that asks them.
+   * Schedules an early resend of this server's notification. This server cannot vote, and the voters are
+   * holding an election. They tell a non-voter the result only in reply to a notification.
    */
   #askAgainSoon(nowMs: number): void {
     this.#notificationMs = this.#options.minNotificationMs
@@ -484,7 +486,7 @@ function asVote(vote: Vote, round: bigint): Vote {
 
 /**
  * Whether two votes are for the same leader. Between servers that are already FOLLOWING or LEADING, zxids and
- * rounds may differ, because some joined late.
+ * rounds may differ, because a server may have joined the leader after the election.
  */
 function isSameVote(a: Notification, b: Notification): boolean {
   if (a.leader !== b.leader) return false

@@ -9,8 +9,8 @@ export interface LeaderEffects {
   persistCurrentEpoch(epoch: bigint): void
   sendLeaderInfo(to: Sid, epoch: bigint): void
   /**
-   * Bring this learner up to date, send NEWLEADER, then the outstanding proposals and all later proposals and
-   * commits.
+   * Bring this learner up to date, and send it NEWLEADER. Then send the outstanding proposals, followed by
+   * all later proposals and commits.
    */
   synchronize(learner: Sid, peerLastZxid: bigint): void
   /**
@@ -20,18 +20,19 @@ export interface LeaderEffects {
   startServing(zxid: bigint): void
   sendUpToDate(to: Sid): void
   /**
-   * Send the proposal to all learners and write it to the log. When it is durable, call `ack` for this
-   * server.
+   * Send the proposal to all learners and write it to the log. When the proposal is durable, call `ack` for
+   * this server.
    */
   propose(zxid: bigint, entry: Uint8Array): void
   /**
-   * Tell all learners, apply the transaction, and reply to the client. `nextLeader` is given only for a
-   * reconfiguration. If it is another server, the learners must follow that one from now on.
+   * Send the commit to all learners, apply the transaction, and reply to the client. `nextLeader` is given
+   * only for a reconfiguration. If `nextLeader` is not this server, the learners must follow `nextLeader`
+   * from now on.
    */
   commit(zxid: bigint, entry: Uint8Array, nextLeader?: Sid): void
   /**
-   * Send a ping to each learner, after everything sent before. For each reply, call `confirmed` with `round`.
-   * A reply to a later round also confirms the earlier ones.
+   * Send a ping to each learner, queued behind all earlier packets. For each reply, call `confirmed` with
+   * `round`. A reply to a later round also confirms all earlier rounds.
    */
   confirm(round: number): void
   /** Disconnect this learner, which this server cannot lead. */
@@ -198,8 +199,8 @@ export class Leader {
   }
 
   /**
-   * Handles ACKEPOCH. A `currentEpoch` of −1 means that the learner accepted this epoch earlier, and must not
-   * be counted again.
+   * Handles ACKEPOCH. A `currentEpoch` of −1 means that the learner has accepted this epoch before, so its
+   * acknowledgement must not count towards the quorum a second time.
    */
   ackEpoch(sid: Sid, currentEpoch: bigint, lastZxid: bigint, nowMs: number): void {
     if (this.#isLeaving || this.#epoch === null) return
@@ -411,7 +412,8 @@ export class Leader {
   /**
    * Answers the pending syncs that are ready. `durable` is a transaction that a quorum has on disk. The
    * acknowledgements of that transaction also prove that the quorum still followed this leader when the
-   * transaction was proposed, so earlier syncs need no separate confirmation.
+   * transaction was proposed, so a sync that arrived before that proposal needs no separate confirmation of
+   * the leadership.
    */
   #answerSyncs(durable = -1n): void {
     for (let oldest = this.#syncs.peek(); oldest !== undefined; oldest = this.#syncs.peek()) {

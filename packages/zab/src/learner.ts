@@ -41,8 +41,8 @@ interface Txn {
 }
 
 /**
- * Work for the host. It must complete the work and call `completed` before it gives the learner the next
- * packet.
+ * Work that the learner asks its host, the surrounding server, to do. The host must finish the work and call
+ * `completed` before it gives the learner the next packet.
  */
 export type Work =
   | { kind: 'persist-accepted-epoch'; epoch: bigint }
@@ -87,8 +87,9 @@ export interface LearnerHistory {
   /**
    * Whether the learner needs a full snapshot, because its log is corrupt or could not be truncated. The
    * learner then claims to have no data, which makes any leader send a snapshot. Until the snapshot arrives,
-   * the learner keeps its files, because they may hold the only copy of a transaction. It also does not count
-   * towards any quorum, because its claim hides transactions that the leader may lack.
+   * the learner keeps its files, because they may hold the only copy of a transaction. Until then, the
+   * learner also does not count towards any quorum, because by claiming to have no data, it hides
+   * transactions that the leader may lack.
    */
   needsDatabase?: boolean
 }
@@ -134,8 +135,8 @@ export class Learner {
   }
 
   /**
-   * Logged but uncommitted transactions. A server that loses its leader must keep them, because a quorum may
-   * have them.
+   * Logged but uncommitted transactions. A server that loses its leader must keep these transactions, because
+   * a quorum may have logged them, in which case the leader may have committed them.
    */
   get uncommitted(): readonly Txn[] {
     return this.#phase === 'broadcast' ? [...this.#pending] : []

@@ -12,8 +12,8 @@ export type SyncPlan =
   | { mode: 'trunc'; zxid: bigint; txns: readonly CommittedTxn[] }
   | { mode: 'snap' }
   /**
-   * The leader's memory does not go back far enough. Read its log files from `fromZxid` on, then call
-   * `continuePlan`.
+   * The learner needs transactions that are older than those in the leader's memory. Read the leader's log
+   * files from `fromZxid` on, then call `continuePlan`.
    */
   | { mode: 'read-log'; fromZxid: bigint }
 
@@ -64,8 +64,8 @@ function planFrom(peerLastZxid: bigint, txns: readonly CommittedTxn[]): SyncPlan
   if (first.zxid === peerLastZxid) return { mode: 'diff', zxid: newest, txns: txns.slice(index + 1) }
   if (isEpochStart(peerLastZxid)) return { mode: 'diff', zxid: newest, txns: txns.slice(index) }
   const before = txns[index - 1]
-  // The learner must truncate transactions that were never committed. Apache's learners cannot do that across
-  // epochs.
+  // The learner must truncate transactions that were never committed. Apache's learners cannot truncate
+  // across epochs, so plan a truncation only within one epoch.
   if (before !== undefined && first.zxid >> 32n === peerLastZxid >> 32n) {
     return { mode: 'trunc', zxid: before.zxid, txns: txns.slice(index) }
   }
