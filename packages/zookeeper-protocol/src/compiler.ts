@@ -58,8 +58,8 @@ function readerCode(fields: Fields, types: Type<unknown>[]): string {
 }
 
 /**
- * Returns the object literal of a record, and adds its fields to `leaves` in the order in which they are
- * sent.
+ * Returns the source code of an object literal that builds a record. Also adds the record's fields to
+ * `leaves`, in wire order.
  */
 function literalOf(fields: Fields, leaves: Leaf[]): string {
   const properties = Object.entries(fields).map(([field, type]) => {

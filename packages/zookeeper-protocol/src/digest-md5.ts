@@ -101,8 +101,8 @@ export class DigestClient {
   }
 
   /**
-   * Takes the server's message and returns the response; null once the authentication is complete. Throws a
-   * DigestError.
+   * Takes the server's message and returns the response, or null once the authentication is complete. Throws
+   * a DigestError if the authentication fails.
    */
   take(message: Buffer | null): Buffer | null {
     const given = message === null ? null : directivesIn(message)
@@ -178,8 +178,8 @@ function quoted(text: string): string {
 const directive = /\s*([a-z-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s",]+))\s*(?:,|$)/iy
 
 /**
- * Reads `name=value,name="value"`. Null if the message is too long, has another form, or names something
- * twice.
+ * Reads `name=value,name="value"`. Returns null if the message is too long, is malformed, or has the same
+ * name twice.
  */
 function directivesIn(message: Buffer): ReadonlyMap<string, string> | null {
   if (message.length > maxMessageBytes) return null

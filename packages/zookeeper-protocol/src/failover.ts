@@ -3,11 +3,12 @@ import { type Infer, int, long, record } from './jute.ts'
 // The messages with which Vivarium's client learns that the ensemble has declared the client's server failed,
 // so that the client can reconnect early. Apache's servers and clients are not affected by these messages.
 //
-// 1. The client sends its pings with `failoverXid`. Any server answers them as pings. A member of an ensemble
-//    with fast failover adds its id, failure timeout and ping interval (`failoverTerms`) to the reply.
+// 1. The client sends its pings with `failoverXid`. Every server, including Apache's, answers them like
+//    ordinary pings. A member of an ensemble with fast failover adds its id, failure timeout and ping
+//    interval (`failoverTerms`) to the reply.
 // 2. If that member stops responding, the client opens connections to other servers. In place of a connect
-//    request, it sends the question whether the member has failed. The other servers reply only once their
-//    leader considers the member failed.
+//    request, the client sends a frame that asks whether the member has failed. The other servers reply only
+//    once their leader considers the member failed.
 
 /** The xid of a ping that asks for the server's `failoverTerms`. */
 export const failoverXid = -86
