@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type FetchedFrom, FetchSession } from '../src/replication/fetch-sessions.ts'
+import { type FetchedFrom, FetchSession, FetchSessions } from '../src/replication/fetch-sessions.ts'
 import { Partition } from '../src/replication/partition.ts'
 
 /** A session whose only partition is idle. */
@@ -42,4 +42,18 @@ test('a partition that has left the session no longer wakes it', () => {
   session.delete('orders', 0)
   partition.wake()
   assert.deepEqual([session.size, session.awakeCount], [0, 0])
+})
+
+test('a follower is sent the high watermark again in a new leader epoch, because it may have dropped a response', () => {
+  const sessions = new FetchSessions(1, () => 6)
+  const open = (sessionEpoch: number, currentLeaderEpoch: number) => {
+    const topics = [{ topic: 'orders', partitions: [{ partition: 0, currentLeaderEpoch, fetchOffset: 18 }] }]
+    const request = { sessionId: sessionEpoch === 0 ? 0 : 7, sessionEpoch, topics, forgottenTopicsData: [] }
+    const verdict = sessions.open(request as never, false, () => '', 0)
+    assert.ok(verdict.kind !== 'error')
+    return verdict.partitions[0]!
+  }
+  open(0, 4).lastHighWatermark = 18
+  assert.equal(open(1, 4).lastHighWatermark, 18)
+  assert.equal(open(2, 5).lastHighWatermark, -1)
 })

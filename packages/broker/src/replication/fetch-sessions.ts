@@ -216,7 +216,10 @@ function merge(
     const name = usesIds ? nameOf(topic.topicId) : topic.topic
     for (const asked of topic.partitions) {
       const { partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, logStartOffset } = asked
-      const known = session.get(key, partition)
+      // A follower drops a response that was meant for an earlier leader epoch. After a change of the epoch,
+      // the offsets must therefore be sent again, or the follower of an idle partition would never learn them.
+      const earlier = session.get(key, partition)
+      const known = earlier?.currentLeaderEpoch === currentLeaderEpoch ? earlier : undefined
       session.set(key, {
         topic: name,
         topicId: topic.topicId,
