@@ -10,6 +10,9 @@
  * in the initial ISR, so no record can have been committed. The age of the partition tells the two cases
  * apart: if the partition was created after this broker process had registered, its log cannot have been lost
  * during a restart.
+ *
+ * One false alarm remains. If the broker has also restarted since the creation of the partition, nothing on
+ * its disk proves that it never had the log, so the broker reports a loss.
  */
 import type { LogDirectory } from '@vivarium/log-storage'
 import { background, type Log } from '@vivarium/platform'

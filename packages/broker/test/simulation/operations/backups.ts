@@ -201,8 +201,10 @@ export class Backups {
 
   async #command<T>(name: string, options: CommandOptions, work: (connections: Connections) => Promise<T>) {
     const scene = this.#scene
-    // A throttled copy is overtaken by compaction, retention and deletions.
-    const isThrottled = !scene.isEnding && !scene.features.hasSmallDisks && scene.chance.happens(0.3)
+    // A throttled copy is overtaken by compaction, retention and deletions. With megabytes to copy, it would
+    // outlast the timeout of a command.
+    const hasMuchData = scene.features.hasSmallDisks || scene.features.hasManyGroups
+    const isThrottled = !scene.isEnding && !hasMuchData && scene.chance.happens(0.3)
     const result = await command(scene, name, options, tool =>
       work(connectionsOf(tool, this.#bucket, isThrottled ? 10_000 : undefined)),
     )

@@ -1,4 +1,5 @@
 // The checks at the end of a run, when all faults have ended and the operator puts the cluster in order.
+import type { SimulatedBroker } from '../../../../test-support/src/simulation/cluster.ts'
 import { isWhole } from '../replicas.ts'
 import type { Auditor } from './auditor.ts'
 import { askRebalancer, drainedBrokers, replicationFactor } from './broker-operations.ts'
@@ -21,6 +22,7 @@ const settleTimeoutMs = 60_000
 const erasureTimeoutMs = 100_000
 /** A broker keeps reporting the damage that a failing disk has caused, although nothing is left to do. */
 const finishedRepair = 'files, which are repaired'
+const lostRecords = 'Partitions whose records are lost'
 
 /** Waits until `obstacle` returns nothing, and otherwise fails the run with the last obstacle. */
 async function settle(scene: Scene, obstacle: () => string | undefined): Promise<void> {
@@ -48,15 +50,32 @@ function healthObstacle(scene: Scene): string | undefined {
     return `the rebalance still runs: ${JSON.stringify(rebalancer.status)}`
   const deleting = scene.liveTopics.find(({ name }) => controller.isDeleting(name))
   if (deleting !== undefined) return `the deletion of ${deleting} has not finished`
-  if (isWhole(fleet.inService))
-    return fleet.serving
-      .flatMap(({ id, broker }) => broker!.problems().map(problem => `broker ${id} reports: ${problem}`))
-      .find(problem => !problem.includes(finishedRepair))
+  if (isWhole(fleet.inService)) return fleet.serving.flatMap(unexplainedProblemsOf)[0]
   const odd = fleet.partitions.find(
     ({ leader, isr, replicas }) =>
       leader < 0 || isr.length !== replicationFactor || replicas.length !== replicationFactor,
   )
   return `a partition does not have exactly three replicas, all in sync: ${JSON.stringify(odd)}`
+}
+
+function unexplainedProblemsOf({ id, broker, log }: SimulatedBroker): string[] {
+  return broker!
+    .problems()
+    .filter(problem => !problem.includes(finishedRepair))
+    .filter(problem => !(problem.includes(lostRecords) && hasOnlyMissedNewPartitions(log)))
+    .map(problem => `broker ${id} reports: ${problem}`)
+}
+
+/**
+ * Whether each loss in a broker's log is the one false alarm that `missing-logs.ts` cannot avoid: the broker
+ * has restarted, and never had a role for the partition before it was asked to lead it.
+ */
+function hasOnlyMissedNewPartitions(log: string): boolean {
+  return log.matchAll(/leads (\S+) with an empty log/g).every(({ 1: name, index }) => {
+    const before = log.slice(0, index)
+    const count = (text: string) => before.split(text).length - 1
+    return count('Connecting to zookeeper') > 1 && count(` ${name} with leader epoch`) === 1
+  })
 }
 
 /** A rebalance must finish or say what it is waiting for, even while disks are full and brokers are lost. */
