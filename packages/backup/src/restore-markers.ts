@@ -7,6 +7,10 @@
  * Both znodes hold the id of the backup and the id of the topic in that backup. A resumed restore reads the
  * znodes in order to continue with the same backup. A new backup reads the znodes in order to leave out
  * half-restored topics, and to avoid pruning the backup that is being restored.
+ *
+ * A claim ends with the word `filling` until the topic has all its records and positions. An open topic alone
+ * does not prove that the topic is complete, because an operator or a configuration management tool can open
+ * the topic too early. Claims of earlier releases never have this word.
  */
 import { type Connections, createAdminZnode } from './connections.ts'
 import { chunksOf, inParallel, smallTransfers } from './parallel.ts'
@@ -25,6 +29,8 @@ export interface Origin {
 }
 
 interface Marker extends Origin {
+  /** Whether the topic may still lack records or positions. */
+  readonly isFilling: boolean
   readonly writtenMs: number
 }
 
@@ -34,6 +40,7 @@ export type RestoreMarkers = ReadonlyMap<string, Marker>
 /** Limit for one multi request, well below the 1 MB that servers accept. */
 const maxRequestBytes = 512 * 1024
 const intentLifetimeMs = 7 * 24 * 3_600_000
+const fillingWord = 'filling'
 const folderOf = (chroot: string) => `${chroot}/admin/restores`
 
 export const intentOf = (topic: string): string => `topic:${topic}`
@@ -63,8 +70,13 @@ export async function readRestoreMarkers({ zk, chroot }: Connections): Promise<R
   const read = async (name: string) => {
     const znode = await zk.getData(`${folderOf(chroot)}/${name}`).catch(ifMissing)
     if (znode === null) return
-    const [backupId = '', topicId = ''] = String(znode.data).split(' ')
-    markers.set(name, { backupId, topicId, writtenMs: Number(znode.stat.mtime) })
+    const [backupId = '', topicId = '', state] = String(znode.data).split(' ')
+    markers.set(name, {
+      backupId,
+      topicId,
+      isFilling: state === fillingWord,
+      writtenMs: Number(znode.stat.mtime),
+    })
   }
   await zk.retry(async () => {
     await zk.sync()
@@ -78,10 +90,11 @@ export async function writeRestoreMarker(
   connections: Connections,
   name: string,
   origin: Origin,
+  { isFilling = false } = {},
 ): Promise<void> {
   const { zk, chroot } = connections
   const path = `${folderOf(chroot)}/${name}`
-  const data = `${origin.backupId} ${origin.topicId}`
+  const data = [origin.backupId, origin.topicId, ...(isFilling ? [fillingWord] : [])].join(' ')
   await createAdminZnode(connections, path, data)
   // Overwrite the data, because an abandoned restore of another backup may have left a marker znode with the
   // same name.

@@ -6,7 +6,7 @@ import { Producer } from '@vivarium/kafka-client'
 import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
 import { at, create, write } from '../../test-support/src/simulation/stage-topic.ts'
 import { compareMetadata, markerName, planRestore } from '../src/internal.ts'
-import { beforeRequests, restored } from './support.ts'
+import { beforeRequests, configure, restored } from './support.ts'
 
 /** Returns a cluster with three records in the topic `t`, and a committed offset. */
 async function filled(brokers = 1): Promise<Stage> {
@@ -138,3 +138,28 @@ test('a repeated restore does not hide that retention has deleted the records of
   await restoreWith('-1')
   assert.deepEqual(await target.read('t'), await source.read('t'))
 })
+
+for (const step of ['RestoreRecords', 'RestoreOffsets'])
+  test(`a restore that was interrupted at ${step} is not reported as complete after somebody has opened its topic`, async () => {
+    const site = await filled()
+    const expected = await site.read('t')
+    const { backup } = await site.backUp()
+    const deleteTopic = async () => {
+      await site.run(site.admin.deleteTopics(['t']))
+      await site.world.pass(2_000)
+    }
+    await deleteTopic()
+    let requests = 0
+    beforeRequests(site, api => {
+      if (api === step && ++requests === 1) throw new Error('interrupted')
+    })
+    await assert.rejects(site.restore(), /interrupted/)
+    await configure(site, { 'max.message.bytes': null })
+    // With these records, the end offset no longer shows that the topic is incomplete.
+    await write(site, 3)
+    await site.backUp()
+    await assert.rejects(site.restore(), new RegExp(`Topic t is incomplete.*--backup-id ${backup.id}`))
+    await deleteTopic()
+    await site.restore({ backupId: backup.id })
+    assert.deepEqual(await site.read('t'), expected)
+  })

@@ -6,7 +6,7 @@
  *     2. Add users, quotas and configurations.
  *     3. Create the topics, closed to producers, and claim them.
  *     4. Add the ACLs of topics, so that no restored record is ever readable without them.
- *     5. Append the records, and then commit the groups' positions.
+ *     5. Append the records, commit the groups' positions, and note in the claims that the topics are filled.
  *     6. Add all other ACLs. They come late, because they may deny this user the steps above.
  *     7. Open the topics.
  *     8. Create the znodes of applications.
@@ -14,8 +14,10 @@
  *
  * Invariants:
  * - A topic is claimed only while it is closed and empty, so all its records come from one backup.
- * - A claimed topic that is open to producers is fully restored. A repeated restore changes neither that
- *   topic nor its groups' positions.
+ * - A topic that has been filled and opened is fully restored. A repeated restore changes neither that topic
+ *   nor its groups' positions.
+ * - If a topic was opened before it was filled, its restore is never resumed, because producers may have
+ *   written at the offsets of the missing records.
  */
 import { paths, readConfig } from '@vivarium/broker/metadata'
 import { Admin, ServerError } from '@vivarium/kafka-client'
@@ -104,6 +106,9 @@ async function execute(
   // overwrite offsets that consumers have committed since.
   await lock.check()
   for (const target of closed) await restorePositions(cluster, target, target.plan.positions)
+  const recordFilled = ({ plan, topicId }: ClaimedTopic) =>
+    writeRestoreMarker(connections, topicId, originOf(backup, plan))
+  await inParallel(closed, recordFilled, smallTransfers)
 
   await entities.restoreAcls(others)
   await inParallel(closed, topic => openTopic(connections, entities, topic))
@@ -168,7 +173,7 @@ async function claimTopic(
       `A client has just written to topic ${target.name}. Fix: stop that client, delete the topic, and restore again`,
     )
   }
-  await writeRestoreMarker(connections, found.topicId, originOf(backup, plan))
+  await writeRestoreMarker(connections, found.topicId, originOf(backup, plan), { isFilling: true })
   return { ...claimed, isClosed: true }
 }
 

@@ -314,7 +314,7 @@ async function planTopics(
 
 /** Decides whether a saved topic may be restored into an existing topic. */
 export async function actionFor(
-  { cluster }: Connections,
+  connections: Connections,
   {
     backup,
     source,
@@ -323,18 +323,29 @@ export async function actionFor(
   }: { backup: Backup; source: SavedTopic; found: TopicInfo; markers: RestoreMarkers },
 ): Promise<'fill' | 'resume' | { conflict: string }> {
   const origin = markers.get(found.topicId)
+  if (origin?.isFilling && (await wasOpenedEarly(connections, found)))
+    return {
+      conflict: `Topic ${found.name} is incomplete: its ${gateConfig} was changed before its restore had finished, so producers may have written to it. Fix: delete the topic or use --to, and restore with --backup-id ${origin.backupId}`,
+    }
   if (origin?.backupId === backup.id && origin.topicId === source.topicId) return 'resume'
   if (origin !== undefined)
     return {
       conflict: `Topic ${found.name} belongs to another, unfinished restore. Fix: repeat that restore with --backup-id ${origin.backupId}, or delete the topic`,
     }
   const partitions = found.partitions.map((_, partition) => ({ topic: found.name, partition }))
-  const ends = await offsetsOf(cluster, partitions, 'written')
+  const ends = await offsetsOf(connections.cluster, partitions, 'written')
   if (partitions.length === source.partitions.length && ends.every(({ offset }) => offset === 0))
     return 'fill'
   return {
     conflict: `Topic ${found.name} exists, with records or other partitions. Fix: delete it, or use --to or --skip-topic`,
   }
+}
+
+/** Whether a topic is open to producers although its restore has not filled it. */
+async function wasOpenedEarly(connections: Connections, { name, topicId }: TopicInfo): Promise<boolean> {
+  if (await isClosed(connections, name)) return false
+  // Read the claim again, because another run of the restore may have filled and opened the topic meanwhile.
+  return (await readRestoreMarkers(connections)).get(topicId)?.isFilling ?? false
 }
 
 export async function isClosed({ cluster }: Connections, name: string): Promise<boolean> {
