@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Producer, TransactionalProducer } from '@vivarium/kafka-client'
+import { rebalance } from '@vivarium/kafka-protocol/internal'
 import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
 import { at, create, restartAll, write } from '../../test-support/src/simulation/stage-topic.ts'
 import { type Backup, compareWithCluster } from '../src/internal.ts'
@@ -27,6 +28,20 @@ test('a cluster whose default min.insync.replicas is 2 can be restored into a si
   assert.deepEqual(await target.read('t'), await source.read('t'))
   assert.equal((await target.run(target.admin.listConsumerGroupOffsets('g')))[0]?.offset, 2)
   await write(target, 1)
+})
+
+test('a restore does not count a drained broker when it chooses the replication factor', async () => {
+  const source = await stage({ brokers: 2 })
+  await create(source)
+  await write(source, 3)
+  await source.backUp()
+  const target = await stage({ seed: 2, brokers: 2, from: source })
+  const drain = { action: 'start', brokers: [2] }
+  await target.run(target.cluster.controller(rebalance, drain, answer => [answer.errorCode]))
+  await target.world.pass(2_000)
+  await target.restore()
+  assert.deepEqual(await target.read('t'), await source.read('t'))
+  assert.match(target.warnings.join(), /Topic t gets replication factor 1 instead of 2/)
 })
 
 test('the default retention of the old cluster does not delete records of other topics in the target', async () => {

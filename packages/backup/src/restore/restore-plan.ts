@@ -1,7 +1,8 @@
 // Decides what a restore will do, and finds every reason to refuse it before the cluster is changed.
-import { Admin, type NewTopic, type TopicInfo } from '@vivarium/kafka-client'
+import { Admin, type Cluster, type NewTopic, type TopicInfo } from '@vivarium/kafka-client'
 import { brokersWith, offsetsOf } from '@vivarium/kafka-client/internal'
-import { restoreRecords } from '@vivarium/kafka-protocol/internal'
+import { errorCode } from '@vivarium/kafka-protocol'
+import { rebalance, restoreRecords } from '@vivarium/kafka-protocol/internal'
 import { BackupError } from '../backup-error.ts'
 import { type Connections, clusterIdOf, repositoryAccess } from '../connections.ts'
 import { monitoringTopics } from '../monitoring-topics.ts'
@@ -80,6 +81,7 @@ export interface RestorePlan {
 interface TargetState {
   readonly topics: ReadonlyMap<string, TopicInfo>
   readonly markers: RestoreMarkers
+  /** The number of brokers that can get new replicas. */
   readonly brokerCount: number
 }
 
@@ -101,7 +103,7 @@ export async function withRestorePlan<T>(
   const backupIds = await repository.ids()
   await clusterIdOf(connections)
   const state: TargetState = {
-    brokerCount: (await brokersWith(cluster, restoreRecords, 'restore a backup')).length,
+    brokerCount: await countAssignableBrokers(cluster),
     topics: new Map((await new Admin(cluster).describeTopics()).map(topic => [topic.name, topic])),
     markers: await readRestoreMarkers(connections),
   }
@@ -140,6 +142,18 @@ export async function withRestorePlan<T>(
       applications: await planApplications(connections, backup, znodes),
     })
   })
+}
+
+/** Counts the live brokers that are not drained. Rejects if any live broker cannot restore a backup. */
+async function countAssignableBrokers(cluster: Cluster): Promise<number> {
+  const ids = await brokersWith(cluster, restoreRecords, 'restore a backup')
+  const status = await cluster
+    .controller(rebalance, {}, answer => [answer.errorCode])
+    .catch(error => {
+      // A cluster without the rebalancer has no drained brokers.
+      if (error.code !== errorCode.UNSUPPORTED_VERSION) throw error
+    })
+  return ids.filter(id => !status?.drained.includes(id)).length
 }
 
 /** Reads the backed-up znodes. Warns if this restore skips the znodes, or if the backup has excluded some. */
