@@ -163,3 +163,17 @@ for (const step of ['RestoreRecords', 'RestoreOffsets'])
     await site.restore({ backupId: backup.id })
     assert.deepEqual(await site.read('t'), expected)
   })
+
+test('a restore refuses the name of an internal topic, and names that collide, before it changes the cluster', async () => {
+  const source = await filled()
+  await source.run(source.admin.createTopics([{ name: 'u' }]))
+  await source.backUp()
+  const target = await stage({ seed: 2, brokers: 1, from: source })
+  const restoreAs = (names: Record<string, string>) =>
+    target.restore({ topics: new Map(Object.entries(names)) })
+  for (const name of ['__consumer_offsets', '__transaction_state'])
+    await assert.rejects(restoreAs({ u: name }), /is an internal topic/)
+  await assert.rejects(restoreAs({ t: 'a.b', u: 'a_b' }), /a\.b and a_b collide/)
+  assert.deepEqual(await target.run(target.admin.describeTopics()), [])
+  assert.equal(await target.run(target.zk.exists('/admin/restores')), null)
+})

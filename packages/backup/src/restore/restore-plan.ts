@@ -261,6 +261,21 @@ function selectTopics(
   })
 }
 
+/**
+ * Refuses names that pass the brokers' validation, but cannot work. Brokers let an administrator create an
+ * internal topic, and they notice a collision between two new topics only once the first exists.
+ */
+function checkTargetNames(names: readonly string[]): void {
+  const internal = names.find(name => holdsPositions(name) || unsavedTopics.has(name))
+  if (internal !== undefined)
+    throw new BackupError(`${internal} is an internal topic of the brokers. Fix: give --to another name`)
+  for (const similar of Map.groupBy(names, name => name.replaceAll('.', '_')).values())
+    if (similar.length > 1)
+      throw new BackupError(
+        `The topic names ${similar.join(' and ')} collide, because Kafka treats . and _ as equal. Fix: give --to other names`,
+      )
+}
+
 async function planTopics(
   connections: Connections,
   backup: Backup,
@@ -270,6 +285,7 @@ async function planTopics(
   const { cluster, reporter } = connections
   const admin = new Admin(cluster)
   const selected = selectTopics(connections, backup, options)
+  checkTargetNames(selected.map(({ name }) => name))
   const positionsOf = await readWantedPositions(connections, backup, options)
   const groups = await admin.listGroups()
   const activeGroups = new Set(
