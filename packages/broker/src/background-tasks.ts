@@ -30,6 +30,11 @@ const requestLogger = 'kafka.network.Processor'
 /** A task may return a promise. */
 type Task = () => unknown
 
+export interface NamedTask {
+  readonly name: string
+  readonly run: Task
+}
+
 export class BackgroundTasks {
   /**
    * The broker's root logger. When a bug is logged through it or through a derived logger, the bug is
@@ -60,6 +65,27 @@ export class BackgroundTasks {
       if (this.#bugs.has(name)) timer.cancel()
     })
     return timer
+  }
+
+  /**
+   * Starts several tasks at a fixed rate from one timer, so that an idle broker wakes up once for all of
+   * them. A task whose previous run has not ended is skipped, and delays no other task. The caller may
+   * append to `tasks` later.
+   */
+  everyTogether(intervalMs: number, stopping: AbortSignal, tasks: readonly NamedTask[]): void {
+    if (stopping.aborted) return
+    const running = new Set<NamedTask>()
+    const timer = this.#clock.every(intervalMs, () => {
+      for (const task of tasks) {
+        if (running.has(task)) continue
+        running.add(task)
+        // A task with a bug stays in `running`, so it never starts again.
+        void this.#run(task.name, task.run, stopping).then(
+          () => this.#bugs.has(task.name) || running.delete(task),
+        )
+      }
+    })
+    stopping.addEventListener('abort', () => timer.cancel())
   }
 
   /** Runs a task repeatedly, waiting `pauseMs` before each run, until `stopping` is aborted. */

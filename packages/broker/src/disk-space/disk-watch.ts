@@ -1,7 +1,7 @@
 import type { LogDirectory, PartitionLog } from '@vivarium/log-storage'
 import { type Clock, type Disk, type Log, sleep } from '@vivarium/platform'
 import { DiskReserve } from '@vivarium/platform/internal'
-import type { BackgroundTasks } from '../background-tasks.ts'
+import type { BackgroundTasks, NamedTask } from '../background-tasks.ts'
 import type { BrokerSettings } from '../settings.ts'
 
 const checkMs = 1_000
@@ -29,6 +29,7 @@ export class DiskWatch {
   readonly #clock: Clock
   readonly #tasks: BackgroundTasks
   readonly #reclaimers: ((directory: LogDirectory) => void | Promise<void>)[] = []
+  readonly #checks: NamedTask[] = []
   readonly #stopping = new AbortController()
 
   constructor({ settings, disk, clock, log, tasks }: DiskWatchHost) {
@@ -59,8 +60,8 @@ export class DiskWatch {
   start(directories: readonly LogDirectory[]): void {
     for (const directory of directories) {
       const reserve = this.reserves.get(directory.path)!
-      this.repeat(`Probing ${directory.path}`, checkMs, () => directory.progress.probe())
-      this.repeat(`Checking the space of ${directory.path}`, checkMs, async () => {
+      this.everySecond(`Probing ${directory.path}`, () => directory.progress.probe())
+      this.everySecond(`Checking the space of ${directory.path}`, async () => {
         while (directory.failure === null && !this.stopping.aborted) {
           await reserve.check()
           if (!reserve.isFull) return
@@ -69,6 +70,12 @@ export class DiskWatch {
         }
       })
     }
+  }
+
+  /** Runs a check once a second until the broker stops, unless its previous run has not ended. */
+  everySecond(name: string, run: () => Promise<void>): void {
+    this.#checks.push({ name, run })
+    if (this.#checks.length === 1) this.#tasks.everyTogether(checkMs, this.stopping, this.#checks)
   }
 
   /** Runs a task repeatedly, waiting `pauseMs` before each run, until the broker stops. */

@@ -44,14 +44,14 @@ export function startScrubbing(broker: Broker): void {
 
   // The broker sends batches without verifying them (sendfile). A reader that receives a corrupt batch stops
   // advancing, so verify the batches at every offset where a reader is stuck.
-  disks.repeat('Checking stalled reads', 1_000, async () => {
+  disks.everySecond('Checking stalled reads', async () => {
     const stalled = [...disks.reads].filter(([log, offset]) => offset <= (earlierReads.get(log) ?? offset))
     earlierReads = new Map(disks.reads)
     disks.reads.clear()
     for (const [log, offset] of stalled) await throttle.take(await log.spotCheck(offset, spotCheckBytes))
   })
-  disks.repeat('Repairing logs', 1_000, () => repairs.runDue())
-  disks.repeat('Handing over the replicas of a full or damaged disk', 1_000, () => resignWhereUnfit(broker))
+  disks.everySecond('Repairing logs', () => repairs.runDue())
+  disks.everySecond('Handing over the replicas of a full or damaged disk', () => resignWhereUnfit(broker))
   if (bytesPerSecond === 0) return
   disks.repeat('Scrubbing', Math.max(1_000, settings.values['log.initial.task.delay.ms']), async () => {
     let readBytes = 0

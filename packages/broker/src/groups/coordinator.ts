@@ -90,6 +90,8 @@ export class GroupCoordinator {
   readonly #consumerGroups: GroupHost
   readonly #shareGroups: ShareGroupHost
   readonly #timers: Timer[] = []
+  /** Checks the timeouts of all groups. Null while this broker coordinates no group. */
+  #ticker: Timer | null = null
   /** Looks up groups for requests of the classic protocol and the consumer protocol. */
   readonly kinds: GroupKinds
   #isExpiring = false
@@ -143,6 +145,7 @@ export class GroupCoordinator {
           newGroup: groupId => this.#newGroup(groupId),
           newConsumerGroup: (groupId, state) => new LiveGroup(groupId, this.#consumerGroups, state),
           newShareGroup: groupId => new LiveShareGroup(groupId, this.#shareGroups),
+          onGroupAdded: () => this.#startTicking(),
           onUnknownRecord: version =>
             this.#log.warn(
               `Ignoring a record in ${offsetsTopic}-${index} whose key has the unknown version ${version}`,
@@ -170,17 +173,9 @@ export class GroupCoordinator {
   }
 
   start(): void {
-    const { clock, settings, tasks } = this.#broker
+    const { settings, tasks } = this.#broker
     this.#runtime.start()
     this.#timers.push(
-      clock.every(tickMs, () => {
-        const nowMs = clock.monotonicMs()
-        for (const { state } of this.#runtime.loaded())
-          for (const group of state.groups.values()) {
-            group.elapse(nowMs)
-            this.kinds.downgradeIfClassic(group, nowMs)
-          }
-      }),
       tasks.every('Deleting expired offsets', settings.values['offsets.retention.check.interval.ms'], () =>
         this.#expireOffsets(),
       ),
@@ -189,7 +184,30 @@ export class GroupCoordinator {
 
   stop(): void {
     for (const timer of this.#timers) timer.cancel()
+    this.#stopTicking()
     this.#runtime.stop()
+  }
+
+  #startTicking(): void {
+    this.#ticker ??= this.#broker.clock.every(tickMs, () => this.#tick())
+  }
+
+  #stopTicking(): void {
+    this.#ticker?.cancel()
+    this.#ticker = null
+  }
+
+  #tick(): void {
+    const nowMs = this.#broker.clock.monotonicMs()
+    let hasGroups = false
+    for (const { state } of this.#runtime.loaded())
+      for (const group of state.groups.values()) {
+        hasGroups = true
+        group.elapse(nowMs)
+        this.kinds.downgradeIfClassic(group, nowMs)
+      }
+    // Groups whose partition is still loading do not count here. `#serve` restarts the timer for them.
+    if (!hasGroups) this.#stopTicking()
   }
 
   partitionFor(groupId: string): number {
@@ -200,6 +218,7 @@ export class GroupCoordinator {
     const { groups } = coordinated.state
     const nowMs = this.#broker.clock.monotonicMs()
     for (const group of groups.values()) group.resume(nowMs)
+    if (groups.size > 0) this.#startTicking()
     this.#forgetDeleted(coordinated)
     saveMissedOffsets(coordinated.state, this.#broker.keptTopics, this.#log)
     if (groups.size > 0)

@@ -23,6 +23,8 @@ export interface GroupsOptions {
   newGroup(groupId: string): Group
   newConsumerGroup(groupId: string, state?: ConsumerGroup): LiveGroup
   newShareGroup(groupId: string): LiveShareGroup
+  /** Called whenever a group is created, or replaced by a group of another type. */
+  onGroupAdded?(): void
   /** Called for each record of an unknown type, which is skipped. */
   onUnknownRecord(keyVersion: number): void
   /** The error that pending requests get when another broker becomes the coordinator. */
@@ -50,20 +52,25 @@ export class GroupsOfPartition implements CoordinatorState {
 
   createClassic(groupId: string): Group {
     const group = this.#options.newGroup(groupId)
-    this.groups.set(groupId, group)
+    this.#add(groupId, group)
     return group
   }
 
   createConsumer(groupId: string, state?: ConsumerGroup): LiveGroup {
     const group = this.#options.newConsumerGroup(groupId, state)
-    this.groups.set(groupId, group)
+    this.#add(groupId, group)
     return group
   }
 
   createShare(groupId: string): LiveShareGroup {
     const group = this.#options.newShareGroup(groupId)
-    this.groups.set(groupId, group)
+    this.#add(groupId, group)
     return group
+  }
+
+  #add(groupId: string, group: AnyGroup): void {
+    this.groups.set(groupId, group)
+    this.#options.onGroupAdded?.()
   }
 
   /** The last record of each key wins. */
