@@ -50,7 +50,8 @@ export class RequestsByKind {
 
   *[Symbol.iterator](): Generator<RequestTimes> {
     yield* [this.#fetches, this.#consumers, this.#followers]
-    for (const times of this.#byKey) if (times !== undefined) yield times
+    // The array is sparse, because our own API keys start at 20000. `Object.values` skips the holes.
+    for (const times of Object.values(this.#byKey)) if (times !== undefined) yield times
   }
 }
 
