@@ -33,10 +33,12 @@ async function settle(scene: Scene, obstacle: () => string | undefined): Promise
 function membershipObstacle({ fleet }: Scene): string | undefined {
   const { brokers } = fleet.inService
   const outsider = brokers.find(
-    ({ broker, isServing }) =>
-      !isServing ||
-      broker!.metadata.liveBrokers().length !== brokers.length ||
-      broker!.metadata.controllerId !== fleet.controller?.id,
+    host =>
+      !host.isServing ||
+      // A broker without any free space may be stuck in a request of the controller. It reports the full disk.
+      (!fleet.isExhausted(host) &&
+        (host.broker!.metadata.liveBrokers().length !== brokers.length ||
+          host.broker!.metadata.controllerId !== fleet.controller?.id)),
   )
   return outsider && `broker ${outsider.id} does not know the controller and the live brokers`
 }
@@ -166,7 +168,10 @@ export async function checkDeletedTopics(scene: Scene, writer: Writer, auditor: 
       continue
     }
     const namesake = scene.liveTopics.find(({ name }) => name === topic.name)
-    if (namesake !== undefined && (namesake.hasProducers || namesake.hasRecords))
+    if (
+      namesake !== undefined &&
+      (namesake.hasProducers || namesake.hasRecords || fleet.hasBatches(namesake.name))
+    )
       await deleteTopic(scene, namesake)
     else if (chance.happens(0.3)) await recreateByConsumer(scene, topic.name)
     await undeleteTopic(scene, topic, { mustSucceed: true })

@@ -112,6 +112,17 @@ export class Fleet {
     return isServing && broker!.replicas.disks.reserves.values().some(({ isFull }) => isFull)
   }
 
+  isExhausted({ broker }: SimulatedBroker): boolean {
+    return broker!.replicas.disks.reserves.values().some(({ isExhausted }) => isExhausted)
+  }
+
+  /** Whether any log of a topic has a batch. A delayed request for an earlier topic may have written it. */
+  hasBatches(name: string): boolean {
+    return this.serving.some(({ broker }) =>
+      [...broker!.replicas.partitions()].some(({ topic, log }) => topic === name && log.logEndOffset > 0),
+    )
+  }
+
   resizeDisk(broker: SimulatedBroker, capacityBytes: number): void {
     this.#capacities.set(broker, capacityBytes)
     this.diskOf(broker).capacityBytes = capacityBytes
