@@ -2,7 +2,8 @@
 // target differs.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Producer } from '@vivarium/kafka-client'
+import { Producer, TransactionalProducer } from '@vivarium/kafka-client'
+import { BatchCursor } from '@vivarium/kafka-protocol'
 import { type Stage, stage } from '../../test-support/src/simulation/backup-stage.ts'
 import { at, create, write } from '../../test-support/src/simulation/stage-topic.ts'
 import { compareMetadata, markerName, planRestore } from '../src/internal.ts'
@@ -176,4 +177,28 @@ test('a restore refuses the name of an internal topic, and names that collide, b
   await assert.rejects(restoreAs({ t: 'a.b', u: 'a_b' }), /a\.b and a_b collide/)
   assert.deepEqual(await target.run(target.admin.describeTopics()), [])
   assert.equal(await target.run(target.zk.exists('/admin/restores')), null)
+})
+
+test('a broker does not abort a committed transaction whose marker an interrupted restore has not written yet', async () => {
+  const source = await stage({ brokers: 1 })
+  await create(source)
+  const producer = new TransactionalProducer(source.cluster, { transactionalId: 'shop' })
+  await source.run(producer.send([{ topic: 't', value: 'paid' }]))
+  await source.run(producer.commit())
+  await source.world.pass(500)
+  await source.backUp()
+  const target = await stage({ seed: 2, brokers: 1, from: source })
+  const send = target.cluster.broker.bind(target.cluster)
+  target.cluster.broker = async (broker, api, request, options) => {
+    const batch = new BatchCursor((request as { batches?: Buffer }).batches ?? Buffer.alloc(0))
+    if (!batch.next()) return send(broker, api, request, options)
+    await send(broker, api, { ...request, batches: batch.buffer.subarray(0, batch.position) }, options)
+    throw new Error('interrupted')
+  }
+  await assert.rejects(target.restore(), /interrupted/)
+  target.cluster.broker = send
+  await target.world.pass(10_000)
+  assert.doesNotMatch(target.brokers[0]!.log, /hanging transaction/)
+  await target.restore()
+  assert.deepEqual(await target.read('t'), await source.read('t'))
 })

@@ -7,6 +7,7 @@ export {
   reserveTopicName,
   restoreOffsets,
   restoreRecords,
+  retiredProducerIds,
   verifySegments,
 } from './backup-extensions.ts'
 export {

@@ -1,16 +1,17 @@
 import { checked } from '@vivarium/kafka-client/internal'
 import { BatchCursor, buildBatch } from '@vivarium/kafka-protocol'
-import { headerAt, restoreRecords, sealBatch, writeInt64 } from '@vivarium/kafka-protocol/internal'
+import {
+  headerAt,
+  restoreRecords,
+  retiredProducerIds,
+  sealBatch,
+  writeInt64,
+} from '@vivarium/kafka-protocol/internal'
 import type { Connections } from '../connections.ts'
 import { atLeader, laneOf } from '../leaders.ts'
 import { download } from '../repository/downloads.ts'
 import { type SavedPartition, sizeOf } from '../repository/format.ts'
 
-/**
- * The start of the range into which restored producer ids are moved. No cluster assigns an id this large, so
- * restored ids cannot collide with the ids of live producers.
- */
-const retiredProducerIds = 2 ** 52
 const noBatches = Buffer.alloc(0)
 
 /**

@@ -17,10 +17,11 @@
  *   epochs. A deposed coordinator would not know about newer transactions.
  * - The partition's leader epoch and the producer's last offset have not changed since step 1. There must be
  *   no `await` between this check and the append of the marker.
+ * - The transaction does not belong to an unfinished restore, whose backup may hold its commit marker.
  */
 
 import { errorCode, errorName } from '@vivarium/kafka-protocol'
-import { traceProducers } from '@vivarium/kafka-protocol/internal'
+import { retiredProducerIds, traceProducers } from '@vivarium/kafka-protocol/internal'
 import { assert, type Log } from '@vivarium/platform'
 import { isBug } from '@vivarium/platform/internal/base'
 import { partitionKey } from '../coordination/topic-partitions.ts'
@@ -148,7 +149,7 @@ export class HangingTransactions {
       if (!isLeader || log.producers.transactions.firstOpenOffset === null) continue
       const key = partitionKey(partition)
       for (const { id, epoch, transactionStart, ...last } of log.producers.active()) {
-        if (transactionStart < 0) continue
+        if (transactionStart < 0 || isBeingRestored(partition, id)) continue
         const name = `${key} ${transactionStart}`
         const known = this.#watched.get(name)
         found.set(name, {
@@ -250,6 +251,14 @@ export class HangingTransactions {
       `Aborted the hanging transaction of producer ${producerId} at offset ${startOffset} of ${partition.log.name}, which no coordinator could commit`,
     )
   }
+}
+
+/**
+ * Whether a producer's batches come from an unfinished restore, which keeps its topic closed to producers. No
+ * coordinator knows such a producer. The restore itself ends the producer's transaction.
+ */
+function isBeingRestored({ log }: Partition, producerId: number): boolean {
+  return producerId >= retiredProducerIds && log.config.maxMessageBytes === 0
 }
 
 /** Returns the highest leader epoch that the responses report for each `__transaction_state` partition. */
