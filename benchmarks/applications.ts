@@ -2,8 +2,11 @@
 // along.
 import { LineProgram } from './line-program.ts'
 import { compileApplicationLoad } from './load-program.ts'
-import { type Figure, isNamed, less, more, type Options } from './results.ts'
-import { inTurn, type Kind, kinds, Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, more, type Row } from './results.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { type Servers, startClusters } from './servers.ts'
+import { withoutKraft } from './sides.ts'
 import { create } from './topics.ts'
 import { warmUp } from './warm-up.ts'
 
@@ -35,33 +38,40 @@ function nameOf(partitions: number, codec: string): string {
   return `application, ${partitions} partitions, ${codec === 'none' ? 'uncompressed' : codec}`
 }
 
-export async function compareApplications(figures: Record<Kind, Figure[]>, options: Options): Promise<void> {
+/** One side's servers, with the function that loads them. */
+export interface Application {
+  readonly name: string
+  readonly servers: Servers
+  readonly load: Load
+}
+
+export async function* compareApplications(options: Options): AsyncGenerator<Row> {
   const codecsFor = (partitions: number) =>
-    codecs.filter(codec => isNamed(nameOf(partitions, codec), options.only))
+    codecs.filter(codec => options.isWanted(nameOf(partitions, codec)))
   const counts = partitionCounts.filter(partitions => codecsFor(partitions).length > 0)
   if (counts.length === 0) return
   const program = compileApplicationLoad()
-  await using ours = new Servers('ours', { deletesSoon: false })
-  await using apache = new Servers('apache', { deletesSoon: false })
-  const servers = { ours, apache }
-  const ports = { ours: 0, apache: 0 }
-  for (const kind of kinds) {
-    const zookeeper = await servers[kind].startZooKeeper(1)
-    ports[kind] = (await servers[kind].startBrokers(3, zookeeper.ports))[0]!.plain
-  }
+  await using stack = new AsyncDisposableStack()
+  const clusters = await startClusters(stack, withoutKraft(options.sides), { brokers: 3, deletesSoon: false })
   for (const partitions of counts) {
     await using programs = new AsyncDisposableStack()
-    const started = {} as Record<Kind, LineProgram>
-    for (const kind of kinds) {
+    const started: LineProgram[] = []
+    for (const { ports } of clusters) {
       const name = `application-${partitions}`
-      await create(ports[kind], 3, [{ name, partitions }])
-      started[kind] = programs.use(await LineProgram.start(program, [`127.0.0.1:${ports[kind]}`, name]))
+      await create(ports.plain, 3, [{ name, partitions }])
+      started.push(programs.use(await LineProgram.start(program, [`127.0.0.1:${ports.plain}`, name])))
     }
     for (const codec of codecsFor(partitions)) {
-      const loadOf = (kind: Kind) => applicationLoad(servers[kind], started[kind], codec)
+      const applications = clusters.map((cluster, i) => ({
+        ...cluster,
+        load: applicationLoad(cluster.servers, started[i]!, codec),
+      }))
       const name = nameOf(partitions, codec)
-      for (const kind of kinds) await warm(servers[kind], name, loadOf(kind), options)
-      for (const kind of inTurn(options.rounds)) figures[kind].push(...(await measure(name, loadOf(kind))))
+      await warm(applications, name, options)
+      yield* await inRounds(
+        options,
+        turnsOf(applications, ({ load }) => measure(name, load)),
+      )
     }
   }
 }
@@ -74,12 +84,12 @@ export function applicationLoad(servers: Servers, program: LineProgram, codec: s
   }
 }
 
-export function warm(servers: Servers, name: string, load: Load, { warmUpSeconds }: Options): Promise<void> {
-  const second = async () => {
+export function warm(applications: readonly Application[], name: string, options: Options): Promise<void> {
+  const second = async ({ load }: Application) => {
     const { cpu, records } = await load(warmUpRate, 1)
     return { cpu: cpu * 1e6, requests: records }
   }
-  return warmUp(servers, name, second, warmUpSeconds)
+  return warmUp(applications, name, second, options)
 }
 
 export async function measure(name: string, load: Load): Promise<Figure[]> {
@@ -93,8 +103,9 @@ export async function measure(name: string, load: Load): Promise<Figure[]> {
 }
 
 /**
- * The highest rate whose 99th percentile stays under the limit, to about 20 %; 0 if it is below a quarter of
- * the first. A rate gets two attempts, because one stall of the machine would end the search.
+ * The highest rate whose 99th percentile stays under the limit, to about 20 %. A rate gets two attempts,
+ * because one stall of the machine would end the search. If no rate holds, the result is half of the lowest
+ * rate that was tried, because 0 has no ratio.
  */
 async function highestRate(load: Load): Promise<number> {
   const attempt = async (rate: number) => (await load(rate, secondsPerStep)).p99Ms < maxP99Ms
@@ -106,5 +117,5 @@ async function highestRate(load: Load): Promise<number> {
     if (await holds(middle)) low = middle
     else high = middle
   }
-  return low
+  return low > 0 ? low : high / 2
 }

@@ -4,8 +4,11 @@ import { promisify } from 'node:util'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { compileRdkafkaPerformance } from './load-program.ts'
-import { type Figure, isNamed, less } from './results.ts'
+import type { Options } from './options.ts'
+import { less, type Row } from './results.ts'
+import { inRounds, type Turn } from './rounds.ts'
 import { Servers } from './servers.ts'
+import { ours } from './sides.ts'
 
 const execute = promisify(execFile)
 
@@ -149,30 +152,26 @@ async function fill(cluster: Cluster, topic: string, size: number): Promise<void
 /** Explanation of the figures, for readers of results.md. */
 export const method = `CPU time that a program takes for each record that it writes or reads with a Kafka client, on ${partitions} partitions of a Vivarium broker.
 Settings have their defaults. Readers are members of a group and look at each value. Writers send strings and await their calls of \`send\`:
-${shapes.map(({ called, calls }) => `${calls} at a time with ${called}`).join(', ')}. \`ratio\` is Vivarium's value divided by that of
-the better of kafkajs and @platformatic/kafka. librdkafka is written in C; its column shows its own program \`rdkafka_performance\`,
+${shapes.map(({ called, calls }) => `${calls} at a time with ${called}`).join(', ')}.
+librdkafka is written in C; its column shows its own program \`rdkafka_performance\`,
 which writes values without keys. In the rows "kafkajs API", the same program runs on \`vivarium/kafkajs\` and on kafkajs.
 The rows of elapsed time show that idle consumers on the same \`Cluster\` do not slow a busy one.`
 
 /** Measures all clients in turn on the same broker, which is Vivarium's, because it is faster. */
-export async function measure(only: string): Promise<Record<string, Figure[]>> {
-  const wanted = workloads.filter(({ name }) => isNamed(name, only))
-  if (wanted.length === 0)
-    throw new Error(`no row is called '${only}'; there are ${workloads.map(({ name }) => name).join('; ')}`)
-  await using servers = new Servers('ours')
-  const { ports } = await servers.startZooKeeper(1)
-  const [started] = await servers.startBrokers(1, ports)
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  const wanted = workloads.filter(({ name }) => options.isWanted(name))
+  if (wanted.length === 0) return
+  await using servers = new Servers(ours)
+  const [started] = await servers.startCluster(1)
   const broker = `127.0.0.1:${started!.plain}`
   await using cluster = new Cluster({ bootstrapServers: broker })
-  const figures: Record<string, Figure[]> = {}
   for (const [index, { name, reads: size, clients }] of wanted.entries()) {
     const topic = size === undefined ? `workload-${index}` : `records-of-${size}`
     await new Admin(cluster).createTopics([{ name: topic, partitions }])
     if (size !== undefined) await fill(cluster, topic, size)
-    for (const [client, run] of Object.entries(clients)) {
-      const figure = less(name, 'µs', await run(broker, topic))
-      figures[client] = [...(figures[client] ?? []), figure]
-    }
+    const turns: Record<string, Turn> = {}
+    for (const [client, run] of Object.entries(clients))
+      turns[client] = async () => [less(name, 'µs', await run(broker, topic))]
+    yield* await inRounds(options, turns)
   }
-  return figures
 }

@@ -5,8 +5,11 @@ import { promisify } from 'node:util'
 import { applicationLoad } from './applications.ts'
 import { LineProgram } from './line-program.ts'
 import { compileApplicationLoad, runLoadProgram } from './load-program.ts'
-import { type Figure, isNamed, less, more, type Options } from './results.ts'
-import { inTurn, type Kind, kinds, Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, more, type Row } from './results.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { type RunningCluster, type Servers, startClusters } from './servers.ts'
+import { withoutKraft } from './sides.ts'
 import { create } from './topics.ts'
 import { warmUp } from './warm-up.ts'
 
@@ -16,26 +19,31 @@ const seconds = 4
 const evictEveryMs = 250
 const batchBytes = 16 * 1024
 const partitions = 6
-/** The same for both sides, because a smaller history is back in the page cache sooner. */
+/** The same for all sides, because a smaller history is back in the page cache sooner. */
 const historyBytes = 1e9
 
-export async function compareColdReads(figures: Record<Kind, Figure[]>, options: Options): Promise<void> {
-  if (!isNamed(name, options.only)) return
-  await using stack = new AsyncDisposableStack()
-  const measures = {} as Record<Kind, () => Promise<Figure[]>>
-  for (const kind of kinds) measures[kind] = await prepare(stack, kind, options)
-  for (const kind of inTurn(options.rounds)) figures[kind].push(...(await measures[kind]()))
+interface Prepared extends RunningCluster {
+  readonly warmUpStep: () => Promise<{ cpu: number; requests: number }>
+  readonly measure: () => Promise<Figure[]>
 }
 
-/** Starts a warm broker with its history. Resolves to the function that measures a round. */
-async function prepare(
-  stack: AsyncDisposableStack,
-  kind: Kind,
-  { warmUpSeconds }: Options,
-): Promise<() => Promise<Figure[]>> {
-  const servers = stack.use(new Servers(kind, { deletesSoon: false }))
-  const zookeeper = await servers.startZooKeeper(1)
-  const port = (await servers.startBrokers(1, zookeeper.ports))[0]!.plain
+export async function* compareColdReads(options: Options): AsyncGenerator<Row> {
+  if (!options.isWanted(name)) return
+  await using stack = new AsyncDisposableStack()
+  const clusters = await startClusters(stack, withoutKraft(options.sides), { brokers: 1, deletesSoon: false })
+  const prepared: Prepared[] = []
+  for (const cluster of clusters) prepared.push(await prepare(stack, cluster))
+  await warmUp(prepared, name, ({ warmUpStep }) => warmUpStep(), options)
+  yield* await inRounds(
+    options,
+    turnsOf(prepared, ({ measure }) => measure()),
+  )
+}
+
+/** Writes the history to a broker, and starts the reader of new records. */
+async function prepare(stack: AsyncDisposableStack, cluster: RunningCluster): Promise<Prepared> {
+  const { servers } = cluster
+  const port = cluster.ports.plain
   await create(port, 1, [
     { name: 'history', partitions },
     { name: 'recent', partitions: 12 },
@@ -52,13 +60,12 @@ async function prepare(
     const args = [port, 'history', 'fetch', batchBytes, 1024 * 1024, partitions, 1, forSeconds]
     return runLoadProgram('kafka-load', args) as Promise<{ bytes: number; seconds: number }>
   }
-  const second = async () => {
+  const warmUpStep = async () => {
     await readHistory(1)
     const { cpu, records } = await tail(rate, 1)
     return { cpu: cpu * 1e6, requests: records }
   }
-  await warmUp(servers, name, second, warmUpSeconds)
-  return async () => {
+  const measure = async () => {
     await evictHistory(servers)
     const alone = await tail(rate, seconds)
     const together = Promise.all([tail(rate, seconds), readHistory(seconds)])
@@ -71,6 +78,7 @@ async function prepare(
       less(`${name}: 99th percentile of new records beside it`, 'ms', beside.p99Ms),
     ]
   }
+  return { ...cluster, warmUpStep, measure }
 }
 
 /** Removes the segments from the page cache. */

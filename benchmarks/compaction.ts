@@ -3,8 +3,11 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Admin, Cluster } from '@vivarium/kafka-client'
 import { buildBatch, describeLogDirs, errorCode, errorName, produce } from '@vivarium/kafka-protocol'
-import { type Figure, type Figures, less } from './results.ts'
-import { kinds, Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, type Row } from './results.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { Servers } from './servers.ts'
+import { type Side, withoutKraft } from './sides.ts'
 import { create } from './topics.ts'
 
 export const method =
@@ -16,29 +19,29 @@ const batchSize = 10_000
 const ageMs = 8 * 86_400_000
 const timeoutMs = 600_000
 
-/** Measures one round. */
-export async function measure(): Promise<Figures> {
-  const figures: Record<string, Figure[]> = {}
-  for (const kind of kinds) {
-    await using servers = new Servers(kind)
-    const { plain } = (await servers.startBrokers(1, (await servers.startZooKeeper(1)).ports))[0]!
-    const configs = { 'retention.ms': '-1', 'retention.bytes': '-1', 'min.cleanable.dirty.ratio': '0' }
-    await create(
-      plain,
-      1,
-      ['warm-up', 'keys'].map(name => ({ name, partitions: 1, configs })),
-    )
-    await using cluster = new Cluster({ bootstrapServers: `127.0.0.1:${plain}` })
-    await new Admin(cluster).alterConfigs(
-      { type: 'broker', name: '0' },
-      { 'log.cleaner.threads': '2', 'log.cleaner.backoff.ms': '500' },
-    )
-    await compact(servers, cluster, 'warm-up', 1_000_000)
-    figures[kind] = [
-      less('compaction of 10 million keys: CPU', 's', await compact(servers, cluster, 'keys', 10_000_000)),
-    ]
-  }
-  return figures
+const workload = 'compaction of 10 million keys: CPU'
+
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  if (options.isWanted(workload))
+    yield* await inRounds(options, turnsOf(withoutKraft(options.sides), measureOne))
+}
+
+async function measureOne(side: Side): Promise<Figure[]> {
+  await using servers = new Servers(side)
+  const { plain } = (await servers.startCluster(1))[0]!
+  const configs = { 'retention.ms': '-1', 'retention.bytes': '-1', 'min.cleanable.dirty.ratio': '0' }
+  await create(
+    plain,
+    1,
+    ['warm-up', 'keys'].map(name => ({ name, partitions: 1, configs })),
+  )
+  await using cluster = new Cluster({ bootstrapServers: `127.0.0.1:${plain}` })
+  await new Admin(cluster).alterConfigs(
+    { type: 'broker', name: '0' },
+    { 'log.cleaner.threads': '2', 'log.cleaner.backoff.ms': '500' },
+  )
+  await compact(servers, cluster, 'warm-up', 1_000_000)
+  return [less(workload, 's', await compact(servers, cluster, 'keys', 10_000_000))]
 }
 
 /** Fills a topic and has it compacted. Resolves to the CPU seconds of the compaction. */

@@ -1,21 +1,25 @@
 // Consumers at the end of a log, with franz-go and three brokers: many groups at once, and one that fetches
 // from a follower.
 import { Cluster } from '@vivarium/kafka-client'
-import { applicationLoad, measure, warm } from './applications.ts'
+import { type Application, applicationLoad, measure, warm } from './applications.ts'
 import { LineProgram } from './line-program.ts'
 import { compileApplicationLoad } from './load-program.ts'
-import { type Figure, isNamed, less, type Options } from './results.ts'
-import { inTurn, type Kind, kinds, Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, type Row } from './results.ts'
+import { isHeadline } from './results-page.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { startClusters } from './servers.ts'
+import { withoutKraft } from './sides.ts'
 import { create } from './topics.ts'
-
-type Load = ReturnType<typeof applicationLoad>
 
 interface Workload {
   name: string
   partitions: number
+  /** The part of the usual time limit that the warm-up gets. Default: all of it. */
+  warmUpShare?: number
   /** Flags of the load program, given the leader of the first partition. */
   flagsOf: (leader: number) => string[]
-  measure: (name: string, load: Load) => Promise<Figure[]>
+  measure: (name: string, load: Application['load']) => Promise<Figure[]>
 }
 
 const brokers = 3
@@ -39,34 +43,34 @@ const clusters: readonly { settingsOf?: (broker: number) => string[]; workloads:
     workloads: ['the leader', 'a follower'].map((replica, distance) => ({
       name: `lone record, fetched from ${replica}`,
       partitions: 1,
+      // Timers dominate this latency, so it hardly depends on how much of a JVM's code is compiled.
+      warmUpShare: 0.25,
       flagsOf: leader => [`-rack=${(leader + distance) % brokers}`],
       measure: async (name, load) => [less(`${name}: median`, 'ms', (await load(1, 5)).p50Ms)],
     })),
   },
 ]
 
-export async function compareConsumers(figures: Record<Kind, Figure[]>, options: Options): Promise<void> {
+export async function* compareConsumers(options: Options): AsyncGenerator<Row> {
   for (const { settingsOf, workloads } of clusters) {
-    const wanted = workloads.filter(({ name }) => isNamed(name, options.only))
+    const wanted = workloads.filter(({ name }) => options.isWanted(name))
     if (wanted.length === 0) continue
-    await using ours = new Servers('ours', { deletesSoon: false })
-    await using apache = new Servers('apache', { deletesSoon: false })
-    const servers = { ours, apache }
-    const ports = { ours: 0, apache: 0 }
-    for (const kind of kinds) {
-      const zookeeper = await servers[kind].startZooKeeper(1)
-      ports[kind] = (await servers[kind].startBrokers(brokers, zookeeper.ports, settingsOf))[0]!.plain
-    }
+    await using stack = new AsyncDisposableStack()
+    const sides = wanted.some(({ name }) => isHeadline(name)) ? options.sides : withoutKraft(options.sides)
+    const running = await startClusters(stack, sides, { brokers, deletesSoon: false, settingsOf })
     for (const [index, workload] of wanted.entries()) {
       await using programs = new AsyncDisposableStack()
-      const loads = {} as Record<Kind, Load>
-      for (const kind of kinds) {
-        const program = programs.use(await start(ports[kind], `events-${index}`, workload))
-        loads[kind] = applicationLoad(servers[kind], program, 'none')
-        await warm(servers[kind], workload.name, loads[kind], options)
+      const applications: Application[] = []
+      for (const { name, servers, ports } of running) {
+        const program = programs.use(await start(ports.plain, `events-${index}`, workload))
+        applications.push({ name, servers, load: applicationLoad(servers, program, 'none') })
       }
-      for (const kind of inTurn(options.rounds))
-        figures[kind].push(...(await workload.measure(workload.name, loads[kind])))
+      const warmUpSeconds = options.warmUpSeconds * (workload.warmUpShare ?? 1)
+      await warm(applications, workload.name, { ...options, warmUpSeconds })
+      yield* await inRounds(
+        options,
+        turnsOf(applications, ({ load }) => workload.measure(workload.name, load)),
+      )
     }
   }
 }

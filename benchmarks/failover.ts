@@ -4,8 +4,12 @@ import { fileURLToPath } from 'node:url'
 import { Cluster } from '@vivarium/kafka-client'
 import { classpath, fetchPeer, program } from '../tools/interop/peers.ts'
 import { LineProgram } from './line-program.ts'
-import { type Figure, isNamed, less, type Options } from './results.ts'
-import { inTurn, type Kind, logging, Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, type Row } from './results.ts'
+import { isHeadline } from './results-page.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { logging, Servers } from './servers.ts'
+import { type Side, withoutKraft } from './sides.ts'
 import { create } from './topics.ts'
 
 const topic = 'steady'
@@ -23,46 +27,39 @@ function nameOf(victim: string): string {
   return `failover, kill -9 of ${victim}`
 }
 
-export async function compareFailovers(
-  figures: Record<Kind, Figure[]>,
-  { rounds, only }: Options,
-): Promise<void> {
-  const wanted = victims.filter(victim => isNamed(nameOf(victim), only))
-  if (wanted.length === 0) return
-  const missing = await fetchPeer('python')
-  if (missing !== null) throw new Error(`cannot install librdkafka's producer: ${missing}`)
-  for (const kind of inTurn(rounds)) figures[kind].push(...(await measureFailovers(kind, wanted)))
+export async function* compareFailovers(options: Options): AsyncGenerator<Row> {
+  for (const victim of victims.filter(one => options.isWanted(nameOf(one)))) {
+    const missing = (await fetchPeer('python')) ?? (await fetchPeer('apache-3.9'))
+    if (missing !== null) throw new Error(`cannot install the producers of Java and librdkafka: ${missing}`)
+    const sides = isHeadline(nameOf(victim)) ? options.sides : withoutKraft(options.sides)
+    yield* await inRounds(
+      options,
+      turnsOf(sides, side => measureFailover(side, victim)),
+    )
+  }
 }
 
-async function measureFailovers(kind: Kind, wanted: readonly (typeof victims)[number][]): Promise<Figure[]> {
-  await using servers = new Servers(kind)
-  const zookeeper = await servers.startZooKeeper(1)
-  const ports = await servers.startBrokers(3, zookeeper.ports)
+async function measureFailover(side: Side, victim: (typeof victims)[number]): Promise<Figure[]> {
+  await using servers = new Servers(side)
+  const ports = await servers.startCluster(3)
   const bootstrapServers = ports.map(({ plain }) => `127.0.0.1:${plain}`).join()
-  const figures: Figure[] = []
-  for (const [round, victim] of wanted.entries()) {
-    // A new topic, because the last victim leads nothing of the old one.
-    const name = `${topic}-${round}`
-    await create(ports[0]!.plain, 3, [{ name, partitions }])
-    await using running = new AsyncDisposableStack()
-    const started = new Map<string, LineProgram>()
-    for (const [client, [command, ...args]] of Object.entries(producers))
-      started.set(
-        client,
-        running.use(await LineProgram.start(command, [...args, bootstrapServers, name, partitions])),
-      )
-    const controller = await controllerOf(bootstrapServers)
-    const id = victim === 'the controller' ? controller : (controller + 1) % 3
-    await delay(2_000)
-    await servers.stopBroker(id, 'SIGKILL')
-    await delay(3_000)
-    const stalls = [...started].map(async ([client, producer]) =>
-      less(`${nameOf(victim)}: longest write, ${client}`, 'ms', Number(await producer.ask('stop'))),
+  await create(ports[0]!.plain, 3, [{ name: topic, partitions }])
+  await using running = new AsyncDisposableStack()
+  const started = new Map<string, LineProgram>()
+  for (const [client, [command, ...args]] of Object.entries(producers))
+    started.set(
+      client,
+      running.use(await LineProgram.start(command, [...args, bootstrapServers, topic, partitions])),
     )
-    figures.push(...(await Promise.all(stalls)))
-    if (round < wanted.length - 1) servers.startBroker(id)
-  }
-  return figures
+  // With KRaft, the metadata names a random broker as the controller, and no broker really is.
+  const controller = await controllerOf(bootstrapServers)
+  await delay(2_000)
+  await servers.stopBroker(victim === 'the controller' ? controller : (controller + 1) % 3, 'SIGKILL')
+  await delay(3_000)
+  const stalls = [...started].map(async ([client, producer]) =>
+    less(`${nameOf(victim)}: longest write, ${client}`, 'ms', Number(await producer.ask('stop'))),
+  )
+  return await Promise.all(stalls)
 }
 
 export async function controllerOf(bootstrapServers: string): Promise<number> {

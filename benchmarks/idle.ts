@@ -1,31 +1,43 @@
 import { execFileSync } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { startCluster } from './local-cluster.ts'
-import { type Figure, type Figures, less, type Options } from './results.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, type Row } from './results.ts'
+import { inRounds, turnsOf } from './rounds.ts'
 import { cpuSecondsOf, memoryMbOf } from './servers.ts'
 
 export const method = `All processes of \`npm start\` without a client or a browser, from a minute after the start. The monitor keeps probing the servers and
-publishing their metrics, and the brokers keep exchanging heartbeats.`
+publishing their metrics, and the brokers keep exchanging heartbeats. A round takes 10 s, and the time limit is twice the usual one.`
 
 const settleSeconds = 60
-const secondsPerRound = 10
+const secondsPerTurn = 10
+const rows = { cpu: '`npm start`: CPU', memory: '`npm start`: memory (PSS)' }
 
-export async function measure({ rounds }: Options): Promise<Figures> {
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  if (!options.isWanted(...Object.values(rows))) return
   await using stack = new AsyncDisposableStack()
-  const { pid } = await startCluster(stack)
+  const clusters: { name: string; pid: number }[] = []
+  for (const side of options.sides)
+    if ('root' in side) clusters.push({ name: side.name, pid: (await startCluster(stack, side.root)).pid })
   await delay(settleSeconds * 1000)
-  const children = execFileSync('pgrep', ['-P', String(pid)], { encoding: 'utf8' })
-  const pids = [pid, ...children.trim().split('\n').map(Number)]
-  const sum = (of: (pid: number) => number) => pids.reduce((total, one) => total + of(one), 0)
-  const cpuSeconds = () => sum(one => cpuSecondsOf(`/proc/${one}`))
-  const ours: Figure[] = []
-  for (let round = 0; round < rounds; round++) {
-    const before = cpuSeconds()
-    await delay(secondsPerRound * 1000)
-    ours.push(
-      less('`npm start`: CPU', '% of a core', (100 * (cpuSeconds() - before)) / secondsPerRound),
-      less('`npm start`: memory (PSS)', 'MB', sum(memoryMbOf)),
-    )
-  }
-  return { ours }
+  // A turn is long, so this suite gets more time than others for a useful number of rounds.
+  const limits = { ...options, seconds: 2 * options.seconds }
+  yield* await inRounds(
+    limits,
+    turnsOf(clusters, ({ pid }) => observe(pid)),
+  )
+}
+
+/** Measures the supervisor and its children. */
+async function observe(supervisor: number): Promise<Figure[]> {
+  const children = execFileSync('pgrep', ['-P', String(supervisor)], { encoding: 'utf8' })
+  const pids = [supervisor, ...children.trim().split('\n').map(Number)]
+  const sum = (of: (pid: number) => number) => pids.reduce((total, pid) => total + of(pid), 0)
+  const cpuSeconds = () => sum(pid => cpuSecondsOf(`/proc/${pid}`))
+  const before = cpuSeconds()
+  await delay(secondsPerTurn * 1000)
+  return [
+    less(rows.cpu, '% of a core', (100 * (cpuSeconds() - before)) / secondsPerTurn),
+    less(rows.memory, 'MB', sum(memoryMbOf)),
+  ]
 }

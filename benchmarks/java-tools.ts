@@ -3,8 +3,10 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { classpath } from '../tools/interop/peers.ts'
 import { runLoadProgram } from './load-program.ts'
-import { type Figure, isNamed, less, more, type Options } from './results.ts'
-import { type BrokerPorts, inTurn, type Kind, kinds, type Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, more, type Row } from './results.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import type { RunningCluster, Servers } from './servers.ts'
 import { create } from './topics.ts'
 
 const perfTest = "three brokers, Java's kafka-producer-perf-test"
@@ -28,6 +30,7 @@ const probes = 300
 const longestRunMs = 180_000
 
 interface Cluster {
+  readonly name: string
   readonly servers: Servers
   readonly port: number
   /** Number of records of a run at full speed. */
@@ -38,29 +41,28 @@ export const javaWorkloads: readonly string[] = [perfTest, endToEnd]
 
 /** Measures warm clusters of three brokers with the programs that Apache's distribution has for this. */
 export async function compareWithJavasTools(
-  figures: Record<Kind, Figure[]>,
-  servers: Record<Kind, Servers>,
-  ports: Record<Kind, BrokerPorts>,
-  { rounds, only }: Options,
-): Promise<void> {
-  const clusters = {} as Record<Kind, Cluster>
-  for (const kind of kinds) clusters[kind] = await prepare(servers[kind], ports[kind].plain)
-  const slowest = Math.min(...kinds.map(kind => clusters[kind].records / secondsPerRun))
+  running: readonly RunningCluster[],
+  options: Options,
+): Promise<Row[]> {
+  const clusters: Cluster[] = []
+  for (const cluster of running) clusters.push(await prepare(cluster))
+  const slowest = Math.min(...clusters.map(({ records }) => records / secondsPerRun))
   const beside = Math.ceil(Math.min(mostBeside, slowest * shareBeside))
-  for (const kind of inTurn(rounds)) {
-    if (isNamed(perfTest, only)) figures[kind].push(...(await produce(clusters[kind])))
-    if (isNamed(endToEnd, only)) figures[kind].push(...(await probe(clusters[kind], beside)))
-  }
+  const probing = turnsOf(clusters, cluster => probe(cluster, beside))
+  return [
+    ...(options.isWanted(perfTest) ? await inRounds(options, turnsOf(clusters, produce)) : []),
+    ...(options.isWanted(endToEnd) ? await inRounds(options, probing) : []),
+  ]
 }
 
-async function prepare(servers: Servers, port: number): Promise<Cluster> {
+async function prepare({ name, servers, ports: { plain: port } }: RunningCluster): Promise<Cluster> {
   await create(port, 3, [
     { name: topic, partitions },
     { name: probed, partitions: 1 },
   ])
   const load = [port, topic, 'produce', 16 * 1024, -1, 12, 5, secondsPerRun]
   const { bytes } = (await runLoadProgram('kafka-load', load)) as { bytes: number }
-  return { servers, port, records: Math.ceil(bytes / recordBytes) }
+  return { name, servers, port, records: Math.ceil(bytes / recordBytes) }
 }
 
 /** Writes records as fast as the brokers take them. */

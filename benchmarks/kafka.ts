@@ -7,8 +7,13 @@ import { compareFailovers } from './failover.ts'
 import { compareWithJavasTools, javaWorkloads } from './java-tools.ts'
 import { compileTlsLoad, runLoadProgram } from './load-program.ts'
 import { compareManyPartitions } from './many-partitions.ts'
-import { type Figure, isNamed, less, median, more, type Options } from './results.ts'
-import { type BrokerPorts, inTurn, type Kind, kinds, Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, more, type Row } from './results.ts'
+import { isHeadline } from './results-page.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { type RunningCluster, startClusters } from './servers.ts'
+import { withoutKraft } from './sides.ts'
+import { estimateMean } from './statistics.ts'
 import { create } from './topics.ts'
 import { warmUp } from './warm-up.ts'
 
@@ -74,7 +79,7 @@ const fetchLoads: readonly Load[] = [
   { name: 'fetch, 1 MB', op: 'fetch', batchBytes: 16 * kb, maxBytes: 1024 * kb, connections: 6 },
   { name: 'fetch, 64 KB', op: 'fetch', batchBytes: 16 * kb, maxBytes: 64 * kb, connections: 12 },
 ]
-/** The same with TLS 1.3. The load program offers one cipher only, so both sides use the same. */
+/** The same with TLS 1.3. The load program offers one cipher only, so all sides use the same. */
 const tlsLoads = [...produceLoads, ...fetchLoads]
   .filter(({ batchBytes, codec }) => batchBytes > 1 && codec === undefined)
   .map((load): Load => ({ ...load, name: load.name.replace(',', ' with TLS,'), hasTls: true }))
@@ -104,149 +109,157 @@ const transactions = 'transactions of one record'
 /** Each producer runs one transaction after another. */
 const transactionalProducers = 8
 
-/**
- * Both sides run at the same time and are loaded in turn: a shared machine may be twice as fast a minute
- * later.
- */
-const secondsPerTurn = 2
+/** Three brokers need longer turns, because a write of 1 MB can take them most of a second. */
+const secondsPerTurn = { 1: 1, 3: 2 }
 
-/**
- * Measures a single broker of each side, then clusters of three, these also with Java's own tools. `only`
- * limits that to the workloads whose name contains it.
- */
-export async function measure(options: Options): Promise<Record<Kind, Figure[]>> {
-  const { rounds, only } = options
-  const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }
-  const isWanted = ({ name }: Load) => isNamed(name, only)
+/** The clusters of all sides run at the same time, and are loaded in turn. */
+export const parts = [
+  compareSingleBrokers,
+  compareTransactions,
+  compareReplication,
+  compareApplications,
+  compareConsumers,
+  compareColdReads,
+  compareFailovers,
+  compareManyPartitions,
+]
+
+async function* compareSingleBrokers(options: Options): AsyncGenerator<Row> {
+  const isWanted = ({ name }: Load) => options.isWanted(name)
   const withTls = tlsLoads.filter(isWanted)
-  await compare(figures, { ...options, brokers: 1, acks: 1 }, [
+  yield* compare(options, 1, [
     ...[...produceLoads, ...fetchLoads].filter(isWanted),
     ...(withTls.length > 0 && compileTlsLoad() ? withTls : []),
   ])
-  if (isNamed(transactions, only)) await compareTransactions(figures, rounds)
+}
+
+async function* compareReplication(options: Options): AsyncGenerator<Row> {
   // Java's tools get the clusters that the load of their batch size has warmed.
-  const usesJava = javaWorkloads.some(name => isNamed(name, only))
-  await compare(
-    figures,
-    { ...options, brokers: 3, acks: -1 },
-    [...replicatedLoads, ...fsyncLoads].filter(load => isWanted(load) || (usesJava && load === replicated)),
-    async (servers, ports) => {
-      if (usesJava) await compareWithJavasTools(figures, servers, ports, { rounds, only })
-    },
+  const usesJava = options.isWanted(...javaWorkloads)
+  const loads = [...replicatedLoads, ...fsyncLoads].filter(
+    load => options.isWanted(load.name) || (usesJava && load === replicated),
   )
-  await compareApplications(figures, options)
-  await compareConsumers(figures, options)
-  await compareColdReads(figures, options)
-  await compareFailovers(figures, options)
-  await compareManyPartitions(figures, options)
-  return figures
+  yield* compare(options, 3, loads, async clusters =>
+    usesJava ? compareWithJavasTools(clusters, options) : [],
+  )
 }
 
 /**
  * Measures commits at a single broker of each side, which leads all partitions and coordinates all
  * transactions.
  */
-async function compareTransactions(figures: Record<Kind, Figure[]>, rounds: number): Promise<void> {
-  await using ours = new Servers('ours')
-  await using apache = new Servers('apache')
-  const servers = { ours, apache }
-  const ports = { ours: 0, apache: 0 }
-  const run = (kind: Kind, seconds: number, producers = transactionalProducers) => {
-    const args = [ports[kind], 'produced', producers, seconds]
-    return runLoadProgram('transaction-load', [...args, ...servers[kind].pids]) as Promise<Committed>
+async function* compareTransactions(options: Options): AsyncGenerator<Row> {
+  if (!options.isWanted(transactions)) return
+  await using stack = new AsyncDisposableStack()
+  const clusters = await startClusters(stack, withoutKraft(options.sides), { brokers: 1 })
+  const run = ({ ports, servers }: RunningCluster, producers = transactionalProducers) => {
+    const args = [ports.plain, 'produced', producers, secondsPerTurn[1]]
+    return runLoadProgram('transaction-load', [...args, ...servers.pids]) as Promise<Committed>
   }
-  for (const kind of kinds) {
-    const zookeeper = await servers[kind].startZooKeeper(1)
-    const [broker] = await servers[kind].startBrokers(1, zookeeper.ports)
-    ports[kind] = broker!.plain
-    await create(ports[kind], 1, [{ name: 'produced', partitions: 1 }])
-    await warmUp(servers[kind], transactions, async () => {
-      const { cpu, transactions: requests } = await run(kind, 1)
-      return { cpu, requests }
-    })
+  for (const { ports } of clusters) await create(ports.plain, 1, [{ name: 'produced', partitions: 1 }])
+  const second = async (cluster: RunningCluster) => {
+    const { cpu, transactions: requests } = await run(cluster)
+    return { cpu, requests }
   }
-  for (const kind of inTurn(rounds)) {
-    const { transactions: count, seconds, cpu, p50, p99 } = await run(kind, secondsPerTurn)
-    figures[kind].push(
+  await warmUp(clusters, transactions, second, options)
+  const turns = turnsOf(clusters, async cluster => {
+    const { transactions: count, seconds, cpu, p50, p99 } = await run(cluster)
+    return [
       more(transactions, '1/s', count / seconds),
       less(`${transactions}: CPU`, 'µs', cpu / count),
       less('commit of a transaction at that rate, median', 'ms', p50 / 1000),
       less('commit of a transaction at that rate, 99th percentile', 'ms', p99 / 1000),
-      less('commit of a lone producer, median', 'ms', (await run(kind, secondsPerTurn, 1)).p50 / 1000),
-    )
-  }
+      less('commit of a lone producer, median', 'ms', (await run(cluster, 1)).p50 / 1000),
+    ]
+  })
+  yield* await inRounds(options, turns)
 }
 
 /** Measures how much more a write costs if thousands of partitions are idle, in clusters of three brokers. */
-export async function measurePartitions({ rounds }: Options): Promise<Record<Kind, Figure[]>> {
-  const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }
-  await compare(figures, { brokers: 3, acks: -1, rounds }, [amongFew, amongMany])
-  for (const kind of kinds) {
-    const cpu = ({ name }: Load) =>
-      median(figures[kind].filter(({ workload }) => workload === `${name}: CPU`).map(({ value }) => value))
-    figures[kind].push(less('CPU grows from 50 to 5,000 partitions', 'x', cpu(amongMany) / cpu(amongFew)))
-  }
-  return figures
+export async function* measurePartitions(options: Options): AsyncGenerator<Row> {
+  if (!options.isWanted(amongFew.name, amongMany.name)) return
+  const rows: Row[] = []
+  for await (const row of compare(options, 3, [amongFew, amongMany])) rows.push(row)
+  yield* rows
+  const costs = ({ name }: Load) => rows.find(({ workload }) => workload === `${name}: CPU`)!.samples
+  // The two loads have separate rounds, so the growth is a single value without an interval.
+  const growth = Object.entries(costs(amongFew)).map(([side, few]) => [
+    side,
+    [estimateMean(costs(amongMany)[side]!).value / estimateMean(few).value],
+  ])
+  const workload = 'CPU grows from 50 to 5,000 partitions'
+  yield { workload, unit: 'x', isMoreBetter: false, samples: Object.fromEntries(growth) }
 }
 
-async function compare(
-  figures: Record<Kind, Figure[]>,
-  {
-    brokers,
-    acks,
-    rounds,
-    warmUpSeconds,
-  }: { brokers: 1 | 3; acks: 1 | -1 } & Pick<Options, 'rounds' | 'warmUpSeconds'>,
+/** Runs the loads one after another on the same clusters. Kafka 4 gets only the loads of the summary. */
+async function* compare(
+  options: Options,
+  brokers: 1 | 3,
   loads: readonly Load[],
-  afterwards?: (servers: Record<Kind, Servers>, ports: Record<Kind, BrokerPorts>) => Promise<void>,
-): Promise<void> {
+  afterwards?: (clusters: readonly RunningCluster[]) => Promise<Row[]>,
+): AsyncGenerator<Row> {
   if (loads.length === 0) return
-  await using ours = new Servers('ours')
-  await using apache = new Servers('apache')
-  const servers = { ours, apache }
-  const ports = {} as Record<Kind, BrokerPorts>
-  const run = (kind: Kind, what: Load, seconds: number) => {
-    const { op, batchBytes, codec, maxBytes, connections, hasTls } = what
-    const batch = codec === undefined ? batchBytes : compressedBatch(codec, batchBytes)
-    const [limit, window] = op === 'produce' ? [acks, produceWindow] : [maxBytes!, 1]
-    const topic = what.topic?.name ?? (op === 'produce' ? 'produced' : 'fetched')
-    const port = ports[kind][hasTls ? 'tls' : 'plain']
-    const args = [port, topic, op, batch, limit, connections, window, seconds]
-    const program = hasTls ? 'kafka-load-tls' : 'kafka-load'
-    return runLoadProgram(program, [...args, ...servers[kind].pids]) as Promise<Loaded>
-  }
-  for (const kind of kinds) {
-    const zookeeper = await servers[kind].startZooKeeper(1)
-    const [broker] = await servers[kind].startBrokers(brokers, zookeeper.ports)
-    ports[kind] = broker!
+  await using stack = new AsyncDisposableStack()
+  const sides = loads.some(({ name }) => isHeadline(name)) ? options.sides : withoutKraft(options.sides)
+  const all = await startClusters(stack, sides, { brokers })
+  const acks = brokers === 1 ? 1 : -1
+  for (const { ports } of all) {
     // Brokers delete records soon, so that the disk is no bottleneck. Only the topic for the fetch loads
     // keeps them.
-    await create(ports[kind].plain, brokers, [
+    await create(ports.plain, brokers, [
       { name: 'produced', partitions },
       { name: 'fetched', partitions, configs: { 'retention.bytes': '-1' } },
     ])
-    if (loads.some(({ op }) => op === 'fetch')) await fill(ports[kind].plain)
+    if (loads.some(({ op }) => op === 'fetch')) await fill(ports.plain)
   }
   for (const what of loads) {
-    // Ours last, because its helper threads exit while it waits for a JVM to warm up.
-    for (const kind of kinds.toReversed()) {
-      if (what.topic !== undefined) await create(ports[kind].plain, brokers, [what.topic])
+    const clusters = isHeadline(what.name) ? all : withoutKraft(all)
+    for (const { ports } of clusters) {
+      if (what.topic !== undefined) await create(ports.plain, brokers, [what.topic])
       if (what.idlePartitions !== undefined)
-        await create(ports[kind].plain, brokers, [
+        await create(ports.plain, brokers, [
           { name: `idle-${what.idlePartitions}`, partitions: what.idlePartitions },
         ])
-      await warmUp(servers[kind], what.name, () => run(kind, what, 1), warmUpSeconds)
     }
-    for (const kind of inTurn(rounds)) {
-      const before = ours.mainThreadSeconds()
-      const loaded = await run(kind, what, secondsPerTurn)
-      const mainThread = kind === 'ours' ? ours.mainThreadSeconds() - before : null
-      figures[kind].push(...figuresOf(what, loaded, mainThread))
-      const memory = `memory after the load (PSS), ${brokers === 1 ? 'one broker' : 'three brokers'}`
-      if (what === loads.at(-1)) figures[kind].push(less(memory, 'MB', servers[kind].memoryMb()))
-    }
+    await warmUp(clusters, what.name, cluster => runLoad(cluster, what, acks, 1), options)
+    const turns = turnsOf(clusters, async cluster => {
+      const { servers } = cluster
+      const before = servers.mainThreadSeconds()
+      const loaded = await runLoad(cluster, what, acks, secondsPerTurn[brokers])
+      const figures = figuresOf(
+        what,
+        loaded,
+        'root' in servers.side ? servers.mainThreadSeconds() - before : null,
+      )
+      return what === loads.at(-1) ? [...figures, less(memoryRowOf(what), 'MB', servers.memoryMb())] : figures
+    })
+    yield* await inRounds(options, turns)
   }
-  await afterwards?.(servers, ports)
+  if (afterwards !== undefined) yield* await afterwards(withoutKraft(all))
+}
+
+/** Memory depends on the load, so a run that ends with another load must not replace the published row. */
+function memoryRowOf(last: Load): string {
+  return last === fsyncLoads.at(-1)
+    ? 'memory after the load (PSS), three brokers'
+    : `${last.name}: memory (PSS)`
+}
+
+function runLoad(
+  { ports, servers }: RunningCluster,
+  what: Load,
+  acks: number,
+  seconds: number,
+): Promise<Loaded> {
+  const { op, batchBytes, codec, maxBytes, connections, hasTls } = what
+  const batch = codec === undefined ? batchBytes : compressedBatch(codec, batchBytes)
+  const [limit, window] = op === 'produce' ? [acks, produceWindow] : [maxBytes!, 1]
+  const topic = what.topic?.name ?? (op === 'produce' ? 'produced' : 'fetched')
+  const args = [ports[hasTls ? 'tls' : 'plain'], topic, op, batch, limit, connections, window, seconds]
+  return runLoadProgram(hasTls ? 'kafka-load-tls' : 'kafka-load', [
+    ...args,
+    ...servers.pids,
+  ]) as Promise<Loaded>
 }
 
 /** Fills the topic that is read later: a few hundred MB in batches of 16 KB. */

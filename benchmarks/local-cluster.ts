@@ -4,18 +4,19 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { fileURLToPath } from 'node:url'
 import { freeBasePort } from '../packages/test-support/src/free-ports.ts'
+import { ownRoot } from './sides.ts'
 
-/** Runs `vivarium up` on free ports until `stack` is disposed of. */
+/** Runs `vivarium up` of the clone in `root` on free ports until `stack` is disposed of. */
 export async function startCluster(
   stack: AsyncDisposableStack,
+  root = ownRoot,
 ): Promise<{ bootstrapServers: string; origin: string; pid: number }> {
   const data = stack.adopt(mkdtempSync(join(tmpdir(), 'bench-')), path => rmSync(path, { recursive: true }))
   const port = await freeBasePort()
   const options = { data, 'zookeeper-port': port, 'kafka-port': port + 10, 'dashboard-port': port + 20 }
   const args = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)])
-  const vivarium = fileURLToPath(new URL('../bin/vivarium', import.meta.url))
+  const vivarium = join(root, 'bin', 'vivarium')
   const child = spawn(vivarium, ['up', ...args], { stdio: ['ignore', 'pipe', 'inherit'] })
   const ended = once(child, 'exit')
   stack.defer(async () => {

@@ -12,8 +12,11 @@ import { freePorts } from '../packages/test-support/src/free-ports.ts'
 import { fetchPeer } from '../tools/interop/peers.ts'
 import { Pager } from '../tools/interop/site/pager.ts'
 import { rsyslog } from '../tools/interop/syslog-daemons.ts'
-import { type Figure, type Figures, isNamed, less, more } from './results.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, more, type Row } from './results.ts'
+import { inRounds, type Turn } from './rounds.ts'
 import { cpuSecondsOf, memoryMbOf, Servers, until } from './servers.ts'
+import { ours } from './sides.ts'
 
 export const method = `An agent serves two log files to a monitor over TLS, and the monitor publishes them to one broker. The backlog is a million lines
 of 160 bytes, timed until the last is in the topic. Each of 100 lines in the second log fires a rule of its own, and is timed until the
@@ -34,6 +37,16 @@ const rulesAtOnce = 10
 const reloadMs = 4_000
 const idleSeconds = 30
 
+const rows = {
+  idleCpu: 'idle agent: CPU',
+  idleMemory: 'idle agent: memory (PSS)',
+  quiet: 'line to webhook, 99th percentile',
+  stormy: 'line to webhook during a storm, 99th percentile',
+  backlogCpu: 'backlog: CPU of the monitor',
+  firstMemory: 'memory (PSS) after a million lines',
+  lastMemory: 'memory (PSS) after ten million lines',
+}
+
 const vivarium = fileURLToPath(new URL('../bin/vivarium', import.meta.url))
 const timestamp = () => new Date().toISOString().replace('T', ' ').replace('.', ',').slice(0, -1)
 
@@ -44,16 +57,21 @@ function lines(count: number, last = 'closed'): string {
   return Array.from({ length: count }, (_, n) => `${line(n)} ${n === count - 1 ? last : 'closed'}\n`).join('')
 }
 
-export async function measure(only: string): Promise<Figures> {
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  const { isWanted } = options
+  if (!isWanted(...Object.values(rows))) return
   await using stack = new AsyncDisposableStack()
   const { kafka, broker, folder, pager, logs, agent, monitor, writeRules } = await setUp(stack)
-  const isWanted = (...workloads: string[]) => workloads.some(workload => isNamed(workload, only))
   const pageMs = async (n: number) => {
     const startedMs = performance.now()
     appendFileSync(logs.broker, `[${timestamp()}] WARN marker ${n}. (kafka.Test)\n`)
     return (await pager.untilPaged(`Marker${n}`, () => '')).atMs - startedMs
   }
-  const p99Ms = async (first: number) => {
+  // Every marker is new, because an alert that is already firing does not notify again.
+  let nextMarker = 0
+  const p99Ms = async () => {
+    const first = nextMarker
+    nextMarker += markers
     const latencies: Promise<number>[] = []
     for (let n = first; n < first + markers; n++, await delay(170)) {
       if (n % rulesAtOnce === 0) {
@@ -65,48 +83,46 @@ export async function measure(only: string): Promise<Figures> {
     }
     return (await Promise.all(latencies)).sort((a, b) => a - b)[markers - 2]!
   }
-  const figures: Figure[] = []
+  const idle = async () => {
+    const before = cpuSecondsOf(`/proc/${agent}`)
+    await delay(idleSeconds * 1000)
+    return [
+      less(rows.idleCpu, '% of a core', ((cpuSecondsOf(`/proc/${agent}`) - before) / idleSeconds) * 100),
+      less(rows.idleMemory, 'MB', memoryMbOf(agent)),
+    ]
+  }
+  const latency = (name: string) => inRounds(options, { ours: async () => [less(name, 'ms', await p99Ms())] })
 
   await untilNewest(kafka, topics.logs, 'started')
   await delay(10_000)
-  if (isWanted('idle agent: CPU', 'idle agent: memory (PSS)')) {
-    const idleCpu = cpuSecondsOf(`/proc/${agent}`)
-    await delay(idleSeconds * 1000)
-    figures.push(
-      less(
-        'idle agent: CPU',
-        '% of a core',
-        ((cpuSecondsOf(`/proc/${agent}`) - idleCpu) / idleSeconds) * 100,
-      ),
-      less('idle agent: memory (PSS)', 'MB', memoryMbOf(agent)),
-    )
-  }
-  const [quiet, stormy] = [
-    'line to webhook, 99th percentile',
-    'line to webhook during a storm, 99th percentile',
-  ]
-  if (isWanted(quiet)) figures.push(less(quiet, 'ms', await p99Ms(0)))
+  if (isWanted(rows.idleCpu, rows.idleMemory)) yield* await inRounds(options, { ours: idle })
+  if (isWanted(rows.quiet)) yield* await latency(rows.quiet)
 
-  const ours = { pid: monitor, file: logs.zookeeper, topic: topics.logs }
-  const others: Record<string, Figure[]> = {}
-  if (isWanted('backlog: CPU of the monitor')) {
-    figures.push(...(await shipBacklog(kafka, ours, 'backlog')))
+  const own = { pid: monitor, file: logs.zookeeper, topic: topics.logs }
+  if (isWanted(rows.backlogCpu)) {
+    const turns: Record<string, Turn> = { ours: round => shipBacklog(kafka, own, `backlog-${round}.`) }
     const shipper = await startRsyslog(stack, { kafka, broker, folder })
-    if (shipper !== null) others.rsyslog = await shipBacklog(kafka, shipper, 'backlog')
+    if (shipper !== null) turns.rsyslog = round => shipBacklog(kafka, shipper, `backlog-${round}.`)
+    yield* await inRounds(options, turns)
   }
-  const [first, last] = ['memory (PSS) after a million lines', 'memory (PSS) after ten million lines']
-  if (isWanted(first, last))
+  const growth = async () => {
+    const figures: Figure[] = []
     for (let n = 1; n <= backlogs; n++) {
-      await shipBacklog(kafka, ours, `round-${n}.`)
-      if (n === 1 || n === backlogs) figures.push(less(n === 1 ? first : last, 'MB', memoryMbOf(monitor)))
+      await shipBacklog(kafka, own, `round-${n}.`)
+      if (n === 1 || n === backlogs)
+        figures.push(less(n === 1 ? rows.firstMemory : rows.lastMemory, 'MB', memoryMbOf(monitor)))
     }
+    return figures
+  }
+  // A second round would start with the memory that the first round has left.
+  if (isWanted(rows.firstMemory, rows.lastMemory))
+    yield* await inRounds({ ...options, rounds: 1 }, { ours: growth })
 
-  if (isWanted(stormy)) {
+  if (isWanted(rows.stormy)) {
     const storm = setInterval(() => appendFileSync(logs.zookeeper, lines(stormLinesPerSecond / 20)), 50)
     stack.defer(() => clearInterval(storm))
-    figures.push(less(stormy, 'ms', await p99Ms(markers)))
+    yield* await latency(rows.stormy)
   }
-  return { ours: figures, ...others }
 }
 
 /** A process that copies the lines of a file to a topic. */
@@ -128,7 +144,7 @@ async function shipBacklog(kafka: Cluster, { pid, file, topic }: Shipper, word: 
   const cpuSeconds = cpuSecondsOf(`/proc/${pid}`) - startCpu
   return [
     more('backlog', 'lines/s', (backlogLines * 1000) / (performance.now() - startedMs)),
-    less('backlog: CPU of the monitor', 'µs/line', (cpuSeconds * 1e6) / backlogLines),
+    less(rows.backlogCpu, 'µs/line', (cpuSeconds * 1e6) / backlogLines),
   ]
 }
 
@@ -180,7 +196,7 @@ function startProcess(
 
 async function setUp(stack: AsyncDisposableStack) {
   const folder = stack.adopt(mkdtempSync(join(tmpdir(), 'bench-')), path => rmSync(path, { recursive: true }))
-  const servers = stack.use(new Servers('ours', { deletesSoon: false }))
+  const servers = stack.use(new Servers(ours, { deletesSoon: false }))
   const zookeeper = await servers.startZooKeeper(1)
   const bootstrapServers = [`127.0.0.1:${(await servers.startBrokers(1, zookeeper.ports))[0]!.plain}`]
   const pager = stack.use(await Pager.start())

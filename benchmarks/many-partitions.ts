@@ -4,8 +4,11 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import { nodeDisk } from '@vivarium/platform/node'
 import { controllerOf } from './failover.ts'
-import { type Figure, isNamed, less, type Options } from './results.ts'
-import { inTurn, type Kind, Servers, until } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, type Row } from './results.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { Servers, until } from './servers.ts'
+import { has, type Side, withoutKraft } from './sides.ts'
 import { create } from './topics.ts'
 
 const name = 'many partitions'
@@ -16,27 +19,26 @@ const settleMs = 2_000
 /** For jars, sockets and checkpoints. */
 const otherOpenFiles = 1_000
 
-export async function compareManyPartitions(
-  figures: Record<Kind, Figure[]>,
-  options: Options,
-): Promise<void> {
-  if (!isNamed(name, options.only)) return
-  const { partitions = 20_000 } = options
+export async function* compareManyPartitions(options: Options): AsyncGenerator<Row> {
+  if (!options.isWanted(name)) return
+  const { partitions } = options
   const { maxOpenFiles = Number.POSITIVE_INFINITY } = nodeDisk
   const fitsApache = partitions + otherOpenFiles <= maxOpenFiles
-  if (!fitsApache)
-    console.error(
-      `  apache: ${name}: left out, because it keeps a file open for each partition, and the limit is ${maxOpenFiles}. Raise it (ulimit -n), or use fewer --partitions.`,
+  if (!fitsApache && has(options.sides, 'apache'))
+    options.warn(
+      `apache: ${name}: left out, because it keeps a file open for each partition, and the limit is ${maxOpenFiles}. Raise it (ulimit -n), or use fewer --partitions.`,
     )
-  for (const kind of inTurn(options.rounds))
-    if (kind === 'ours' || fitsApache) figures[kind].push(...(await measureManyPartitions(kind, partitions)))
+  const sides = withoutKraft(options.sides).filter(side => side.name !== 'apache' || fitsApache)
+  yield* await inRounds(
+    options,
+    turnsOf(sides, side => measureManyPartitions(side, partitions)),
+  )
 }
 
 /** Each partition has a replica on each of three brokers. */
-async function measureManyPartitions(kind: Kind, count: number): Promise<Figure[]> {
-  await using servers = new Servers(kind, { deletesSoon: false })
-  const zookeeper = await servers.startZooKeeper(1)
-  const ports = await servers.startBrokers(3, zookeeper.ports)
+async function measureManyPartitions(side: Side, count: number): Promise<Figure[]> {
+  await using servers = new Servers(side, { deletesSoon: false })
+  const ports = await servers.startCluster(3)
   const bootstrapServers = ports.map(({ plain }) => `127.0.0.1:${plain}`).join()
   const topics = Array.from({ length: Math.ceil(count / partitionsPerTopic) }, (_, index) => ({
     name: `many-${index}`,

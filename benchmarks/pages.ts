@@ -1,11 +1,13 @@
 import { Admin, Cluster } from '@vivarium/kafka-client'
 import { type Browser, chromium } from 'playwright-core'
 import { startCluster } from './local-cluster.ts'
-import { type Figure, type Figures, less, type Options } from './results.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, type Row } from './results.ts'
+import { inRounds, type Turn } from './rounds.ts'
 
 export const method = `Time from opening an address of the dashboard in a new window of Chromium, with an empty cache, until the page shows its data.
-The cluster is that of \`npm start\`, with 10,000 topics of one partition and 2,000 consumer groups. The column beside it is the same
-cluster before, with 10 topics and 2 groups. Browser and cluster share the machine.`
+The cluster is that of \`npm start\`, with 10,000 topics of one partition and 2,000 consumer groups. The column beside it is a second
+cluster, with 10 topics and 2 groups. The browser and both clusters share the machine.`
 
 /** Each address, and a text that the page shows once it has its data. */
 const pages: Readonly<Record<string, string>> = {
@@ -32,44 +34,43 @@ const pages: Readonly<Record<string, string>> = {
   '/alerts': 'History',
 }
 
-const sizes = { 'small cluster': { topics: 10, groups: 2 }, ours: { topics: 10_000, groups: 2_000 } }
+const sizes = { ours: { topics: 10_000, groups: 2_000 }, 'small cluster': { topics: 10, groups: 2 } }
 const topicsPerRequest = 500
 const timeoutMs = 180_000
 
-/** Measures each page of the dashboard on a small cluster, lets the cluster grow, and measures again. */
-export async function measure({ rounds }: Options): Promise<Figures> {
+/** Measures each page of the dashboard on a large cluster and on a small one. */
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  const wanted = Object.entries(pages).filter(([path]) => options.isWanted(path))
+  if (wanted.length === 0) return
   await using stack = new AsyncDisposableStack()
-  const { bootstrapServers, origin } = await startCluster(stack)
-  const kafka = stack.use(
-    new Cluster({ bootstrapServers, requestTimeoutMs: timeoutMs, retryForMs: timeoutMs }),
-  )
   const browser = stack.use(
     await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' }),
   )
-  const figures: Record<string, Figure[]> = { ours: [], 'small cluster': [] }
-  let before = { topics: 0, groups: 0 }
+  const turns: Record<string, Turn> = {}
   for (const [side, size] of Object.entries(sizes)) {
-    await grow(kafka, before, size)
-    before = size
-    // The first round waits until the monitor knows the new topics and groups, and does not count.
-    for (let round = 0; round <= rounds; round++)
-      for (const [path, text] of Object.entries(pages)) {
-        const ms = await timeToShow(browser, origin + path, text)
-        if (round > 0) figures[side]!.push(less(`\`${path}\``, 'ms', ms))
-      }
+    const { bootstrapServers, origin } = await startCluster(stack)
+    await using kafka = new Cluster({ bootstrapServers, requestTimeoutMs: timeoutMs, retryForMs: timeoutMs })
+    await grow(kafka, size)
+    const openAll = async () => {
+      const figures: Figure[] = []
+      for (const [path, text] of wanted)
+        figures.push(less(`\`${path}\``, 'ms', await timeToShow(browser, origin + path, text)))
+      return figures
+    }
+    // The first visits wait until the monitor knows the new topics and groups, and do not count.
+    await openAll()
+    turns[side] = openAll
   }
-  return figures
+  yield* await inRounds(options, turns)
 }
 
-type Size = (typeof sizes)['ours']
-
-async function grow(kafka: Cluster, from: Size, to: Size): Promise<void> {
-  for (let first = from.topics; first < to.topics; first += topicsPerRequest) {
+async function grow(kafka: Cluster, to: (typeof sizes)['ours']): Promise<void> {
+  for (let first = 0; first < to.topics; first += topicsPerRequest) {
     const length = Math.min(topicsPerRequest, to.topics - first)
     const names = Array.from({ length }, (_, index) => `topic-${first + index}`)
     await new Admin(kafka).createTopics(names.map(name => ({ name, partitions: 1, replicationFactor: 1 })))
   }
-  for (let group = from.groups; group < to.groups; group++)
+  for (let group = 0; group < to.groups; group++)
     await new Admin(kafka).alterConsumerGroupOffsets(`group-${group}`, [
       { topic: `topic-${group}`, partition: 0, offset: 0 },
     ])

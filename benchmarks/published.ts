@@ -1,5 +1,10 @@
 // The rows of results.md: those by which users choose. `npm run bench -- --published --save` measures them;
 // the others stay runnable.
+import * as clients from './clients.ts'
+import * as idle from './idle.ts'
+import * as logs from './logs.ts'
+import * as recovery from './recovery.ts'
+import * as scale from './scale.ts'
 
 interface Selection {
   /** The workloads to run, as for `--only`. */
@@ -26,14 +31,43 @@ export const published: Readonly<Record<string, Selection>> = {
       'cold history',
       'kill -9 of a broker',
     ],
-    rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*main thread|.*without it|.*one broker)/,
+    rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*main thread|.*without it|.*: memory)/,
   },
   Streams: { only: ['exactly once'], rows: /./ },
   Clients: {
     only: ['kafkajs API: write 100 bytes, one', 'kafkajs API: read 100 bytes, one record'],
     rows: /./,
   },
-  Logs: { only: [''], rows: /^backlog$|^line to webhook,|^idle agent: CPU/ },
+  Logs: {
+    only: ['idle agent', 'line to webhook,', 'backlog'],
+    rows: /^backlog|^line to webhook,|^idle agent: CPU/,
+  },
   Recovery: { only: [''], rows: /./ },
   Idle: { only: [''], rows: /./ },
+}
+
+/** The sections of results.md in order, each with the method of its rows. */
+export const sections: Readonly<Record<string, string>> = {
+  ZooKeeper: `Znodes have 100 bytes. Pipelined loads use 8 connections with 64 requests in flight on each. The election after \`kill -9\` of the leader is
+timed on a new ensemble in each round.`,
+  'Kafka: produce': 'One broker. The figures of lz4 count the bytes before compression.',
+  'Kafka: fetch': `In the rows "cold history", six connections read 1 GB that is evicted from the page cache every 250 ms, while a group reads 1,000 new records/s
+from the same broker. A lone record is timed from franz-go's producer, which lingers for 5 ms, through three brokers to a consumer. Timers
+dominate that latency, so its warm-up has a quarter of the usual time limit.`,
+  'Kafka: replication': `With fsync, the topic has \`flush.messages=1\`, and each partition has a producer of 16 KB batches. All three brokers share one disk. Memory is
+measured during the last load of this table; Kafka 4 has run fewer loads by then. Apache's brokers have a heap limit of 1 GB each.`,
+  'Kafka: application loads': `A producer of franz-go writes keyed records of 1 KB to three brokers, with \`acks=all\` and a linger of 5 ms, while ten groups read along. Latencies are
+end to end. At 200 records/s each record is a batch of its own. The highest rate is found in steps of 1.5 s, and varies severalfold with the
+stalls of a shared machine. A rate below 250 counts as 125.`,
+  'Kafka: transactions': `Eight producers run one transaction after another on one broker. Apache's broker makes them back off for 20 ms while it ends their previous
+transaction, so few of them commit at the same time. The row of the lone producer compares a commit without that difference.`,
+  'Kafka: failover': `Three producers, each with another client library, write steadily to 12 partitions on three brokers. One broker, which is not the controller,
+is killed. Timeouts of brokers and producers have their defaults.`,
+  Scale: scale.method,
+  Streams:
+    "Vivarium's streams and Kafka Streams 3.9 run in turn on a Vivarium broker, which has one core. The application has another core.",
+  Clients: clients.method,
+  Logs: logs.method,
+  Recovery: recovery.method,
+  Idle: idle.method,
 }

@@ -1,8 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Admin, Cluster, GroupConsumer, JobQueue, Producer } from '@vivarium/kafka-client'
 import { LoneBroker } from '../tools/interop/lone-broker.ts'
-import { type Figure, less, more, type Options } from './results.ts'
-import { type Kind, kinds } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, more, type Row } from './results.ts'
+import { inRounds, type Turn } from './rounds.ts'
+import { has } from './sides.ts'
 
 const partitions = 3
 const jobCount = 400_000
@@ -17,19 +19,18 @@ ZooKeeper. Each broker gets one round to warm up, after which a JVM may still be
 /**
  * Measures a queue beside a consumer group that does the same work, on our broker and on Apache's, in turn.
  */
-export async function measure({ rounds }: Options): Promise<Record<Kind, Figure[]>> {
-  await using ours = await filledBroker('ours')
-  await using apache = await filledBroker('apache-4.4')
-  const brokers = { ours, apache }
-  const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }
-  // The first round warms up both.
-  for (let round = 0; round <= rounds; round++)
-    for (const kind of round % 2 === 0 ? kinds : kinds.toReversed()) {
-      console.error(`  round ${round} of ${rounds}: ${kind}`)
-      const found = await measureOne(brokers[kind], round)
-      if (round > 0) figures[kind].push(...found)
-    }
-  return figures
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  if (!options.isWanted('jobs of a queue', 'the same records in a consumer group')) return
+  await using stack = new AsyncDisposableStack()
+  const brokers = new Map([['ours', stack.use(await filledBroker('ours'))]])
+  if (has(options.sides, 'kraft')) brokers.set('kraft', stack.use(await filledBroker('apache-4.4')))
+  const turns: Record<string, Turn> = {}
+  for (const [side, broker] of brokers) {
+    // Round −1 is the warm-up.
+    await measureOne(broker, -1)
+    turns[side] = round => measureOne(broker, round)
+  }
+  yield* await inRounds(options, turns)
 }
 
 async function filledBroker(kind: 'ours' | 'apache-4.4'): Promise<LoneBroker> {

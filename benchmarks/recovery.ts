@@ -6,12 +6,18 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Admin } from '@vivarium/kafka-client'
 import { fill, megabytes, startSite, vivarium } from '../tools/interop/recovery-site.ts'
-import { type Figures, less } from './results.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, type Row } from './results.ts'
+import { inRounds } from './rounds.ts'
 
 export const method =
   'A topic of six partitions with incompressible records of 10 kB is backed up to a local directory without a throttle, and restored into three new brokers with three replicas. There it is deleted and undeleted. Each time covers a whole command, including its start from the sources; a restore first verifies the backup. Afterwards a consumer counts the records.'
 
-export async function measure(): Promise<Figures> {
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  if (options.isWanted('back up', 'restore', 'undelete')) yield* await inRounds(options, { ours: recover })
+}
+
+async function recover(): Promise<Figure[]> {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'bench-'))
   const backup = await backUp(folder.path)
   await using site = await startSite([1, 2, 3], 'startOurs', ['vivarium.deleted.topic.retention.ms=3600000'])
@@ -20,15 +26,13 @@ export async function measure(): Promise<Figures> {
   const undelete = await vivarium('undelete', 'big', '--bootstrap-server', site.options.bootstrapServers)
   assert.equal(await site.countRecords(), megabytes * 100)
   const size = `${megabytes.toLocaleString('en')} MB`
-  return {
-    ours: [
-      less(`back up ${size}`, 's', backup.seconds),
-      less(`back up ${size}: peak memory`, 'MiB', backup.memoryMib),
-      less(`restore ${size}`, 's', restore.seconds),
-      less(`restore ${size}: peak memory`, 'MiB', restore.memoryMib),
-      less(`undelete a topic of ${size}`, 's', undelete.seconds),
-    ],
-  }
+  return [
+    less(`back up ${size}`, 's', backup.seconds),
+    less(`back up ${size}: peak memory`, 'MiB', backup.memoryMib),
+    less(`restore ${size}`, 's', restore.seconds),
+    less(`restore ${size}: peak memory`, 'MiB', restore.memoryMib),
+    less(`undelete a topic of ${size}`, 's', undelete.seconds),
+  ]
 }
 
 async function backUp(place: string) {

@@ -1,12 +1,15 @@
 // Reads and writes results.md. New measurements replace the rows of the same name, and the summary follows
 // from the rows.
+import { defaultWarmUpSeconds } from './options.ts'
+import { defaultLimits, minComparedRounds } from './rounds.ts'
+import { peers, titleOf } from './sides.ts'
 
 /** A row of a table, by the titles of its columns. */
 export type Cells = Readonly<Record<string, string>>
 
-interface Section {
-  readonly method: string
-  readonly rows: readonly Cells[]
+/** The title of the column with Vivarium's ratio to another side. */
+export function ratioTitleOf(side: string): string {
+  return `ratio to ${titleOf(side)}`
 }
 
 /** The rows of the summary, which the README shows too. The row with the worst ratio is always added. */
@@ -24,6 +27,11 @@ const headlines: Readonly<Record<string, string>> = {
   'failover, kill -9 of a broker: longest write, Java': 'stall of writes after `kill -9` of a broker',
 }
 
+/** Whether the summary shows a row of this workload. */
+export function isHeadline(workload: string): boolean {
+  return Object.keys(headlines).some(row => row === workload || row.startsWith(`${workload}: `))
+}
+
 /** The suite `kafka` has several sections. The first pattern that matches a workload names its section. */
 const kafkaSections: readonly (readonly [RegExp, string])[] = [
   [/^failover/, 'failover'],
@@ -34,36 +42,48 @@ const kafkaSections: readonly (readonly [RegExp, string])[] = [
   [/^/, 'application loads'],
 ]
 
-/** Returns the page with the rows of one run. Rows of another commit or machine are dropped. */
-export function withResults(
-  page: string,
-  run: { suite: string; method: string; origin: string; rows: readonly Cells[] },
-): string {
-  const sections = sectionsOf(page)
-  if (!page.includes(run.origin)) {
-    console.error('results.md had figures of another commit or machine, which were dropped.')
-    for (const [title, { method }] of sections) sections.set(title, { method, rows: [] })
-  }
+interface Run {
+  readonly suite: string
+  /** The commit and the machine. */
+  readonly origin: string
+  readonly rows: readonly Cells[]
+}
+
+/**
+ * Returns the page with the rows of one run. Rows of another commit or machine are dropped. `methods` has
+ * the title and the introduction of every section, in order.
+ */
+export function withResults(page: string, methods: Readonly<Record<string, string>>, run: Run): string {
+  const sections = sectionsOf(page.includes(run.origin) ? page : '')
   for (const [title, rows] of Map.groupBy(run.rows, ({ workload }) => sectionOf(run.suite, workload!))) {
-    const { method = '', rows: earlier = [] } = sections.get(title) ?? {}
-    const merged = new Map([...earlier, ...rows].map(row => [row.workload, row]))
-    sections.set(title, { method: run.method || method, rows: [...merged.values()] })
+    if (!(title in methods)) throw new Error(`results.md has no section '${title}'`)
+    const merged = new Map([...(sections.get(title) ?? []), ...rows].map(row => [row.workload, row]))
+    sections.set(title, [...merged.values()])
   }
-  const body = [...sections].map(([title, { method, rows }]) =>
-    [`## ${title}`, method, rows.length === 0 ? '' : tableOf(rows)].filter(part => part !== '').join('\n\n'),
-  )
+  const body = Object.entries(methods).map(([title, method]) => {
+    const rows = sections.get(title) ?? []
+    return `## ${title}\n\n${method}\n\n${rows.length === 0 ? 'Not measured for this commit.' : tableOf(rows)}`
+  })
   return `# Benchmarks
 
-${summaryOf([...sections.values()])}
+${summaryOf([...sections.values()].flat())}
 
 All figures come from ${run.origin}.
 
 - \`npm run bench -- --published --save\` measures these rows, and updates this page. \`npm run bench -- SUITE\` measures all rows of a suite, which is
   the first word of a heading, and \`--help\` lists further suites. \`--only TEXT\` picks the workloads whose name contains the text.
-- The sides run in turn on the same machine, which also runs the load generators. Each value is the median of at least three rounds. \`ratio\`
-  is Vivarium's value divided by the other. Parentheses give the lowest and the highest of a round.
-- In the summary, a ratio is bold where Apache wins. Its last row has the worst ratio of this page.
-- In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time.
+- "Apache" is ZooKeeper 3.9, and Kafka 3.9 with one ZooKeeper server. "Kafka 4" has one KRaft controller in place of that server, and runs the
+  Kafka workloads of the summary. CPU time and memory include the ZooKeeper server or the controller.
+- In each round, the sides run one after another, in a changing order, on the machine that also runs the load generators. A value is the
+  geometric mean of the rounds. A ratio is Vivarium's value divided by the other side's.
+- Parentheses give the 95 % confidence interval, from Student's t on the logarithms of the rounds' ratios. In a row without another side, the
+  interval is that of the value. An interval covers the noise within a run; separate runs can differ by more.
+- The rounds of a workload go on until all its intervals are within ±${defaultLimits.precision * 100} %, or until its time limit, which is ${defaultLimits.seconds} s by default. A comparison has
+  at least ${minComparedRounds} rounds.
+- A ratio is a tie if its interval includes 1, and a loss if the whole interval favours the other side. The summary shows losses in bold. Its
+  last row is the worst loss to Apache's software on this page or, if there is no loss, the worst ratio.
+- In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time, or
+  until a time limit, which is ${defaultWarmUpSeconds} s by default. A JVM that reaches the limit may become faster later. Failovers use newly started servers.
 - Rows with TLS use version 1.3 and the cipher TLS_AES_256_GCM_SHA384 on both sides.
 
 ${body.join('\n\n')}
@@ -74,7 +94,8 @@ function sectionOf(suite: string, workload: string): string {
   return suite === 'Kafka' ? `Kafka: ${kafkaSections.find(([pattern]) => pattern.test(workload))![1]}` : suite
 }
 
-function sectionsOf(page: string): Map<string, Section> {
+/** The rows of each section, by its title. */
+function sectionsOf(page: string): Map<string, Cells[]> {
   const sections = page.split(/^## /m).slice(1)
   return new Map(
     sections.map(text => {
@@ -82,41 +103,45 @@ function sectionsOf(page: string): Map<string, Section> {
       const [columns, ...rows] = lines
         .filter(line => line.startsWith('| '))
         .map(line => line.slice(2, -2).split(' | '))
-      const method = lines
-        .filter(line => !line.startsWith('|'))
-        .join('\n')
-        .trim()
-      return [
-        title!,
-        { method, rows: rows.map(row => Object.fromEntries(row.map((cell, i) => [columns![i], cell]))) },
-      ]
+      return [title!, rows.map(row => Object.fromEntries(row.map((cell, i) => [columns![i], cell])))]
     }),
   )
 }
 
-function summaryOf(sections: readonly Section[]): string {
-  const all = sections.flatMap(({ rows }) => rows).filter(row => row.Apache)
-  const advantage = (row: Cells) => Number.parseFloat(row.ratio!) ** (row['better is'] === 'more' ? 1 : -1)
-  const worst = all
-    .filter(row => row.ratio)
-    .toSorted((a, b) => advantage(a) - advantage(b))
-    .slice(0, 1)
+function summaryOf(all: readonly Cells[]): string {
+  const isLoss = (cell: string) => cell.endsWith(' loss')
+  const ratios = all.flatMap(row =>
+    peers
+      .map(peer => row[ratioTitleOf(peer)] ?? '')
+      .filter(cell => cell !== '')
+      .map(cell => ({
+        row,
+        cell,
+        advantage: Number.parseFloat(cell) ** (row['better is'] === 'more' ? 1 : -1),
+      })),
+  )
+  const worstFirst = ratios.toSorted((a, b) => a.advantage - b.advantage)
+  const worst = (worstFirst.find(({ cell }) => isLoss(cell)) ?? worstFirst[0])?.row
   const chosen = Object.keys(headlines).flatMap(name =>
-    all.filter(row => row.workload === name && row !== worst[0]),
+    all.filter(row => row.workload === name && row !== worst),
   )
   return tableOf(
-    [...chosen, ...worst].map(row => ({
-      ...row,
+    (worst === undefined ? chosen : [...chosen, worst]).map(row => ({
+      ...Object.fromEntries(
+        Object.entries(row).map(([title, cell]) => [title, isLoss(cell) ? `**${cell}**` : cell]),
+      ),
       workload: headlines[row.workload!] ?? row.workload!,
-      ratio: advantage(row) < 1 ? `**${row.ratio}**` : row.ratio!,
     })),
   )
 }
 
 function tableOf(rows: readonly Cells[]): string {
-  const last = ['ratio', 'better is']
-  const all = [...new Set(rows.flatMap(Object.keys))]
-  const columns = [...all.filter(name => !last.includes(name)), ...last.filter(name => all.includes(name))]
+  const [first, last] = [
+    ['workload', 'unit'],
+    ['rounds', 'better is'],
+  ]
+  const filled = [...new Set(rows.flatMap(Object.keys))].filter(name => rows.some(row => row[name]))
+  const columns = [...new Set([...first, ...filled.filter(name => !last.includes(name)), ...last])]
   const isText = (name: string) => ['workload', 'unit', 'better is'].includes(name)
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`
   return [

@@ -1,27 +1,9 @@
 import { execFileSync } from 'node:child_process'
 import { cpus, release, totalmem } from 'node:os'
 import Table from 'cli-table3'
-import type { Cells } from './results-page.ts'
-
-export const defaultWarmUpSeconds = 240
-
-/** Options of a suite. */
-export interface Options {
-  rounds: number
-  /** Measures only the workloads whose name contains this text, or one of several between `|`. */
-  only: string
-  /** Sizes of state for the streams suite, in MB. */
-  stateMb?: readonly number[]
-  /** Longest warm-up of a side for one load of the kafka suite. */
-  warmUpSeconds?: number
-  /** Number of partitions for the rows "many partitions". */
-  partitions?: number
-}
-
-/** Whether a workload's name contains one of the texts in `only`, regardless of case. */
-export function isNamed(workload: string, only: string): boolean {
-  return only.split('|').some(text => workload.toLowerCase().includes(text.toLowerCase()))
-}
+import { type Cells, ratioTitleOf } from './results-page.ts'
+import { titleOf } from './sides.ts'
+import { type Estimate, estimateMean, estimateRatio, verdictOf } from './statistics.ts'
 
 /** One measured value of one round. */
 export interface Figure {
@@ -42,85 +24,77 @@ export function less(workload: string, unit: string, value: number): Figure {
   return { workload, unit, isMoreBetter: false, value }
 }
 
-/** Measured sides by name. `ours` is Vivarium. Not every side needs to have every workload. */
-export type Figures = Readonly<Record<string, readonly Figure[]>>
-
 export interface Row {
-  workload: string
-  unit: string
-  /** The median of each side. */
-  values: Readonly<Record<string, number>>
-  /** Vivarium's median divided by the best other side's. NaN if only Vivarium was measured. */
-  ratio: number
-  /** The same for each round. */
-  ratios: readonly number[]
-  /** Vivarium's value in each round. */
-  rounds: readonly number[]
-  isMoreBetter: boolean
+  readonly workload: string
+  readonly unit: string
+  readonly isMoreBetter: boolean
+  /** The value of each round, by the name of the side. `ours` is Vivarium. */
+  readonly samples: Readonly<Record<string, readonly number[]>>
 }
 
-const titles: Readonly<Record<string, string>> = { ours: 'Vivarium', apache: 'Apache' }
-/** Shown for comparison, but not as a competitor of programs in JavaScript, because it is written in C. */
-const yardstick = 'librdkafka'
+/** Vivarium's value divided by another side's. Null if that side has no value, or a value is 0. */
+function ratioTo(side: string, { samples }: Row): Estimate | null {
+  const theirs = samples[side]
+  return theirs === undefined ? null : estimateRatio(samples.ours!, theirs)
+}
 
-/** The medians of all rounds, one row per workload, in the order of measurement. */
-export function summarise(figures: Figures): Row[] {
-  const names = [...new Set(figures.ours!.map(({ workload }) => workload))]
-  return names.map(workload => {
-    const sides = Object.entries(figures)
-      .map(([side, list]) => [side, list.filter(figure => figure.workload === workload)] as const)
-      .filter(([, list]) => list.length > 0)
-    const { unit, isMoreBetter } = sides[0]![1][0]!
-    const rivals = sides.filter(([side]) => side !== 'ours' && side !== yardstick)
-    const best = isMoreBetter ? Math.max : Math.min
-    const ratios = Object.fromEntries(sides).ours!.map(
-      ({ value }, round) => value / best(...rivals.map(([, list]) => list[round]!.value)),
-    )
-    const values = Object.fromEntries(
-      sides.map(([side, list]) => [side, median(list.map(({ value }) => value))]),
-    )
+export function withoutBaseline({ samples: { baseline: _, ...samples }, ...row }: Row): Row {
+  return { ...row, samples }
+}
+
+/** Names each row whose interval shows a loss against the baseline. */
+export function lossesToBaseline(rows: readonly Row[]): string[] {
+  return rows.flatMap(row => {
+    const ratio = ratioTo('baseline', row)
+    const isLoss = ratio !== null && verdictOf(ratio, row.isMoreBetter) === 'loss'
+    return isLoss ? [`${row.workload}: ${withInterval(ratio, times, 'x')}`] : []
+  })
+}
+
+export function asTable(rows: readonly Row[]): string {
+  const all = asCells(rows)
+  const head = Object.keys(all[0]!)
+  const table = new Table({
+    head,
+    colAligns: head.map(title => (['workload', 'unit', 'better is'].includes(title) ? 'left' : 'right')),
+    style: { head: [], border: [] },
+  })
+  table.push(...all.map(Object.values))
+  return table.toString()
+}
+
+/** The rows as tables show them. Each other side has one column for its value, and one for the ratio. */
+export function asCells(rows: readonly Row[]): Cells[] {
+  const others = [...new Set(rows.flatMap(othersOf))]
+  return rows.map(row => {
+    const own = estimateMean(row.samples.ours!)
+    const columns = others.flatMap(side => [
+      [titleOf(side), side in row.samples ? short(estimateMean(row.samples[side]!).value) : ''],
+      [ratioTitleOf(side), ratioCell(side, row)],
+    ])
     return {
-      workload,
-      unit,
-      values,
-      ratio: rivals.length === 0 ? Number.NaN : values.ours! / best(...rivals.map(([side]) => values[side]!)),
-      ratios,
-      rounds: sides[0]![1].map(({ value }) => value),
-      isMoreBetter,
+      workload: row.workload,
+      unit: row.unit,
+      [titleOf('ours')]: othersOf(row).length === 0 ? withInterval(own, short) : short(own.value),
+      ...Object.fromEntries(columns),
+      rounds: String(row.samples.ours!.length),
+      'better is': row.isMoreBetter ? 'more' : 'less',
     }
   })
 }
 
-export function median(figures: readonly number[]): number {
-  const values = figures.toSorted((a, b) => a - b)
-  const middle = values.length >> 1
-  return values.length % 2 === 1 ? values[middle]! : (values[middle - 1]! + values[middle]!) / 2
-}
-
-export function asTable(rows: readonly Row[]): string {
-  const sides = sidesOf(rows)
-  const table = new Table({
-    head: ['workload', 'unit', ...sides.map(titleOf), 'ratio', 'better is'],
-    colAligns: ['left', 'left', ...sides.map(() => 'right' as const), 'right', 'left'],
-    style: { head: [], border: [] },
+/** A row for `--json`: the samples, each side's mean under the side's name, and the ratios. */
+export function asJson(row: Row): object {
+  const means = Object.entries(row.samples).map(([side, values]) => [side, estimateMean(values).value])
+  const ratios = othersOf(row).map(side => {
+    const ratio = ratioTo(side, row)
+    return [side, ratio && { ...ratio, verdict: verdictOf(ratio, row.isMoreBetter) }]
   })
-  for (const row of rows) table.push(cells(row, sides))
-  return table.toString()
+  return { ...row, ...Object.fromEntries(means), ratios: Object.fromEntries(ratios) }
 }
 
-function sidesOf(rows: readonly Row[]): string[] {
-  return [...new Set(rows.flatMap(({ values }) => Object.keys(values)))]
-}
-
-function titleOf(side: string): string {
-  return titles[side] ?? side
-}
-
-/** The rows as results.md shows them. */
-export function asCells(rows: readonly Row[]): Cells[] {
-  const sides = sidesOf(rows)
-  const columns = ['workload', 'unit', ...sides.map(titleOf), 'ratio', 'better is']
-  return rows.map(row => Object.fromEntries(cells(row, sides).map((cell, i) => [columns[i]!, cell])))
+function othersOf({ samples }: Row): string[] {
+  return Object.keys(samples).filter(side => side !== 'ours')
 }
 
 /** The last commit that changed the sources, and the machine. Throws if they have uncommitted changes. */
@@ -135,19 +109,24 @@ export function origin(): string {
 export function machine(): string {
   const java = execFileSync('sh', ['-c', 'java -version 2>&1 | head -1'], { encoding: 'utf8' }).trim()
   const memory = (totalmem() / 2 ** 30).toFixed(0)
-  return `${cpus().length} cores (${cpus()[0]!.model.trim()}), ${memory} GiB, Linux ${release()}; Node ${process.versions.node}; ${java}; Apache ZooKeeper 3.9.3, Apache Kafka 3.9.1`
+  return `${cpus().length} cores (${cpus()[0]!.model.trim()}), ${memory} GiB, Linux ${release()}; Node ${process.versions.node}; ${java}; Apache ZooKeeper 3.9.3, Apache Kafka 3.9.1 and 4.4.0`
 }
 
-function cells(
-  { workload, unit, values, ratio, ratios, rounds, isMoreBetter }: Row,
-  sides: readonly string[],
-): string[] {
-  const columns = sides.map(side => (values[side] === undefined ? '' : short(values[side])))
-  const spread = (all: readonly number[], format: (value: number) => string) =>
-    all.length > 1 ? ` (${format(Math.min(...all))}–${format(Math.max(...all))})` : ''
-  const times = Number.isFinite(ratio) ? `${ratio.toFixed(2)}x${spread(ratios, one => one.toFixed(2))}` : ''
-  if (times === '') columns[0] += spread(rounds, short)
-  return [workload, unit, ...columns, times, isMoreBetter ? 'more' : 'less']
+/** For example "1.04x (0.97–1.08) tie". A win has no label. */
+function ratioCell(side: string, row: Row): string {
+  const ratio = ratioTo(side, row)
+  if (ratio === null) return ''
+  const verdict = verdictOf(ratio, row.isMoreBetter)
+  return withInterval(ratio, times, 'x') + (verdict === 'tie' || verdict === 'loss' ? ` ${verdict}` : '')
+}
+
+function withInterval({ value, interval }: Estimate, format: (value: number) => string, unit = ''): string {
+  const range = interval === null ? '' : ` (${format(interval.low)}–${format(interval.high)})`
+  return `${format(value)}${unit}${range}`
+}
+
+function times(ratio: number): string {
+  return ratio.toFixed(ratio < 0.1 ? 3 : 2)
 }
 
 function short(value: number): string {

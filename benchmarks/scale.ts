@@ -1,5 +1,9 @@
-import { type Figure, isNamed, less, median, type Options } from './results.ts'
-import { firstSnapshotMs, inTurn, type Kind, kinds, Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, type Row } from './results.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { firstSnapshotMs, Servers } from './servers.ts'
+import { type Side, withoutKraft } from './sides.ts'
+import { median } from './statistics.ts'
 import { type Load, load } from './zookeeper-load.ts'
 
 const many = 1_000_000
@@ -13,34 +17,36 @@ const start = 'start with 1 000 000 znodes'
 
 export const method = `A single server with znodes of 100 bytes is killed after ten seconds of writes, and timed until it accepts clients again.`
 
-export async function measure({ rounds, only }: Options): Promise<Record<Kind, Figure[]>> {
-  const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }
-  if (isNamed('read, write, memory, watches', only))
-    for (const kind of inTurn(rounds)) figures[kind].push(...(await measureGrowth(kind)))
-  if (isNamed(`${start}, snapshot`, only)) await compareStarts(figures, rounds)
-  return figures
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  const sides = withoutKraft(options.sides)
+  if (options.isWanted('read, write, memory, watches'))
+    yield* await inRounds(options, turnsOf(sides, measureGrowth))
+  if (options.isWanted(`${start}, snapshot`)) yield* await compareStarts(sides, options)
 }
 
-async function compareStarts(figures: Record<Kind, Figure[]>, rounds: number): Promise<void> {
-  await using ours = new Servers('ours', { heapMb })
-  await using apache = new Servers('apache', { heapMb })
-  const servers = { ours, apache }
-  const ports = { ours: 0, apache: 0 }
-  for (const kind of kinds) ports[kind] = (await servers[kind].startZooKeeper(1)).ports[0]!
-  for (const kind of inTurn(rounds)) {
-    await load(ports[kind], [], { op: 'write', ...pipelined, znodes: many, seconds: 10 })
-    figures[kind].push(
-      less(start, 'ms', await servers[kind].restartZooKeeper()),
-      less('snapshot of 1 000 000 znodes', 'ms', await firstSnapshotMs(ports[kind])),
-    )
-    await servers[kind].quiet()
+async function compareStarts(sides: readonly Side[], options: Options): Promise<Row[]> {
+  await using stack = new AsyncDisposableStack()
+  const running: { name: string; servers: Servers; port: number }[] = []
+  for (const side of sides) {
+    const servers = stack.use(new Servers(side, { heapMb }))
+    running.push({ name: side.name, servers, port: (await servers.startZooKeeper(1)).ports[0]! })
   }
+  const restarts = turnsOf(running, async ({ servers, port }) => {
+    await load(port, [], { op: 'write', ...pipelined, znodes: many, seconds: 10 })
+    const figures = [
+      less(start, 'ms', await servers.restartZooKeeper()),
+      less('snapshot of 1 000 000 znodes', 'ms', await firstSnapshotMs(port)),
+    ]
+    await servers.quiet()
+    return figures
+  })
+  return await inRounds(options, restarts)
 }
 
 /** Measures one round: 1,000 znodes against 1,000,000, and 8 connections against 10,000. */
-async function measureGrowth(kind: Kind): Promise<Figure[]> {
-  await using few = new Servers(kind, { heapMb })
-  await using servers = new Servers(kind, { heapMb })
+async function measureGrowth(side: Side): Promise<Figure[]> {
+  await using few = new Servers(side, { heapMb })
+  await using servers = new Servers(side, { heapMb })
   const fewPort = (await few.startZooKeeper(1)).ports[0]!
   const port = (await servers.startZooKeeper(1)).ports[0]!
   const cost = async (what: Load) => {

@@ -1,29 +1,22 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import { makeCertificate } from '@vivarium/platform/certificates'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { fourLetterWord } from '@vivarium/zookeeper-client'
 import { freePorts } from '../packages/test-support/src/free-ports.ts'
 import { classpath } from '../tools/interop/peers.ts'
+import type { Side } from './sides.ts'
 
-/** `ours`: Vivarium. */
-export type Kind = 'ours' | 'apache'
-
-export const kinds = ['ours', 'apache'] as const
-
-/** Yields both kinds `turns` times, and alternates the order: ours, apache, apache, ours … */
-export function* inTurn(turns: number): Generator<Kind> {
-  for (let turn = 0; turn < turns; turn++) yield* turn % 2 === 0 ? kinds : kinds.toReversed()
-}
-
-const defaultTimeoutMs = 60_000
+const defaultTimeoutMs = 120_000
 const ticksPerSecond = 100
 const quietMs = 500
 const dayMs = 86_400_000
+const kraftControllerId = 100
+const kraftClusterId = 'MkU3OEVBNTcwNTJENDM2Qg'
 /**
  * Without a configuration, log4j's level is DEBUG: Apache's servers would format messages about every
  * request, and drop them.
@@ -49,9 +42,9 @@ export interface BrokerPorts {
   tls: number
 }
 
-/** Server processes of one kind. Disposing of it kills them and deletes their files. */
+/** Server processes of one side. Disposing of it kills them and deletes their files. */
 export class Servers implements AsyncDisposable {
-  readonly kind: Kind
+  readonly side: Side
   readonly #folder = mkdtempSync(join(tmpdir(), 'bench-'))
   readonly #heapMb: number
   readonly #deletesSoon: boolean
@@ -59,12 +52,12 @@ export class Servers implements AsyncDisposable {
   readonly #brokers = new Map<number, ChildProcess>()
 
   /**
-   * `heapMb`: heap limit of Apache's ZooKeeper servers. `deletesSoon`: whether brokers keep only 64 MB of a
+   * `heapMb`: heap limit of Apache's ZooKeeper servers and controllers. `deletesSoon`: whether brokers keep only 64 MB of a
    * partition.
    */
-  constructor(kind: Kind, { heapMb = 512, deletesSoon = true } = {}) {
+  constructor(side: Side, { heapMb = 512, deletesSoon = true } = {}) {
     this.#deletesSoon = deletesSoon
-    this.kind = kind
+    this.side = side
     this.#heapMb = heapMb
   }
 
@@ -115,12 +108,65 @@ export class Servers implements AsyncDisposable {
     return performance.now() - startedMs
   }
 
-  /** Starts brokers. Resolves when all accept connections. */
-  async startBrokers(
+  /**
+   * Starts brokers, and a ZooKeeper server or a KRaft controller for their metadata. Resolves when all brokers
+   * accept connections.
+   */
+  async startCluster(count: number, settingsOf?: (id: number) => string[]): Promise<BrokerPorts[]> {
+    if (this.side.name !== 'kraft')
+      return this.startBrokers(count, (await this.startZooKeeper(1)).ports, settingsOf)
+    const quorum = await this.#startController(count)
+    const metadata = (id: number) => ['process.roles=broker', `node.id=${id}`, ...quorum]
+    return this.#startBrokers(count, id => [...metadata(id), ...(settingsOf?.(id) ?? [])])
+  }
+
+  /** Starts brokers on running ZooKeeper servers. Resolves when all accept connections. */
+  startBrokers(
     count: number,
     zookeeperPorts: readonly number[],
     settingsOf: (id: number) => string[] = () => [],
   ): Promise<BrokerPorts[]> {
+    const connect = `zookeeper.connect=${zookeeperPorts.map(port => `127.0.0.1:${port}`).join(',')}`
+    return this.#startBrokers(count, id => [`broker.id=${id}`, connect, ...settingsOf(id)])
+  }
+
+  /** Starts a KRaft controller. Resolves to the settings with which brokers find it. */
+  async #startController(brokers: number): Promise<string[]> {
+    const [port] = await freePorts(1)
+    const quorum = [
+      `controller.quorum.voters=${kraftControllerId}@127.0.0.1:${port}`,
+      'controller.listener.names=CONTROLLER',
+      'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+    ]
+    const lines = [
+      'process.roles=controller',
+      `node.id=${kraftControllerId}`,
+      `listeners=CONTROLLER://127.0.0.1:${port}`,
+      `log.dirs=${join(this.#folder, 'controller')}`,
+      // The controller's value becomes the default of the cluster, and overrides the brokers' own.
+      `min.insync.replicas=${Math.min(brokers, 2)}`,
+      ...quorum,
+    ]
+    writeFileSync(this.#configuration('controller'), `${lines.join('\n')}\n`)
+    await this.#formatStorage('controller')
+    this.#start('controller', 'kafka-server-start.sh', [`-Xmx${this.#heapMb}m`, 'kafka.Kafka'])
+    return quorum
+  }
+
+  /** A KRaft node refuses to start on an empty log directory. */
+  async #formatStorage(name: string): Promise<void> {
+    const tool = ['-XX:TieredStopAtLevel=1', '-cp', classpath('apache-4.4'), 'kafka.tools.StorageTool']
+    await promisify(execFile)('java', [
+      ...tool,
+      'format',
+      '-t',
+      kraftClusterId,
+      '-c',
+      this.#configuration(name),
+    ])
+  }
+
+  async #startBrokers(count: number, settingsOf: (id: number) => string[]): Promise<BrokerPorts[]> {
     const free = await freePorts(2 * count)
     const ports = Array.from({ length: count }, (_, id) => ({ plain: free[id]!, tls: free[count + id]! }))
     const keyStore = join(this.#folder, 'broker.pem')
@@ -129,12 +175,10 @@ export class Servers implements AsyncDisposable {
     writeFileSync(keyStore, key + certificate)
     for (const [id, { plain, tls }] of ports.entries()) {
       const lines = [
-        `broker.id=${id}`,
         `listeners=PLAINTEXT://127.0.0.1:${plain},SSL://127.0.0.1:${tls}`,
         'ssl.keystore.type=PEM',
         `ssl.keystore.location=${keyStore}`,
         `log.dirs=${this.logDirectory(id)}`,
-        `zookeeper.connect=${zookeeperPorts.map(zk => `127.0.0.1:${zk}`).join(',')}`,
         'group.initial.rebalance.delay.ms=0',
         `offsets.topic.replication.factor=${count}`,
         `transaction.state.log.replication.factor=${count}`,
@@ -144,13 +188,15 @@ export class Servers implements AsyncDisposable {
         ...settingsOf(id),
       ]
       writeFileSync(this.#configuration(`broker-${id}`), `${lines.join('\n')}\n`)
-      this.startBroker(id)
     }
+    if (this.side.name === 'kraft')
+      await Promise.all(ports.map((_, id) => this.#formatStorage(`broker-${id}`)))
+    for (const id of ports.keys()) this.startBroker(id)
     await until(async () => (await Promise.all(free.map(isListening))).every(Boolean))
     return ports
   }
 
-  /** Starts a broker that `startBrokers` has configured. */
+  /** Starts a broker that is already configured. */
   startBroker(id: number): void {
     this.#start(`broker-${id}`, 'kafka-server-start.sh', ['-Xmx1g', 'kafka.Kafka'])
     this.#brokers.set(id, this.#children.at(-1)!)
@@ -188,11 +234,11 @@ export class Servers implements AsyncDisposable {
 
   #start(name: string, script: string, java: readonly string[]): void {
     const file = this.#configuration(name)
-    const ours = fileURLToPath(new URL(`../bin/${script}`, import.meta.url))
+    const jars = classpath(this.side.name === 'kraft' ? 'apache-4.4' : 'apache-3.9')
     const [command, args] =
-      this.kind === 'ours'
-        ? [ours, [file]]
-        : ['java', [java[0]!, logging, lastingCompilers, '-cp', classpath('apache-3.9'), java[1]!, file]]
+      'root' in this.side
+        ? [join(this.side.root, 'bin', script), [file]]
+        : ['java', [java[0]!, logging, lastingCompilers, '-cp', jars, java[1]!, file]]
     this.#children.push(spawn(command, args, { stdio: 'ignore' }))
   }
 
@@ -243,6 +289,33 @@ export class Servers implements AsyncDisposable {
     await Promise.all(exits)
     rmSync(this.#folder, { recursive: true, force: true })
   }
+}
+
+/** The running cluster of one side. */
+export interface RunningCluster {
+  readonly name: Side['name']
+  readonly servers: Servers
+  /** The ports of its first broker. */
+  readonly ports: BrokerPorts
+}
+
+/** Starts a Kafka cluster for each side. The clusters run until `stack` is disposed of. */
+export async function startClusters(
+  stack: AsyncDisposableStack,
+  sides: readonly Side[],
+  {
+    brokers,
+    deletesSoon = true,
+    settingsOf,
+  }: { brokers: number; deletesSoon?: boolean; settingsOf?: ((id: number) => string[]) | undefined },
+): Promise<RunningCluster[]> {
+  const clusters: RunningCluster[] = []
+  for (const side of sides) {
+    const servers = stack.use(new Servers(side, { deletesSoon }))
+    const [ports] = await servers.startCluster(brokers, settingsOf)
+    clusters.push({ name: side.name, servers, ports: ports! })
+  }
+  return clusters
 }
 
 /** The PSS of a process. */

@@ -7,8 +7,11 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { classpath } from '../tools/interop/peers.ts'
-import { type Figure, isNamed, less, more, type Options } from './results.ts'
-import { inTurn, type Kind, Servers } from './servers.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, more, type Row } from './results.ts'
+import { inRounds, turnsOf } from './rounds.ts'
+import { Servers } from './servers.ts'
+import { ours, type Side } from './sides.ts'
 
 const execute = promisify(execFile)
 const partitions = 2
@@ -32,52 +35,80 @@ const sizeText = (mb: number) => (mb % 1_000 === 0 ? `${mb / 1_000} GB` : `${mb}
 const buildTitle = (mb: number) => `build ${sizeText(mb)} of state`
 const restoreTitle = (mb: number) => `restore ${sizeText(mb)} of state`
 
-/**
- * Runs our streams and Kafka Streams in turn on the same broker, which is Vivarium's, because it is faster.
- * The broker has one core, the application the other. All records are written beforehand. `only`: part of the
- * names of the rows to measure.
- */
-export async function measure(only: string, { stateMb = [] }: Options): Promise<Record<Kind, Figure[]>> {
-  const rows = [...Object.values(rates), ...stateMb.flatMap(mb => [buildTitle(mb), restoreTitle(mb)])]
-  const wanted = rows.filter(title => isNamed(title, only))
-  if (wanted.length === 0) throw new Error(`no row is called '${only}'; there are ${rows.join(', ')}`)
-  await using servers = new Servers('ours')
-  const { ports } = await servers.startZooKeeper(1)
-  const [broker] = await servers.startBrokers(1, ports)
-  const bootstrap = `127.0.0.1:${broker!.plain}`
-  for (const pid of servers.pids) await execute('taskset', ['-acp', '0', String(pid)])
-  await using cluster = new Cluster({ bootstrapServers: bootstrap })
-  await new Admin(cluster).createTopics(['out', 'empty'].map(name => ({ name, partitions })))
-  const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }
-  const compare = async (workload: string, figuresOf: (values: number[]) => Figure[]) => {
-    for (const kind of inTurn(1))
-      for (const figure of figuresOf(await run(kind, workload, bootstrap))) {
-        console.error(`  ${figure.workload}: ${kind} ${figure.value} ${figure.unit}`)
-        figures[kind].push(figure)
-      }
-  }
+interface Workload {
+  readonly title: string
+  /** The name by which the load programs know the workload. */
+  readonly id: string
+  readonly fill: (cluster: Cluster) => Promise<void>
+  readonly figuresOf: (values: number[]) => Figure[]
+}
 
-  const wantedRates = Object.entries(rates).filter(([, title]) => wanted.includes(title))
-  if (wantedRates.length > 0) await fillWithEvents(cluster, 'left')
-  if (wanted.includes(rates.join)) await fillWithEvents(cluster, 'right')
-  for (const [workload, title] of wantedRates)
-    await compare(workload, ([rate]) => [more(title, 'records/CPU s', rate!)])
-  for (const mb of stateMb) {
-    const count = (mb * 1_000_000) / stateRowBytes
-    if (wanted.includes(buildTitle(mb))) {
-      await fillWithRows(cluster, `rows-${count}`, count)
-      await compare(`build-${count}`, ([cpuSeconds, writtenBytes, memoryBytes]) => [
+/**
+ * Runs our streams and Kafka Streams in turn on Vivarium's broker, because it is faster. The broker has one
+ * core, the application the other. All records are written beforehand.
+ */
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  const sides = options.sides.filter(({ name }) => name === 'ours' || name === 'apache')
+  const workloads = [...rateWorkloads(), ...options.stateMb.flatMap(stateWorkloads)]
+  for (const workload of workloads.filter(({ title }) => options.isWanted(title))) {
+    await using stack = new AsyncDisposableStack()
+    // Both sides share a round's broker. The next round needs a new one, without their offsets and state.
+    let broker: { round: number; servers: Servers; bootstrap: string } | undefined
+    const turns = turnsOf(sides, async (side, round) => {
+      if (broker?.round !== round) {
+        await broker?.servers[Symbol.asyncDispose]()
+        const servers = stack.use(new Servers(ours))
+        broker = { round, servers, bootstrap: await prepareBroker(servers, workload) }
+      }
+      return workload.figuresOf(await run(side, workload.id, broker.bootstrap))
+    })
+    yield* await inRounds(options, turns)
+  }
+}
+
+/** Starts a broker with the workload's input. Resolves to its address. */
+async function prepareBroker(servers: Servers, workload: Workload): Promise<string> {
+  const [broker] = await servers.startCluster(1)
+  const bootstrapServers = `127.0.0.1:${broker!.plain}`
+  for (const pid of servers.pids) await execute('taskset', ['-acp', '0', String(pid)])
+  await using cluster = new Cluster({ bootstrapServers })
+  await new Admin(cluster).createTopics(['out', 'empty'].map(name => ({ name, partitions })))
+  await workload.fill(cluster)
+  return bootstrapServers
+}
+
+function rateWorkloads(): Workload[] {
+  return Object.entries(rates).map(([id, title]) => ({
+    title,
+    id,
+    fill: async cluster => {
+      await fillWithEvents(cluster, 'left')
+      if (title === rates.join) await fillWithEvents(cluster, 'right')
+    },
+    figuresOf: ([rate]) => [more(title, 'records/CPU s', rate!)],
+  }))
+}
+
+function stateWorkloads(mb: number): Workload[] {
+  const count = (mb * 1_000_000) / stateRowBytes
+  return [
+    {
+      title: buildTitle(mb),
+      id: `build-${count}`,
+      fill: cluster => fillWithRows(cluster, `rows-${count}`, count),
+      figuresOf: ([cpuSeconds, writtenBytes, memoryBytes]) => [
         less(`${buildTitle(mb)}: CPU per record`, 'µs', (cpuSeconds! * 1e6) / count),
         less(`${buildTitle(mb)}: written to disk`, 'MB', writtenBytes! / 1e6),
         less(`${buildTitle(mb)}: peak memory (RSS)`, 'MB', memoryBytes! / 1e6),
-      ])
-    }
-    if (wanted.includes(restoreTitle(mb))) {
-      await fillWithRows(cluster, `restore-${count}-state-changelog`, count)
-      await compare(`restore-${count}`, ([cpuSeconds]) => [less(restoreTitle(mb), 'CPU s', cpuSeconds!)])
-    }
-  }
-  return figures
+      ],
+    },
+    {
+      title: restoreTitle(mb),
+      id: `restore-${count}`,
+      fill: cluster => fillWithRows(cluster, `restore-${count}-state-changelog`, count),
+      figuresOf: ([cpuSeconds]) => [less(restoreTitle(mb), 'CPU s', cpuSeconds!)],
+    },
+  ]
 }
 
 function fillWithEvents(cluster: Cluster, topic: string): Promise<void> {
@@ -122,11 +153,11 @@ async function fill(
 }
 
 /** Returns the numbers in the last line that a load program prints. */
-async function run(kind: Kind, workload: string, bootstrap: string): Promise<number[]> {
+async function run(side: Side, workload: string, bootstrap: string): Promise<number[]> {
   const folder = mkdtempSync(join(tmpdir(), 'bench-streams-'))
   const file = (name: string) => fileURLToPath(new URL(name, import.meta.url))
   const program =
-    kind === 'ours'
+    side.name === 'ours'
       ? [process.execPath, '--conditions=source', file('streams-load.ts')]
       : ['java', '-Xmx1g', '-cp', classpath('kafka-streams'), file('StreamsLoad.java')]
   // Workloads with state get a further millisecond for each row.

@@ -10,7 +10,10 @@ import { promisify } from 'node:util'
 import { Cluster, type OutgoingRecord, Producer } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 import { classpath } from '../tools/interop/peers.ts'
-import { type Figure, type Figures, less, more, type Options } from './results.ts'
+import type { Options } from './options.ts'
+import { type Figure, less, more, type Row } from './results.ts'
+import { inRounds } from './rounds.ts'
+import { has } from './sides.ts'
 
 export const method = `The dashboard exports a million JSON records of 150 bytes that match an expression, and replays 100,000 dead letters. Apache's
 console consumer prints the same records with their metadata, without a filter; for the replay it is piped into the console producer. The
@@ -23,7 +26,8 @@ const batchRecords = 5_000
 const heapMb = 128
 
 /** Measures the dashboard's export and replay beside Apache's console tools. */
-export async function measure({ rounds }: Options): Promise<Figures> {
+export async function* measure(options: Options): AsyncGenerator<Row> {
+  if (!options.isWanted('export', 'replay')) return
   await using stack = new AsyncDisposableStack()
   const cluster = stack.use(await startCluster({ brokers: 1 }))
   const servers = [cluster.bootstrapServers].flat()
@@ -35,38 +39,36 @@ export async function measure({ rounds }: Options): Promise<Figures> {
     `${java} org.apache.kafka.tools.consumer.ConsoleConsumer --bootstrap-server ${servers[0]} --topic ${topic} --from-beginning --max-messages ${count} ${printed.map(part => `--property print.${part}=true`).join(' ')}`
   const producer = `${java} kafka.tools.ConsoleProducer --bootstrap-server ${servers[0]} --topic retried --property parse.key=true --property parse.headers=true`
   const all = ['timestamp', 'partition', 'offset', 'headers', 'key']
-  const ours: Figure[] = []
-  const apache: Figure[] = []
   const byDashboard = async (work: () => Promise<unknown>) => {
     const before = cpuSecondsOf(pid)
     await work()
     return cpuSecondsOf(pid) - before
   }
-  for (let round = 0; round < rounds; round++) {
-    const url = `${origin}/orders/export?search=amount>=0`
-    const counted = `| wc -l | grep -qx ${exportedRecords}`
-    ours.push(
-      ...(await timed('export', exportedRecords, () =>
-        byDashboard(() => shell(`curl -fs '${url}' ${counted}`)),
-      )),
-    )
-    apache.push(
-      ...(await timed('export', exportedRecords, () =>
-        shell(`${consumer('orders', exportedRecords, all)} ${counted}`),
-      )),
-    )
-    ours.push(...(await timed('replay', deadLetters, () => byDashboard(() => replay(origin)))))
-    apache.push(
-      ...(await timed('replay', deadLetters, () =>
-        shell(`${consumer('orders-dlq', deadLetters, ['headers', 'key'])} | ${producer}`),
-      )),
-    )
-  }
+  const url = `${origin}/orders/export?search=amount>=0`
+  const counted = `| wc -l | grep -qx ${exportedRecords}`
+  const workloads = [
+    {
+      name: 'export',
+      records: exportedRecords,
+      dashboard: () => shell(`curl -fs '${url}' ${counted}`),
+      tools: `${consumer('orders', exportedRecords, all)} ${counted}`,
+    },
+    {
+      name: 'replay',
+      records: deadLetters,
+      dashboard: () => replay(origin),
+      tools: `${consumer('orders-dlq', deadLetters, ['headers', 'key'])} | ${producer}`,
+    },
+  ]
+  for (const { name, records, dashboard, tools } of workloads.filter(one => options.isWanted(one.name)))
+    yield* await inRounds(options, {
+      ours: () => timed(name, records, () => byDashboard(dashboard)),
+      ...(has(options.sides, 'apache') && { apache: () => timed(name, records, () => shell(tools)) }),
+    })
   const peakKb = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]
   console.error(
     `The dashboard's peak RSS was ${Math.round(Number(peakKb) / 1024)} MiB, with a heap limit of ${heapMb} MiB`,
   )
-  return { ours, apache }
 }
 
 /** `work` resolves to the CPU seconds that it took. */
