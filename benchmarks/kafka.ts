@@ -14,7 +14,7 @@ import { inRounds, turnsOf } from './rounds.ts'
 import { type RunningCluster, startClusters } from './servers.ts'
 import { withoutKraft } from './sides.ts'
 import { estimateMean } from './statistics.ts'
-import { create } from './topics.ts'
+import { create, createForLoad } from './topics.ts'
 import { warmUp } from './warm-up.ts'
 
 interface Load {
@@ -206,7 +206,7 @@ async function* compare(
   for (const { ports } of all) {
     // Brokers delete records soon, so that the disk is no bottleneck. Only the topic for the fetch loads
     // keeps them.
-    await create(ports.plain, brokers, [
+    await createForLoad(ports.plain, brokers, [
       { name: 'produced', partitions },
       { name: 'fetched', partitions, configs: { 'retention.bytes': '-1' } },
     ])
@@ -215,7 +215,7 @@ async function* compare(
   for (const what of loads) {
     const clusters = isHeadline(what.name) ? all : withoutKraft(all)
     for (const { ports } of clusters) {
-      if (what.topic !== undefined) await create(ports.plain, brokers, [what.topic])
+      if (what.topic !== undefined) await createForLoad(ports.plain, brokers, [what.topic])
       if (what.idlePartitions !== undefined)
         await create(ports.plain, brokers, [
           { name: `idle-${what.idlePartitions}`, partitions: what.idlePartitions },

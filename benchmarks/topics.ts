@@ -1,4 +1,5 @@
 import { Admin, Cluster, type NewTopic } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { until } from './servers.ts'
 
 const longestCreationMs = 180_000
@@ -22,4 +23,22 @@ export async function create(port: number, brokers: number, topics: readonly New
       return found.length === topics.length && hasLeaders
     })
   }
+}
+
+/**
+ * Like `create`, but also waits until every leader serves its partitions. A KRaft broker announces itself as
+ * the leader before it has opened the log, and the load generators in C do not retry.
+ */
+export async function createForLoad(
+  port: number,
+  brokers: number,
+  topics: readonly NewTopic[],
+): Promise<void> {
+  await create(port, brokers, topics)
+  await using cluster = new Cluster({ bootstrapServers: `127.0.0.1:${port}`, retryForMs: longestCreationMs })
+  const found = await cluster.refresh(topics.map(({ name }) => name))
+  const all = found.flatMap(({ name, partitions }) =>
+    partitions.map((_, partition) => ({ topic: name, partition })),
+  )
+  await offsetsOf(cluster, all, 'latest')
 }
