@@ -262,7 +262,7 @@ int main(int argc, char **argv) {
   }
   uint64_t start = now_us(), end = start + (uint64_t)(atof(argv[8]) * 1e6), cpu_before = cpu_us(pids);
   struct epoll_event events[64];
-  while (now_us() < end) {
+  while (goes_on(end, requests)) {
     int ready = epoll_wait(epoll, events, 64, 100);
     for (int i = 0; i < ready; i++) {
       struct connection *c = events[i].data.ptr;

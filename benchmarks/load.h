@@ -26,6 +26,9 @@ static uint64_t now_us(void) {
   return (uint64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
 }
 
+/* Whether a load goes on. It outlasts a stall of the servers, by a minute at most, because a rate of 0 has no ratio. */
+static inline int goes_on(uint64_t end_us, uint64_t answers) { return now_us() < end_us + (answers == 0 ? 60000000 : 0); }
+
 static uint8_t *put_short(uint8_t *at, int value) {
   *at++ = (uint8_t)(value >> 8);
   *at++ = (uint8_t)value;

@@ -172,7 +172,7 @@ static void run(int epoll, struct connection *connections, int count, int op, do
   operations = 0;
   for (int i = 0; i < count; i++) fill(&connections[i], op);
   struct epoll_event events[64];
-  while (watching ? operations < (uint64_t)znodes || events_seen < events_due : now_us() < end) {
+  while (watching ? operations < (uint64_t)znodes || events_seen < events_due : goes_on(end, operations)) {
     int ready = epoll_wait(epoll, events, 64, 100);
     for (int i = 0; i < ready; i++) {
       struct connection *c = events[i].data.ptr;
