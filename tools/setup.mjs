@@ -61,7 +61,7 @@ if (existsSync(join(web, 'index.html'))) {
 function bundle() {
   const stamp = join(bundles, '.bundled-from')
   const readAt = new Date()
-  const serverSources = fingerprint(['tools/bundle.mjs', ...sources()])
+  const serverSources = fingerprint(['tools/bundle.mjs', 'package-lock.json', ...sources()])
   if (!isCurrent(stamp, serverSources)) {
     demandWritable()
     console.error('Preparing the programs (once) …')
@@ -98,8 +98,6 @@ function demandWritable() {
  */
 function compile() {
   const env = { ...process.env, NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'compiled') }
-  const code = "await import('./packages/dashboard/src/index.ts')"
-  run(runtime, ['--conditions=source', '--input-type=module', '--eval', code], { env })
   // Started without a configuration file, a server only prints its usage and exits, which is enough to
   // compile it.
   const programs = [
@@ -107,11 +105,15 @@ function compile() {
     ['broker'],
     ['registry'],
     ['monitor'],
+    ['dashboard'],
     ['cli', 'up', '--help'],
     ['cli', 'kafka-topics', '--help'],
   ]
+  // `vivarium up` loads this TypeScript file into every server. Unless the file is in the cache, each server
+  // loads Node's TypeScript compiler for it, which occupies more than 10 MB until the server exits.
+  const flags = ['--conditions=source', '--import', './packages/cli/src/commands/up/child-guard.ts']
   for (const [name, ...args] of programs)
-    spawnSync(runtime, ['--conditions=source', join(bundles, `${name}.mjs`), ...args], {
+    spawnSync(runtime, [...flags, join(bundles, `${name}.mjs`), ...args], {
       env,
       stdio: 'ignore',
     })
