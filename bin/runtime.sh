@@ -11,7 +11,10 @@ fi
 # Limits the heap for new objects to 4 MB instead of 16: as fast for these servers, and an idle cluster needs a third less memory.
 node_flags='--conditions=source --max-semi-space-size=4'
 # Asks the system for huge pages, which makes reading from a large tree of znodes cheaper.
-GLIBC_TUNABLES=glibc.malloc.hugetlb=1${GLIBC_TUNABLES:+:$GLIBC_TUNABLES}
+tunables=glibc.malloc.hugetlb=1
+# The ten processes of a local cluster favor memory instead: they use small pages, and all threads of a process share one malloc arena.
+case ${self##*/}:${1-} in vivarium:up) tunables=glibc.malloc.arena_max=1 ;; esac
+GLIBC_TUNABLES=$tunables${GLIBC_TUNABLES:+:$GLIBC_TUNABLES}
 export GLIBC_TUNABLES
 # Caches compiled code between runs: commands start three times as fast.
 NODE_COMPILE_CACHE=${NODE_COMPILE_CACHE:-$root/node_modules/.cache/compiled}

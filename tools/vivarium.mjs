@@ -16,7 +16,8 @@ const isBundled = globSync('packages/*/src/**', { cwd: root }).every(
 )
 
 env.VIVARIUM_SERVERS = isBundled ? join(cache, 'servers') : ''
-env.GLIBC_TUNABLES = ['glibc.malloc.hugetlb=1', env.GLIBC_TUNABLES].filter(Boolean).join(':')
+const tunables = process.argv[2] === 'up' ? 'glibc.malloc.arena_max=1' : 'glibc.malloc.hugetlb=1'
+env.GLIBC_TUNABLES = [tunables, env.GLIBC_TUNABLES].filter(Boolean).join(':')
 env.NODE_COMPILE_CACHE ||= join(cache, 'compiled')
 enableCompileCache(env.NODE_COMPILE_CACHE)
 await import(
