@@ -202,3 +202,10 @@ test('a broker does not abort a committed transaction whose marker an interrupte
   await target.restore()
   assert.deepEqual(await target.read('t'), await source.read('t'))
 })
+
+test('a restore refuses to both select and skip a topic, instead of succeeding without restoring it', async () => {
+  const site = await filled()
+  await site.backUp()
+  const options = { topics: new Map([['t', 'copy']]), excludedTopics: ['t'] }
+  await assert.rejects(site.restore(options), /Topic t is named by both --topic and --skip-topic/)
+})

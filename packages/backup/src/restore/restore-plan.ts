@@ -252,6 +252,11 @@ function selectTopics(
     if (names?.has(name)) throw new BackupError(`${problem}. Fix: choose an earlier backup with --backup-id`)
     if (names === undefined || holdsPositions(name)) reporter.warn(problem)
   }
+  const contradictory = excludedTopics.find(name => names?.has(name))
+  if (contradictory !== undefined)
+    throw new BackupError(
+      `Topic ${contradictory} is named by both --topic and --skip-topic. Fix: remove it from one of these options`,
+    )
   for (const name of [...(names?.keys() ?? []), ...excludedTopics.filter(name => !holdsPositions(name))])
     if (!saved.has(name) && !backup.skipped.some(topic => topic.name === name))
       throw new BackupError(`Backup ${backup.id} has no topic ${name} to restore`)

@@ -66,7 +66,7 @@ export async function selectExpired(
   for (const id of backupsInUse)
     if (expired.delete(id))
       reporter.warn(
-        `Backup ${id} is not pruned, because an unfinished restore needs it. Fix: repeat that restore, or delete its topics`,
+        `Backup ${id} is not pruned, because an unfinished restore needs it. Fix: repeat that restore, or delete its topics. A restore that has created no topic is forgotten after seven days`,
       )
   return [...expired]
 }
