@@ -49,11 +49,13 @@ export interface ElectionEffects {
   reconnect(): void
   decided(vote: Vote, state: PeerState): void
   /**
-   * Called when the result of the election is in doubt. The caller should start a new election, unless leader
-   * and follower are already connected. There are two possible causes:
+   * Called when the result of the election is in doubt, for one of two reasons:
    * - This server was elected while a better candidate was unreachable, and the other voters may now follow
    *   that candidate.
    * - The leader that this server voted for now votes for a different server.
+   *
+   * The caller should start a new election if this server is a follower that is still connecting to its
+   * leader, or a leader that is still in the discovery phase.
    */
   betterCandidateAppeared(): void
 }

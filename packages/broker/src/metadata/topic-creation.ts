@@ -134,8 +134,8 @@ export async function storeTopic(broker: TopicHost, name: string, plan: TopicPla
   const configPath = paths.config('topics', name)
   const config = writeConfig(plan.config)
   const topic = writeTopic({ topicId: plan.topicId, partitions })
-  // If the topic has flush.messages=1, notify all brokers. Even brokers without a replica of it must start
-  // syncing the coordinator topics (synced-topics.ts).
+  // If any topic has flush.messages=1, every broker must fsync the topics of offsets and transactions too
+  // (synced-topics.ts). So notify all brokers of such a topic, including brokers that have no replica of it.
   const notice = {
     op: 'create',
     path: paths.configChangePrefix,

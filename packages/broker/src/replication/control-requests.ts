@@ -53,8 +53,8 @@ type States = LeaderAndIsrRequest['ungroupedPartitionStates']
  */
 export class ControlRequests {
   /**
-   * Rejects controller requests that arrive on an abandoned connection. Such a request could delete the log
-   * of a new topic, or end a role that the controller has assigned since.
+   * Rejects stale requests, which arrive on a connection that the controller has already abandoned. A stale
+   * request could delete the log of a recreated topic, or undo a newer assignment as leader or follower.
    */
   readonly lateRequests = new LateRequests()
   readonly #replicas: ControlledReplicas

@@ -69,7 +69,7 @@ test('the free space of a file system counts once, however many directories and 
   }
 })
 
-test('a drain takes several rounds if it needs the space that its first moves free', () => {
+test('a drain takes several rounds if later reassignments need the disk space that earlier ones release', () => {
   const disk = { free: 15, diskId: 'shared' }
   const { moves, firstRound } = plan(
     [10, 10, 10],

@@ -19,8 +19,8 @@ export function row(widths: readonly number[], cells: readonly (string | number)
 }
 
 /**
- * Prints a table with the given column widths. In Apache's layout, the text `before` is printed ahead of the
- * table.
+ * Prints a table. A terminal gets Vivarium's table style. Piped output imitates Apache's tools: it starts
+ * with the argument `before`, and uses the given column widths.
  */
 export function paddedTable(
   out: Output,

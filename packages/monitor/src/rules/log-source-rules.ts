@@ -46,7 +46,7 @@ export const logSourceRules: readonly Rule[] = [
   }),
   rule({
     name: 'LogsNotCollected',
-    when: 'monitor.json names no log for a server or broker',
+    when: 'at least one server or broker has no log source in monitor.json',
     severity: 'warning',
     forSeconds: 60,
     advice:

@@ -1,10 +1,7 @@
 import type { DiskFile } from '@vivarium/platform'
 import { isOutOfSpace } from '@vivarium/platform/internal'
 
-/**
- * The maximum distance by which zeros are written ahead of the records. The distance is also limited to half
- * of the step by which the file grows.
- */
+/** At most this many bytes of zeros are written after the last record, and at most half of `preAllocSize`. */
 const maxBytesAhead = 1024 * 1024
 /** Apache's rule (FilePadding): the file is extended when less space than this is left. */
 const minBytesLeft = 4096

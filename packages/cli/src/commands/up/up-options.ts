@@ -75,8 +75,8 @@ interface GivenUpOptions {
   /** Whether to protect the cluster; null if the options do not say. */
   isSecure: boolean | null
   /**
-   * What to do if the schema registry's port is taken: if true, the start fails; if false, the cluster starts
-   * without a registry.
+   * Whether the start fails if the schema registry's port is taken. If false, the cluster starts without a
+   * registry.
    */
   needsRegistry: boolean
   restartDelayMs: number

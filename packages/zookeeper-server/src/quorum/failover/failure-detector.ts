@@ -115,8 +115,9 @@ export class FailureDetector {
   // ---- inputs ---------------------------------------------------------------------------------------------
 
   /**
-   * Processes a heartbeat. If the heartbeat shows that its sender was wrongly deposed, returns the sender's
-   * extended timeout; otherwise returns null.
+   * Processes a heartbeat. If the heartbeat shows that a deposed leader was in fact alive, this method gives
+   * that server a longer timeout, to avoid another false suspicion, and returns the new timeout. Otherwise
+   * it returns null.
    */
   heard(sid: Sid, heartbeat: Heartbeat, nowMs: number): Backoff | null {
     let watched = this.#watched.get(sid)
