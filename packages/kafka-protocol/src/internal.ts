@@ -7,7 +7,6 @@ export {
   reserveTopicName,
   restoreOffsets,
   restoreRecords,
-  retiredProducerIds,
   verifySegments,
 } from './backup-extensions.ts'
 export {
@@ -24,4 +23,5 @@ export { lz4 } from './compression/codecs.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
 export { writeInt64 } from './record-batch/batch.ts'
 export { headerAt, sealBatch } from './record-batch/header.ts'
+export { retiredProducerIds } from './retired-producers.ts'
 export { byTopic, partitionKey, partitionName, type TopicPartition } from './topic-partition.ts'
