@@ -15,6 +15,8 @@
  * - Every live broker has responded, and the responses cover every `__transaction_state` partition.
  * - After the responses have arrived, ZooKeeper confirms that the coordinators still have the same leader
  *   epochs. A deposed coordinator would not know about newer transactions.
+ * - ZooKeeper also confirms that the topic has not been deleted. A coordinator ends transactions without
+ *   writing markers to a deleted topic, and an undelete would bring a wrong abort marker back.
  * - The partition's leader epoch and the producer's last offset have not changed since step 1. There must be
  *   no `await` between this check and the append of the marker.
  * - The transaction does not belong to an unfinished restore, whose backup may hold its commit marker.
@@ -36,6 +38,9 @@ import { type MarkerWriter, writeMarker } from './write-marker.ts'
 interface HangingHost extends TransactionHost, MarkerWriter {
   readonly id: number
   readonly zookeeper: ZooKeeperSession
+  readonly keptTopics: NonNullable<TransactionHost['keptTopics']> & {
+    isKept(topicId: string): Promise<boolean>
+  }
 }
 
 /**
@@ -134,7 +139,7 @@ export class HangingTransactions {
     if (verdicts.some(verdict => verdict !== 'tracked') && !(await this.#areCurrent(traces))) return
     await Promise.all(
       suspects.map(async (transaction, i) => {
-        if (verdicts[i] === 'tracked') transaction.isHanging = false
+        if (verdicts[i] === 'tracked' || !(await this.#stillLeads(transaction))) transaction.isHanging = false
         else if (verdicts[i] === 'doubtful') this.#report(transaction)
         else await this.#abort(transaction)
       }),
@@ -228,6 +233,19 @@ export class HangingTransactions {
       return found !== null && readPartitionState(transactionTopic, index, found.data).leaderEpoch === epoch
     }
     return (await Promise.all([...epochs].map(isCurrent))).every(Boolean)
+  }
+
+  /**
+   * Checks in ZooKeeper that the transaction's topic has not been deleted, and that this broker still leads
+   * the partition. Call this after `#areCurrent`, which syncs with the ZooKeeper leader.
+   */
+  async #stillLeads({ partition: { topic, partition, log }, leaderEpoch }: Watched): Promise<boolean> {
+    const { id, zookeeper, keptTopics } = this.#broker
+    // Read the state last. If the topic is undeleted between the two reads, the state has changed.
+    if (log.topicId !== null && (await keptTopics.isKept(log.topicId))) return false
+    const found = await zookeeper.read(paths.partitionState(topic, partition))
+    const state = found === null ? null : readPartitionState(topic, partition, found.data)
+    return state?.leader === id && state.leaderEpoch === leaderEpoch
   }
 
   #report(transaction: Watched): void {

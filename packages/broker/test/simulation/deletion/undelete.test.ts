@@ -192,3 +192,35 @@ test('an undelete restores committed offsets even if their coordinator missed th
   await site.undelete()
   assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), offsets)
 })
+
+test('a leader that has missed a deletion does not abort a transaction that was committed after the deletion', async () => {
+  const { world, run, admin, connect, server, controller, create, undelete, read } = await scene(3, {
+    'transaction.abort.timed.out.transaction.cleanup.interval.ms': 500,
+    'transaction.state.log.replication.factor': 1,
+  })
+  const producer = new TransactionalProducer(connect(), { transactionalId: 'shop' })
+  await run(admin.createTopics([{ name: 'first', partitions: 1, replicas: [[1, 2, 3]] }]))
+  await run(producer.send([{ topic: 'first', value: 'x' }]))
+  await run(producer.commit())
+  const coordinator = controller()!.metadata.partition('__transaction_state', 0)!.leader
+  const leader = [1, 2, 3].find(id => id !== coordinator && id !== controller()!.id)!
+  await create([leader])
+  await world.pass(2_000)
+  await run(producer.send([{ topic: 't', key: 'order', value: 'paid' }]))
+
+  // The leader gets stuck in the controller's request to delete another topic, as it would on a slow disk.
+  const { replicas } = server(leader).broker!
+  const disk = Promise.withResolvers<void>()
+  const stopReplica = replicas.stopReplica.bind(replicas)
+  replicas.stopReplica = (...request) => disk.promise.then(() => stopReplica(...request))
+  for (const topic of ['first', 't']) {
+    void admin.deleteTopics([topic]).catch(() => 'the deletion outlasts the request')
+    await world.pass(300)
+  }
+  await run(producer.commit())
+  await world.pass(3_000)
+  disk.resolve()
+  await world.pass(5_000)
+  await undelete()
+  assert.deepEqual(await read(), ['order=paid'])
+})
