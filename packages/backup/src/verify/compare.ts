@@ -6,13 +6,12 @@
  * retention and compaction remove records. Two findings cannot be explained that way, and count as
  * mismatches:
  *
- * - The cluster has a record below the backup's end offset, and the backup lacks that record or has a
- *   different record.
+ * - The cluster has a record below the backup's end offset, and the backup has a different record, or lacks
+ *   the record although compaction cannot have removed it.
  * - The cluster's log ends before the backup's end offset.
  */
-import { isDeepStrictEqual } from 'node:util'
 import { Admin, type TopicInfo } from '@vivarium/kafka-client'
-import { type DecodedRecord, decodeRecords } from '@vivarium/kafka-protocol'
+import { BatchCursor, type DecodedRecord, decodeRecords } from '@vivarium/kafka-protocol'
 import type { OffsetRange } from '../batches.ts'
 import { type Connections, repositoryAccess } from '../connections.ts'
 import { monitoringTopics } from '../monitoring-topics.ts'
@@ -28,6 +27,7 @@ import {
 import { withLeasedBackup } from '../repository/leases.ts'
 import { isCompacted, unsavedTopics } from '../take/cut.ts'
 import { LogReader, OffsetGoneError } from '../take/log-reader.ts'
+import { firstMismatch, type LiveRecord } from './first-mismatch.ts'
 
 export interface TopicComparison {
   topic: string
@@ -130,29 +130,6 @@ async function compareTopic(
   return result
 }
 
-/**
- * Compares the backed-up records with the live records in offset order, and returns a description of the
- * first mismatch, or null. Adds the equal and the removed records to `counts`.
- */
-async function firstMismatch(
-  saved: AsyncGenerator<DecodedRecord>,
-  live: AsyncGenerator<DecodedRecord>,
-  counts: TopicComparison,
-): Promise<string | null> {
-  let next = await live.next()
-  for await (const record of saved) {
-    if (next.done || next.value.offset > record.offset) {
-      counts.removedRecords++
-      continue
-    }
-    if (next.value.offset < record.offset) break
-    if (!isDeepStrictEqual(next.value, record)) return `the records at offset ${record.offset} differ`
-    counts.equalRecords++
-    next = await live.next()
-  }
-  return next.done ? null : `the backup lacks the record at offset ${next.value.offset}`
-}
-
 async function* savedRecords(
   { repository }: Connections,
   partition: SavedPartition,
@@ -170,13 +147,17 @@ async function* liveRecords(
   source: { topic: string; topicId: string; partition: number; isCompacted: boolean },
   { startOffset, endOffset }: OffsetRange,
   worker: number,
-): AsyncGenerator<DecodedRecord> {
+): AsyncGenerator<LiveRecord> {
   let position = startOffset
   let reader = new LogReader(connections, { ...source, logStartOffset: position }, worker)
   while (position < endOffset) {
     try {
       const { bytes, batches } = await reader.read({ startOffset: position, endOffset })
-      yield* decodeRecords(bytes).filter(({ offset }) => offset >= position)
+      for (const batch = new BatchCursor(bytes); batch.next(); ) {
+        const isTransactional = !batch.isLegacy && batch.isTransactional
+        for (const record of decodeRecords(bytes.subarray(batch.start, batch.position)))
+          if (record.offset >= position) yield { record, isTransactional }
+      }
       position = batches.at(-1)?.endOffset ?? endOffset
       await connections.throttle.take(bytes.length)
     } catch (error) {
