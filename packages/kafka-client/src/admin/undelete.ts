@@ -62,7 +62,7 @@ async function obstacleWith(
   const { partitions, isDeleting, absentBrokers, topicId } = kept
   const lost = partitions.findIndex(({ isr }) => isr.length === 0)
   if (lost >= 0)
-    return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down or have purged it to free disk space`
+    return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down, have purged it to free disk space, or failed before they created its log`
   if (namesake === undefined || namesake.topicId === topicId)
     return isDeleting ? unfinishedDeletion(absentBrokers) : null
   const down = namesake.partitions.flatMap(({ replicas }) => replicas).find(id => !cluster.brokers.has(id))

@@ -160,8 +160,12 @@ export async function checkDeletedTopics(scene: Scene, writer: Writer, auditor: 
       tool => findKept(tool, topic),
     )
     if (!kept.isOk) continue
+    // The last in-sync replica of a partition without records may never have created its log.
+    const neverHadRecords = (index: number) =>
+      topic.records.writes.values().every(({ partition, offset }) => partition !== index || offset === null)
     const isLost = kept.value.partitions.some(
-      ({ isr, formerIsr }) => isr.length === 0 && formerIsr.every(id => fleet.mayLackKeptLogs.has(id)),
+      ({ isr, formerIsr }, index) =>
+        isr.length === 0 && (neverHadRecords(index) || formerIsr.every(id => fleet.mayLackKeptLogs.has(id))),
     )
     if (isLost || topic.purges.length > 0 || chance.happens(0.3)) {
       await purgeTopic(scene, topic, { mustSucceed: true })
