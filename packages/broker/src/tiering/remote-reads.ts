@@ -89,7 +89,13 @@ export class RemoteReads {
    * Like `read`, but returns null if remote storage fails. The consumer gets no records then, and retries.
    */
   async tryToRead(log: PartitionLog, offset: number, options: ReadOptions): Promise<RemoteRecords | null> {
-    const records = await this.#attempt(log, `Offset ${offset}`, () => this.read(log, offset, options))
+    const read = () =>
+      this.read(log, offset, options).catch(error => {
+        // Retention may delete a segment while it is being read. That is no failure of the store.
+        if (offset < log.logStartOffset) return null
+        throw error
+      })
+    const records = await this.#attempt(log, `Offset ${offset}`, read)
     return records === 'unavailable' ? null : records
   }
 

@@ -104,3 +104,14 @@ for (const fault of ['refused', 'corrupt'] as const)
     assert.ok((await bytesAt(site, 0)) > 0)
     assert.equal(problems(), '')
   })
+
+test('a read of records that expire while it runs is not reported as a failure of remote storage', async () => {
+  const site = await tieredTopic(1, sleepy)
+  const { world, cluster, store, log, configure } = site
+  store.faultOf = operation => (operation === 'get' ? 'hanging' : null)
+  assert.equal(await bytesAt(site, 0), 0)
+  await configure({ 'retention.bytes': '1' })
+  await world.until('the records have expired', 20_000, () => log().logStartOffset > 0)
+  await world.pass(200_000)
+  assert.doesNotMatch(cluster.brokers[leaderIn(cluster)!.id - 1]!.log, /Offset 0 cannot be read/)
+})
