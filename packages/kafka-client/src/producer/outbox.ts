@@ -31,7 +31,7 @@ const forgotten: ReadonlySet<number> = new Set([
 ])
 
 /**
- * What to do with a batch after a Produce response: treat it as written, resend it, split it and resend the
+ * The action for a batch after a Produce response: treat it as written, resend it, split it and resend the
  * parts, or fail it permanently.
  */
 export type Verdict = 'written' | 'again' | 'split' | 'refused'
