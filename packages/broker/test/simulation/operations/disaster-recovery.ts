@@ -1,4 +1,5 @@
 import { planRestore, restoreBackup, type SnapshotClient } from '@vivarium/backup/internal'
+import { healthyDisk } from '@vivarium/simulator'
 import { clusterOf, type SimulatedCluster } from '../../../../test-support/src/simulation/cluster.ts'
 import type { SimulatedStore } from '../../../../test-support/src/simulation/remote-store.ts'
 import { unprovokedFailures } from '../failures.ts'
@@ -97,7 +98,10 @@ function replaceCluster({ fleet, world }: Scene): SimulatedCluster {
   const { brokers, ensemble } = fleet.cluster
   for (const broker of brokers) fleet.duties.set(broker, 'lost')
   for (const server of [...brokers, ...ensemble.members]) server.kill()
-  world.machine(brokers[0]!.host).disk.replace('/kafka')
+  const { disk } = world.machine(brokers[0]!.host)
+  disk.replace('/kafka')
+  // If this broker was out of service when the faults ended, its disk may still be slow.
+  disk.faults = { ...healthyDisk }
   world.machine(ensemble.members[0]!.host).disk.replace('/data')
   return clusterOf(1, world, { settings: singleBroker })
 }

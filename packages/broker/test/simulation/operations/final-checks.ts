@@ -22,6 +22,11 @@ const settleTimeoutMs = 60_000
 const erasureTimeoutMs = 100_000
 /** A broker keeps reporting the damage that a failing disk has caused, although nothing is left to do. */
 const finishedRepair = 'files, which are repaired'
+/**
+ * A broker reports a read that timed out during a fault for two minutes, unless its consumer tries again. The
+ * auditor checks separately that all records can be read.
+ */
+const earlierRemoteTimeout = /unable to read from remote storage .*: remote storage does not answer/
 const lostRecords = 'Partitions whose records are lost'
 
 /** Waits until `obstacle` returns nothing, and otherwise fails the run with the last obstacle. */
@@ -63,7 +68,7 @@ function healthObstacle(scene: Scene): string | undefined {
 function unexplainedProblemsOf({ id, broker, log }: SimulatedBroker): string[] {
   return broker!
     .problems()
-    .filter(problem => !problem.includes(finishedRepair))
+    .filter(problem => !problem.includes(finishedRepair) && !earlierRemoteTimeout.test(problem))
     .filter(problem => !(problem.includes(lostRecords) && hasOnlyMissedNewPartitions(log)))
     .map(problem => `broker ${id} reports: ${problem}`)
 }
