@@ -262,7 +262,7 @@ test('the commands that stop all servers never ignore a request for help or for 
   assert.ok(['config/server.properties', '--override', '--node-id=1'].every(isIgnored))
 })
 
-test('vivarium logs removes duplicates between the topics and the monitor’s memory, and keeps following when the topics stall', async () => {
+test('the logs command prints an entry once if both Kafka and the monitor’s memory have it, and keeps following if Kafka stalls', async () => {
   const entries = (...times: number[]) =>
     times.map(ts => ({ ts, server: 'server-1', level: 'INFO', message: 'text' }) as LogRecord)
   const source = (...batches: LogRecord[][]) => ({

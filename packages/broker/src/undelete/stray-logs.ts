@@ -48,7 +48,7 @@ export class StrayLogs {
 
   /**
    * Decides for each stray log whether to erase it, following the table at the top of this file. Logs of
-   * topics that are kept for undelete are skipped.
+   * topics that are kept for undelete are skipped here; `evictOldest` erases them if their disk is full.
    */
   async sweep(keptIds: ReadonlySet<string>): Promise<void> {
     const unreachableLeaders = new Set<number>()

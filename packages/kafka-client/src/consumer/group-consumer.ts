@@ -244,8 +244,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
         this.#finishYielded = () => {
           if (isOutstanding(entry)) this.#fetcher.finish(position, record.offset + 1)
         }
-        // Restart the `maxPollIntervalMs` timer, so that the application gets the full time for each record,
-        // as it does in `eachRecord`.
+        // Restart the `maxPollIntervalMs` timer for each record. The limit then applies per record in a
+        // `for await` loop, just as the limit does in `eachRecord`.
         this.#watch(busy)
         yield record
         if (this.#leaving === null) this.#finishYielded()

@@ -56,9 +56,9 @@ export function mailFor(
 }
 
 /**
- * Returns one line for each alert. If the alerts form an incident, the lines come from the annotations of the
- * first alert, which list all other alerts of the incident. For a resolution, the result also lists the
- * alerts of the same group that are still firing.
+ * Returns the lines of a notification's text. Usually these are the summaries of the alerts. For an incident,
+ * they are the first alert's summary and its list of consequences. A notification of resolved alerts ends
+ * with a line for each alert in `stillFiring`, up to a limit.
  */
 function linesOf(alerts: readonly AlertRecord[], stillFiring: readonly AlertRecord[]): string[] {
   const { summary, consequences } = alerts[0]!.annotations

@@ -103,8 +103,8 @@ export class Incidents {
     const open = new Map(alerts.map(alert => [alert.fingerprint, alert]))
     for (const incident of this.#all) this.#follow(incident, open, now.nowMs)
     const unnotified = this.#attach(alerts, now.nowMs, isSilenced)
-    // Send firing notifications first, so that an alert that outlasts an incident is announced before the
-    // incident is resolved.
+    // Announce the alerts that are firing before resolving any incident. If an alert outlasts its incident,
+    // the receivers would otherwise see a false all-clear.
     const notifications = this.#announce(unnotified, alerts, now, isSilenced)
     for (const incident of this.#all) {
       if (incident.isResolved || !this.#isOver(incident, open)) continue

@@ -22,8 +22,8 @@ export async function deserializeDatabase(source: ByteSource, tree: DataTree): P
   const sessions = new Map<bigint, number>()
   for (let left = await input.int(); left > 0; left--) sessions.set(await input.long(), await input.int())
   const acls = await readAcls(input, tree)
-  // This loop runs for millions of znodes. For speed, it awaits only when data is missing, and reads each
-  // length field together with the bytes that precede it.
+  // This loop runs for millions of znodes. For speed, it awaits only when data is missing, and each read
+  // also takes the length prefix of the next field.
   let pathLength = checkedLength(await input.int(), 0, maxStringBytes)
   while (pathLength !== 1) {
     let head = input.take(pathLength + 4)

@@ -8,7 +8,7 @@ function assertNeverDisconnected({ brokers }: Scene): void {
   for (const { broker } of brokers) assert.equal(broker!.metrics.zookeeperDisconnects, 0)
 }
 
-test('a deleted topic with offsets of 15,000 groups expires without exceeding ZooKeeper’s request size limit', async () => {
+test('when the time to undelete a topic ends, removing the saved offsets of its 15,000 groups stays within jute.maxbuffer', async () => {
   const site = await scene(2, { 'vivarium.deleted.topic.retention.ms': 20_000 })
   await site.create([1, 2])
   const { topicId } = site.logOn(1)

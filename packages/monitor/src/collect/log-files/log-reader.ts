@@ -46,8 +46,8 @@ const liveMs = 5_000
  */
 export class LogReader {
   /**
-   * The position of the last entry that was returned. A reader that resumes there neither misses nor repeats
-   * an entry.
+   * The position from which to resume after the last entry that was returned. A reader that resumes there
+   * neither misses nor repeats an entry.
    */
   position: Position | null
   readonly #source: LogSource

@@ -7,8 +7,8 @@
  * | a quorum suspects the leader                       | its learners leave it, and an election follows     |
  * | the elected server is silent, or does not lead     | a learner that is still dialling it gives up       |
  * | the voters follow another leader, or look for one  | this leader steps down                             |
- * | the leader suspects a member                       | clients and observers of that member may leave it  |
- * | the voters cannot connect to this server           | it yields in elections, and is not ready           |
+ * | the leader suspects a member                       | its clients and ZooKeeper observers can move away  |
+ * | the voters cannot connect to this server           | it avoids leading, and fails its readiness check   |
  * | a learner cannot connect to this leader            | the leader opens the connection: it calls back     |
  *
  * The call back is needed because a server with the newest history must lead even if nobody can reach it.
