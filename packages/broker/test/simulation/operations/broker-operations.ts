@@ -4,6 +4,7 @@ import type { SimulatedBroker } from '../../../../test-support/src/simulation/cl
 import { type CommandOptions, command } from './commands.ts'
 import type { Operation, Scene } from './scene.ts'
 import { reserveBytes } from './settings.ts'
+import { Writer } from './writer.ts'
 
 export const replicationFactor = 3
 
@@ -110,7 +111,23 @@ async function fillDisk(scene: Scene): Promise<void> {
   fleet.mayLackKeptLogs.add(broker.id)
   fleet.resizeDisk(broker, usedBytes + Math.min(reserveBytes, Math.floor(usedBytes / 9)) + 2_000)
   await scene.pause(1_000, 4_000)
+  if (scene.features.usesUpReserve) await useUpReserve(scene, broker)
   await addBroker(scene)
+}
+
+/** Takes most of a full disk's reserve, and writes to the large topic until that disk's followers stop. */
+async function useUpReserve(scene: Scene, broker: SimulatedBroker): Promise<void> {
+  const { fleet } = scene
+  scene.note(`use up the reserve of broker ${broker.id}`)
+  fleet.resizeDisk(broker, fleet.diskOf(broker).usedBytes + 10_000)
+  await scene.pause(1_200)
+  const bulk = scene.topicNamed('bulk')
+  const writer = new Writer('the writer of large records', scene)
+  const partitions = fleet.partitions.filter(
+    ({ topic, replicas }) => topic === bulk?.name && replicas.includes(broker.id),
+  )
+  await Promise.all(partitions.map(({ partition }) => writer.send(bulk!, partition, null, 5_000)))
+  await scene.pause(3_000)
 }
 
 export const brokerOperations: Readonly<Record<string, Operation>> = {

@@ -27,6 +27,8 @@ export function featuresOf(seed: number) {
     hasManyGroups: chance.happens(0.015),
     /** Whether a leader's log is corrupt when the last backup reads it. */
     hasFlippedBit: chance.happens(0.4),
+    /** Whether a filled disk also runs out of its reserve, so that its followers leave their ISRs. */
+    usesUpReserve: chance.happens(0.3),
   }
 }
 

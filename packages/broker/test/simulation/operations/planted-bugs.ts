@@ -29,7 +29,7 @@ const bugs: Readonly<Record<string, PlantedBug & { needs: Partial<Features> }>> 
     ],
   },
   'a rebalance waits silently for a broker with a full disk': {
-    needs: { changesBrokers: true, hasSmallDisks: true },
+    needs: { changesBrokers: true, hasSmallDisks: true, usesUpReserve: true },
     file: 'broker/src/rebalance/obstacles.ts',
     right: 'if (lagging === undefined) return null',
     wrong: 'return null',
