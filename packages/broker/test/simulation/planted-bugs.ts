@@ -111,9 +111,9 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'obeys control requests from before its registration': {
     file: 'broker/src/kafka-broker.ts',
-    right: 'await this.#registration.register()\n    this.replicas.control.registered()',
+    right: 'await this.#registration.register()\n    this.replicas.registered()',
     // Registration takes a while in large clusters.
-    wrong: `this.replicas.control.registered()
+    wrong: `this.replicas.registered()
     await new Promise<void>(resolve => this.clock.after(300, resolve))
     await this.#registration.register()`,
   },
