@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join } from 'node:path'
+import { delimiter, dirname, extname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -68,6 +68,8 @@ const seen = new Set<string>()
 const cleanUp = new AsyncDisposableStack()
 let cluster: RunningCluster
 let webhookUrl: string
+/** The zxid of a transaction in the log that the examples call `log.100000001`. */
+let loggedZxid: string
 
 function write(path: string, content: string | object): void {
   mkdirSync(dirname(at(path)), { recursive: true })
@@ -176,6 +178,11 @@ async function writeFiles(): Promise<void> {
   const [snapshot] = globSync(join(zooKeeperData, 'version-2/snapshot.*'))
   for (const path of ['data/version-2/snapshot.100000005', 'snapshot.100000005', 'snapshot.200000001'])
     cpSync(snapshot!, at(path))
+  // A log is named after its first zxid. That zxid is 0x100000001 only if the first election succeeded at once
+  // and this server took part in it, so the examples get a copy under their name.
+  const [transactionLog] = globSync(join(zooKeeperData, 'version-2/log.*'))
+  cpSync(transactionLog!, at('data/version-2/log.100000001'))
+  loggedZxid = `0x${extname(transactionLog!).slice(1)}`
   // Any partition of the offsets topic will do, but only those with records have files.
   for (const [pattern, name] of [
     ['orders-0', 'orders-0'],
@@ -211,6 +218,7 @@ async function localized(example: string): Promise<string> {
     [/z1:2181,\S+|127\.0\.0\.1:2181(,127\.0\.0\.1:2182)?|zk[12]:2181/g, `127.0.0.1:${cluster.zookeeperPort}`],
     [/https:\/\/alerts\.example\.com\//, webhookUrl],
     [/10\.0\.0\.7:9181/, `127.0.0.1:${base}`],
+    [/(?<=--chop --zxid )\S+/, loggedZxid],
     [/--port 8091/, `--port ${base}`],
     // The defaults are the data directory and the ports of `npm start`, which tests must not touch.
     [
