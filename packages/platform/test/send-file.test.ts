@@ -120,6 +120,21 @@ test(
   },
 )
 
+test('the send thread finishes sends that are too few to wake it at once', options, async t => {
+  const descriptor = openSync(path, 'r')
+  t.after(() => closeSync(descriptor))
+  const thread = new SendThread(koffiPath()!, 0)
+  await until(() => thread.isReady)
+  const sink = openSync('/dev/null', 'w')
+  t.after(() => closeSync(sink))
+  // Batches of every length end before, at and after the size at which a thread is woken.
+  for (let count = 1; count <= 20; count++) {
+    const part = { descriptor, position: 0, length: 32 * 1024 }
+    const sends = Array.from({ length: count }, () => thread.send(sink, Buffer.alloc(0), part))
+    assert.deepEqual(await Promise.all(sends), Array(count).fill(part.length))
+  }
+})
+
 test('concurrent readers each receive the correct file data, whichever thread sends it', options, async t => {
   readFileSync(path)
   const sends = t.mock.method(SendThread.prototype, 'send').mock
