@@ -72,7 +72,7 @@ test('a backup reports an excluded znode that does not exist, and a restore repo
   assert.match(target.warnings.join(), /leaves out the znodes in \/config\/users/)
 })
 
-test('a backup is not pruned if a restore from it failed before creating its topic, even after the restore’s lease has expired', async () => {
+test('pruning keeps the backup of a failed restore, even if the restore created no topic and its lease has expired', async () => {
   const site = await filled()
   const expected = await site.read('t')
   await site.backUp()

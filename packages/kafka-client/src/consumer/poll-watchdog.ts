@@ -50,8 +50,8 @@ export class PollWatchdog {
   }
 
   /**
-   * Suspends the timeout for `work`. Call this when the application has finished some of its records and must
-   * wait before it can process the rest, for example until a transaction has ended.
+   * Suspends the timeout for `work`, because the application is not processing its records at the moment. For
+   * example, the consumer may be waiting for a transaction to end before it delivers the remaining records.
    */
   rest(work: Work): void {
     work.idleParts = resting

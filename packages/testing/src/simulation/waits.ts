@@ -61,8 +61,8 @@ export class Waits {
   }
 
   /**
-   * Waits until a condition holds. The condition must still hold after all faults have ended and `settleMs`
-   * has passed.
+   * Waits until a condition holds, and checks it again after the faults have ended and `settleMs` has passed.
+   * If the second check fails, the wait continues.
    */
   until(isSo: () => unknown, what: () => string, timeoutMs?: number, settleMs = 0): Promise<void> {
     const check = async () => {
