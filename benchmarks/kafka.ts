@@ -111,6 +111,11 @@ const transactionalProducers = 8
 
 /** Three brokers need longer turns, because a write of 1 MB can take them most of a second. */
 const secondsPerTurn = { 1: 1, 3: 2 }
+/**
+ * A fetch leaves no work behind for the next side, so its turns can be short. Many short rounds give a narrower
+ * interval than a few long rounds, because the sides of a short round meet the same noise.
+ */
+const secondsPerFetchTurn = 0.25
 
 /** The clusters of all sides run at the same time, and are loaded in turn. */
 export const parts = [
@@ -225,7 +230,8 @@ async function* compare(
     const turns = turnsOf(clusters, async cluster => {
       const { servers } = cluster
       const before = servers.mainThreadSeconds()
-      const loaded = await runLoad(cluster, what, acks, secondsPerTurn[brokers])
+      const seconds = what.op === 'fetch' ? secondsPerFetchTurn : secondsPerTurn[brokers]
+      const loaded = await runLoad(cluster, what, acks, seconds)
       const figures = figuresOf(
         what,
         loaded,

@@ -79,7 +79,7 @@ All figures come from ${run.origin}.
 - Parentheses give the 95 % confidence interval, from Student's t on the logarithms of the rounds' ratios. In a row without another side, the
   interval is that of the value. An interval covers the noise within a run; separate runs can differ by more.
 - The rounds of a workload go on until all its intervals are within ±${defaultLimits.precision * 100} %, or until its time limit, which is ${defaultLimits.seconds} s by default. A comparison has
-  at least ${minComparedRounds} rounds.
+  at least ${minComparedRounds} rounds. A row with few rounds has a wide interval; \`--only TEXT --seconds COUNT\` measures it again for longer.
 - A ratio is a tie if its interval includes 1, and a loss if the whole interval favours the other side. The summary shows losses in bold. Its
   last row is the worst loss to Apache's software on this page or, if there is no loss, the worst ratio.
 - In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time, or

@@ -17,7 +17,7 @@ export interface Limits {
   readonly seconds: number
 }
 
-export const defaultLimits = { precision: 0.05, seconds: 20 } as const satisfies Limits
+export const defaultLimits = { precision: 0.05, seconds: 60 } as const satisfies Limits
 /** A comparison gets these rounds even beyond its time limit. With two, an interval spans 25 standard errors. */
 export const minComparedRounds = 3
 /** Fewer rounds agree by chance too often, so their narrow interval does not end a measurement. */
