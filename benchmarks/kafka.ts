@@ -112,8 +112,8 @@ const transactionalProducers = 8
 /** Three brokers need longer turns, because a write of 1 MB can take them most of a second. */
 const secondsPerTurn = { 1: 1, 3: 2 }
 /**
- * A fetch leaves no work behind for the next side, so its turns can be short. Many short rounds give a narrower
- * interval than a few long rounds, because the sides of a short round meet the same noise.
+ * Fetches leave no background work that could slow the next side, so a fetch turn can be short. Short rounds
+ * narrow the confidence interval, because all sides then run under nearly the same machine load.
  */
 const secondsPerFetchTurn = 0.25
 

@@ -178,8 +178,8 @@ async function writeFiles(): Promise<void> {
   const [snapshot] = globSync(join(zooKeeperData, 'version-2/snapshot.*'))
   for (const path of ['data/version-2/snapshot.100000005', 'snapshot.100000005', 'snapshot.200000001'])
     cpSync(snapshot!, at(path))
-  // A log is named after its first zxid. That zxid is 0x100000001 only if the first election succeeded at once
-  // and this server took part in it, so the examples get a copy under their name.
+  // The examples use `log.100000001`. A log is named after its first zxid, which depends on how the first
+  // election went, so copy the real log to that name.
   const [transactionLog] = globSync(join(zooKeeperData, 'version-2/log.*'))
   cpSync(transactionLog!, at('data/version-2/log.100000001'))
   loggedZxid = `0x${extname(transactionLog!).slice(1)}`

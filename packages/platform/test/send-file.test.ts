@@ -120,14 +120,14 @@ test(
   },
 )
 
-test('the send thread finishes sends that are too few to wake it at once', options, async t => {
+test('the send thread completes batches that are smaller than its wake-up threshold', options, async t => {
   const descriptor = openSync(path, 'r')
   t.after(() => closeSync(descriptor))
   const thread = new SendThread(koffiPath()!, 0)
   await until(() => thread.isReady)
   const sink = openSync('/dev/null', 'w')
   t.after(() => closeSync(sink))
-  // Batches of every length end before, at and after the size at which a thread is woken.
+  // The batches total 32 to 640 KB: below, at and above the wake-up threshold of 192 KB.
   for (let count = 1; count <= 20; count++) {
     const part = { descriptor, position: 0, length: 32 * 1024 }
     const sends = Array.from({ length: count }, () => thread.send(sink, Buffer.alloc(0), part))

@@ -50,8 +50,8 @@ export class PollWatchdog {
   }
 
   /**
-   * Suspends the timeout for `work`, because the application is not processing its records at the moment. For
-   * example, the consumer may be waiting for a transaction to end before it delivers the remaining records.
+   * Suspends the timeout for `work`. Call this while the consumer holds back the remaining records, for
+   * example until a transaction ends.
    */
   rest(work: Work): void {
     work.idleParts = resting

@@ -7,12 +7,9 @@
  *
  *     collected ─── finished sends ─── completed ─── queued sends ─── submitted
  *
- * On two cores, the thread raises the throughput of cached fetches by a quarter to a third, at the same CPU
- * time per byte.
- *
- * Waking a thread can cost as much as sending 64 KB. Each side therefore wakes the other only after `wakeBytes`
- * of sends, or when it runs out of work: the event loop at the end of its current iteration, and the send
- * thread when the ring has no queued send.
+ * Waking a thread can cost as much as sending 64 KB, so both threads batch their notifications. Each thread
+ * notifies the other after `wakeBytes` of sends. The event loop also notifies in a `setImmediate` callback,
+ * and the send thread also notifies when its queue is empty.
  *
  * Invariants:
  * - No send is left waiting for a wake-up, because each side notifies the other before it sleeps.
