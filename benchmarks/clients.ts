@@ -151,11 +151,11 @@ async function fill(cluster: Cluster, topic: string, size: number): Promise<void
 
 /** Explanation of the figures, for readers of results.md. */
 export const method = `CPU time that a program takes for each record that it writes or reads with a Kafka client, on ${partitions} partitions of a Vivarium broker.
-Settings have their defaults. Readers are members of a group and look at each value. Writers send strings and await their calls of \`send\`:
-${shapes.map(({ called, calls }) => `${calls} at a time with ${called}`).join(', ')}.
+Settings have their defaults. Readers are members of a group and look at each value. Writers send strings.
+${shapes.map(({ called, calls }) => `With ${called}, a writer keeps ${calls} calls of \`send\` in flight.`).join(' ')}
 librdkafka is written in C; its column shows its own program \`rdkafka_performance\`,
 which writes values without keys. In the rows "kafkajs API", the same program runs on \`vivarium/kafkajs\` and on kafkajs.
-The rows of elapsed time show that idle consumers on the same \`Cluster\` do not slow a busy one.`
+The rows of elapsed time show that idle consumers do not slow a busy consumer that shares their connections.`
 
 /** Measures all clients in turn on the same broker, which is Vivarium's, because it is faster. */
 export async function* measure(options: Options): AsyncGenerator<Row> {

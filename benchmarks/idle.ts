@@ -6,7 +6,8 @@ import { type Figure, less, type Row } from './results.ts'
 import { inRounds, turnsOf } from './rounds.ts'
 import { cpuSecondsOf, memoryMbOf } from './servers.ts'
 
-export const method = `All processes of \`npm start\` without a client or a browser, from a minute after the start. The monitor keeps probing the servers and
+export const method = `These rows add up the CPU time and memory of all processes of an idle \`npm start\`, which has no client and no browser. The
+measurement begins a minute after the start. The monitor keeps probing the servers and
 publishing their metrics, and the brokers keep exchanging heartbeats. A round takes 10 s, and the time limit is twice the usual one.`
 
 const settleSeconds = 60

@@ -20,8 +20,11 @@ import { ours } from './sides.ts'
 
 export const method = `An agent serves two log files to a monitor over TLS, and the monitor publishes them to one broker. The backlog is a million lines
 of 160 bytes, timed until the last is in the topic. Each of 100 lines in the second log fires a rule of its own, and is timed until the
-webhook has it; during the storm, the first log grows by 50,000 lines a second. Memory is measured after the first and the last of ten
-further backlogs. Debian's rsyslog ships the same backlog from a file to the same broker (\`imfile\` to \`omkafka\`, with its defaults); it neither
+webhook has it. In the rows that mention a storm, the first log meanwhile grows by 50,000 lines a second.
+
+Memory is measured after the first and the last of ten further backlogs.
+
+Debian's rsyslog ships the same backlog from a file to the same broker (\`imfile\` to \`omkafka\`, with its defaults); it neither
 parses nor compresses the lines, and applies no rules. All processes share the machine.`
 
 const backlogLines = 1_000_000

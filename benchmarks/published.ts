@@ -52,13 +52,17 @@ export const sections: Readonly<Record<string, string>> = {
 timed on a new ensemble in each round.`,
   'Kafka: produce': 'One broker. The figures of lz4 count the bytes before compression.',
   'Kafka: fetch': `In the rows "cold history", six connections read 1 GB that is evicted from the page cache every 250 ms, while a group reads 1,000 new records/s
-from the same broker. A lone record is timed from franz-go's producer, which lingers for 5 ms, through three brokers to a consumer. Timers
-dominate that latency, so its warm-up has a quarter of the usual time limit.`,
+from the same broker.
+
+In the rows "lone record", a record is timed from franz-go's producer, which lingers for 5 ms, through three brokers to a consumer. The
+record spends most of that time waiting, so compiled code matters little, and the warm-up gets only a quarter of the usual time limit.`,
   'Kafka: replication': `With fsync, the topic has \`flush.messages=1\`, and each partition has a producer of 16 KB batches. All three brokers share one disk. Memory is
-measured during the last load of this table; Kafka 4 has run fewer loads by then. Apache's brokers have a heap limit of 1 GB each.`,
+measured during the last load of this table. Kafka 4 runs only the summary's loads, so its heap may have grown less by then.
+Apache's brokers have a heap limit of 1 GB each.`,
   'Kafka: application loads': `A producer of franz-go writes keyed records of 1 KB to three brokers, with \`acks=all\` and a linger of 5 ms, while ten groups read along. Latencies are
-end to end. At 200 records/s each record is a batch of its own. The highest rate is found in steps of 1.5 s, and varies severalfold with the
-stalls of a shared machine. A rate below 250 counts as 125.`,
+end to end. At 200 records/s each record is a batch of its own. To find the highest rate, the benchmark tries different rates for 1.5 s
+each, and keeps the highest rate whose latency stays within 100 ms. The result varies severalfold when the machine stalls. If even
+250 records/s is too slow, the round counts as 125, because a ratio needs a value above 0.`,
   'Kafka: transactions': `Eight producers run one transaction after another on one broker. Apache's broker makes them back off for 20 ms while it ends their previous
 transaction, so few of them commit at the same time. The row of the lone producer compares a commit without that difference.`,
   'Kafka: failover': `Three producers, each with another client library, write steadily to 12 partitions on three brokers. One broker, which is not the controller,

@@ -11,7 +11,7 @@ import { type Figure, less, type Row } from './results.ts'
 import { inRounds } from './rounds.ts'
 
 export const method =
-  'A topic of six partitions with incompressible records of 10 kB is backed up to a local directory without a throttle, and restored into three new brokers with three replicas. There it is deleted and undeleted. Each time covers a whole command, including its start from the sources; a restore first verifies the backup. Afterwards a consumer counts the records.'
+  'A topic of six partitions with incompressible records of 10 kB is backed up to a local directory without a throttle, and restored into three new brokers with three replicas. There it is deleted and undeleted. Each time covers a whole command, including the time that Node.js needs to load the TypeScript sources. A restore first verifies the backup. Afterwards a consumer counts the records.'
 
 export async function* measure(options: Options): AsyncGenerator<Row> {
   if (options.isWanted('back up', 'restore', 'undelete')) yield* await inRounds(options, { ours: recover })

@@ -50,8 +50,8 @@ export class PollWatchdog {
   }
 
   /**
-   * Suspends the timeout for `work`. Call this while the consumer holds back the remaining records, for
-   * example until a transaction ends.
+   * Stops counting time against the timeout of `work`. Call this while the consumer holds back the remaining
+   * records, for example until a transaction ends.
    */
   rest(work: Work): void {
     work.idleParts = resting
