@@ -1,9 +1,11 @@
+import { subscribe } from 'node:diagnostics_channel'
 import { closeSync, openSync } from 'node:fs'
 import { devNull } from 'node:os'
 import type { Log } from '../log.ts'
 import { maxOpenFiles } from './process-metrics.ts'
 
-const checkMs = 500
+/** The interval of the check for shortages that no accepted connection has caused. */
+const checkMs = 5_000
 /**
  * How long health checks keep reporting a shortage of file descriptors after the shortage has ended. During
  * the shortage itself, no health check can connect to see the report.
@@ -13,6 +15,9 @@ const rememberMs = 60_000
 /**
  * Logs a message when the process runs out of file descriptors, because Node then closes new connections
  * silently. Returns a function that reports a current or recent shortage to health checks.
+ *
+ * The check runs after every accepted connection, so even a brief burst of connections is reported, and an
+ * idle process rarely has to wake up.
  */
 export function watchOpenFiles(log: Log): () => string[] {
   const advice =
@@ -29,6 +34,7 @@ export function watchOpenFiles(log: Log): () => string[] {
       reachedMs = performance.now()
     }
   }
+  subscribe('net.server.socket', check)
   setInterval(check, checkMs).unref()
   process.prependListener('exit', check)
   return problems
