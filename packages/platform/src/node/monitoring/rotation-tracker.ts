@@ -36,6 +36,7 @@ import { type LogFile, nameByInode, type TrackedLog } from '../../monitoring/log
 import { GzipContent, gunzipHead } from './gzip-content.ts'
 import { byAge, factsOf, type RotatedFile, scanRotated } from './rotated-files.ts'
 import { type Candidate, type Generation, generationsOf } from './rotation-order.ts'
+import { SharedPoll } from './shared-poll.ts'
 
 /** A rotated file is kept open for this long after its rotation or its last read. */
 const holdMs = 5 * 60_000
@@ -45,10 +46,10 @@ const holdMs = 5 * 60_000
  */
 const maxHeld = process.platform === 'win32' ? 0 : 128
 /**
- * The interval for polling the log's path, which is needed because network file systems send no change
- * notifications.
+ * Polls the paths of all tracked logs four times a second, which is needed because network file systems send
+ * no change notifications.
  */
-const pollMs = 250
+const pathPoll = new SharedPoll(250)
 /**
  * If the log's path was not checked for longer than this, a file may have been created and rotated away
  * unnoticed.
@@ -84,7 +85,7 @@ interface OpenFile {
 
 export class RotationTracker implements TrackedLog {
   readonly #path: string
-  readonly #timer: NodeJS.Timeout
+  readonly #stopPolling: () => void
   #watcher: FSWatcher | null = null
   /** The open files, by inode. The file system cannot reuse an inode while its file is open. */
   readonly #open = new Map<string, OpenFile>()
@@ -101,7 +102,7 @@ export class RotationTracker implements TrackedLog {
 
   constructor(path: string) {
     this.#path = path
-    this.#timer = setInterval(() => this.#observe(), pollMs).unref()
+    this.#stopPolling = pathPoll.add(() => this.#observe())
     this.#observe()
   }
 
@@ -117,7 +118,7 @@ export class RotationTracker implements TrackedLog {
 
   close(): void {
     this.#isClosed = true
-    clearInterval(this.#timer)
+    this.#stopPolling()
     this.#watcher?.close()
     this.#release()
   }

@@ -1,0 +1,40 @@
+import { nodeClock } from '../clock.ts'
+
+/** Node's timers can fire this much too early. */
+const earlyMs = 1
+
+/**
+ * Calls several polling tasks from one timer, so that an idle process wakes up once for all of them.
+ *
+ * The timer fires at the multiples of the interval on the monotonic clock. The monitor's probes start at the
+ * same moments, so the tasks usually cause no wake-up of their own. The timer does not keep the process
+ * alive.
+ */
+export class SharedPoll {
+  readonly #intervalMs: number
+  readonly #tasks = new Set<() => void>()
+  #timer: NodeJS.Timeout | null = null
+
+  constructor(intervalMs: number) {
+    this.#intervalMs = intervalMs
+  }
+
+  /** Calls `task` once per interval, until the returned function is called. */
+  add(task: () => void): () => void {
+    this.#tasks.add(task)
+    if (this.#timer === null) this.#plan()
+    return () => this.#tasks.delete(task)
+  }
+
+  #plan(): void {
+    const sinceMultipleMs = ((nodeClock.monotonicMs() + earlyMs) % this.#intervalMs) - earlyMs
+    this.#timer = setTimeout(() => this.#poll(), Math.ceil(this.#intervalMs - sinceMultipleMs)).unref()
+  }
+
+  #poll(): void {
+    this.#timer = null
+    if (this.#tasks.size === 0) return
+    this.#plan()
+    for (const task of this.#tasks) task()
+  }
+}
