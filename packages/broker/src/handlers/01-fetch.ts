@@ -22,6 +22,12 @@ const firstVersionWithEpoch = 15
 const debuggingConsumer = -2
 
 /**
+ * A timer can fire this much too early. The fetch is then answered at once, because waiting for the remainder
+ * would wake an idle broker twice for every fetch.
+ */
+const earlyMs = 1
+
+/**
  * Reads record batches for consumers and followers. Waits up to `maxWaitMs` until there are `minBytes`.
  *
  *  v0–1   records are down-converted to message sets of format 0, v2–3 to format 1
@@ -64,7 +70,8 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
     session?.catchUp.responded(catchUpBytes, readMs)
     const waitMs = expected.maxWaitMs(reader.replicaId, Math.max(request.maxWaitMs, remoteWaitMs), readMs)
     const leftMs = nowMs + waitMs - readMs
-    if (leftMs <= 0 || !mustWait(fetched, request, session)) break
+    const isOver = leftMs <= (context.waitedMs > 0 ? earlyMs : 0)
+    if (isOver || !mustWait(fetched, request, session)) break
     // Release the memory for others during the wait, because everything is read again afterwards.
     memory.finish()?.release()
     await somethingMoved(fetched, session, { clock, leftMs, onExpected })
