@@ -8,12 +8,28 @@ import { withLag } from '../tests/environment.ts'
 import { maxFilesInDetail, runInDetail, runWithSummary } from '../tests/run-tests.ts'
 import { classpath, corePeers, fetchPeer, peerNames, whatIs, without } from './peers.ts'
 
-const { positionals: wanted, values } = parseArgs({
-  allowPositionals: true,
-  options: { lag: { type: 'boolean' }, core: { type: 'boolean' }, download: { type: 'boolean' } },
-})
+const usage = 'Usage: npm run interop -- [--core] [--lag] [--download] [SCENARIO ...]'
+
+function readArguments() {
+  const flag = { type: 'boolean' } as const
+  try {
+    return parseArgs({
+      allowPositionals: true,
+      options: { lag: flag, core: flag, download: flag, help: flag },
+    })
+  } catch (error) {
+    console.error(`${(error as Error).message}\n${usage}`)
+    process.exit(2)
+  }
+}
+
+const { positionals: wanted, values } = readArguments()
 const scenarios = globSync(`tools/interop/*${values.core ? '.core' : ''}.test.ts`).sort()
 const names = scenarios.map(path => path.replace(/^.*\/|(\.core)?\.test\.ts$/g, ''))
+if (values.help) {
+  console.log(`${usage}\nScenarios: ${names.join(', ')}.`)
+  process.exit(0)
+}
 const unknown = wanted.filter(name => !names.includes(name))
 if (unknown.length > 0) {
   console.error(`Unknown scenario ${unknown.join(', ')}. Choose from: ${names.join(', ')}.`)
