@@ -60,9 +60,12 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   const { expected } = broker.replicas.led
   const onExpected = (listener: () => void) => expected.onAdded(reader.replicaId, listener)
   session?.catchUp.requested(nowMs)
+  const limitBytes = limitOf(broker, request, reader)
+  // A response cannot grow beyond its limit, so waiting for more than that would be pointless.
+  const minBytes = Math.min(request.minBytes, Math.max(1, limitBytes))
   context.waitedMs = 0
   for (;;) {
-    const catchUpBytes = await readAll(fetched, limitOf(broker, request, reader), session, memory)
+    const catchUpBytes = await readAll(fetched, limitBytes, session, memory)
     const remoteWaitMs = fetched.some(entry => entry.awaitsRemote)
       ? broker.settings.values['remote.fetch.max.wait.ms']
       : 0
@@ -71,7 +74,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
     const waitMs = expected.maxWaitMs(reader.replicaId, Math.max(request.maxWaitMs, remoteWaitMs), readMs)
     const leftMs = nowMs + waitMs - readMs
     const isOver = leftMs <= (context.waitedMs > 0 ? earlyMs : 0)
-    if (isOver || !mustWait(fetched, request, session)) break
+    if (isOver || !mustWait(fetched, minBytes, session)) break
     // Release the memory for others during the wait, because everything is read again afterwards.
     memory.finish()?.release()
     await somethingMoved(fetched, session, { clock, leftMs, onExpected })
@@ -154,16 +157,16 @@ async function readAll(
 
 function mustWait(
   fetched: readonly FetchedPartition[],
-  { minBytes }: FetchRequest,
+  minBytes: number,
   session: FetchSession | null,
 ): boolean {
   if (fetched.length === 0 && (session?.size ?? 0) === 0) return false
-  let sizeBytes = 0
+  let countedBytes = 0
   for (const entry of fetched) {
     if (entry.isSettled || entry.owesHighWatermark) return false
-    sizeBytes += entry.sizeBytes
+    countedBytes += entry.countedBytes
   }
-  return sizeBytes < minBytes
+  return countedBytes < minBytes
 }
 
 interface Waiting {

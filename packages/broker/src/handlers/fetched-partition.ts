@@ -48,6 +48,8 @@ export class FetchedPartition {
   #preferredReplica = -1
   #records: Buffer[] = []
   #sizeBytes = 0
+  /** Why readable records were left out of the response; null if none were. */
+  #stoppedBy: 'partition limit' | 'response limit' | 'segment' | null = null
   /** Offset after the records. */
   #endOffset = 0
   /** Null unless the consumer uses `read_committed`. */
@@ -189,6 +191,18 @@ export class FetchedPartition {
     return this.#sizeBytes
   }
 
+  /**
+   * How much this partition counts towards the request's `minBytes`. A read ends at a whole batch and stays
+   * within one segment, so its size can remain below `minBytes` however many records follow. As in Apache
+   * Kafka, a read that has reached the partition's limit therefore counts as the full limit. A full response
+   * or a read from an older segment ends the wait, because waiting cannot add the missing records.
+   */
+  get countedBytes(): number {
+    if (this.#stoppedBy === null) return this.#sizeBytes
+    if (this.#stoppedBy === 'partition limit') return Math.max(this.#sizeBytes, this.from.maxBytes)
+    return Number.POSITIVE_INFINITY
+  }
+
   /** End of the records that this reader may see, exclusive. */
   get #end(): number {
     const { partition } = this
@@ -247,6 +261,7 @@ export class FetchedPartition {
   read(maxBytes: number, mayExceed: boolean, memory: ResponseMemory): Promise<void> | void {
     this.#records = []
     this.#sizeBytes = 0
+    this.#stoppedBy = null
     this.#remoteAborted = null
     this.#seenEnd = this.#end
     const { partition, from } = this
@@ -290,7 +305,10 @@ export class FetchedPartition {
       slice.release()
       return this.#readRemotely(partition, limits, memory)
     }
-    if (slice.length > maxBytes && !mayExceed) return slice.release()
+    if (slice.length > maxBytes && !mayExceed) {
+      this.#stoppedBy = 'response limit'
+      return slice.release()
+    }
     this.#endOffset = slice.endOffset
     // With sendfile, the socket refers to the file's pages until the reader has received the records. Records
     // above the high watermark may still be truncated, so they must be copied instead.
@@ -301,6 +319,10 @@ export class FetchedPartition {
     if (records === null) return
     this.#records = [records]
     this.#sizeBytes = records.length
+    if (slice.endOffset < this.#seenEnd) {
+      const limit = maxBytes < from.maxBytes ? 'response limit' : 'partition limit'
+      this.#stoppedBy = from.fetchOffset < partition.log.segments.at(-1)!.baseOffset ? 'segment' : limit
+    }
     if (this.#reader.replicaId >= 0) this.#broker.replicas.leaderThrottle.record(partition, records.length)
   }
 
@@ -316,6 +338,7 @@ export class FetchedPartition {
     records.bytes.copy(copy)
     this.#records = [copy]
     this.#sizeBytes = copy.length
+    this.#stoppedBy = 'segment'
     this.#endOffset = records.endOffset
     this.#remoteAborted = records.aborted
   }

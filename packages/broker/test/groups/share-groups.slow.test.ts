@@ -364,3 +364,13 @@ test('with a limit on records, a member locks no more of a batch than it asked f
   assert.deepEqual(await offsetsFor(b), [2, 3])
   assert.deepEqual(await offsetsFor(a), [4])
 })
+
+test('a worker with a backlog does not wait for minBytes if the next batch would exceed maxBytes', async () => {
+  await using cluster = await start()
+  const worker = new Worker(cluster, 'a')
+  await worker.join()
+  await worker.fetch()
+  for (let batch = 0; batch < 3; batch++) await send(cluster, 0, 'x'.repeat(1_000))
+  const jobs = await worker.fetch({ minBytes: 2_500, maxBytes: 2_500, maxWaitMs: 600_000 })
+  assert.equal(jobs.length, 2)
+})

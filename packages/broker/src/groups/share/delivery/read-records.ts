@@ -13,7 +13,8 @@ export interface Wanted {
 
 /**
  * Reads whole batches from the local log or from remote storage, together with the list of aborted
- * transactions in their range. Returns null if there are no batches, or fewer than `minBytes` bytes.
+ * transactions in their range. Returns null if there are no batches, or if all remaining batches together
+ * have fewer than `minBytes` bytes.
  */
 export async function readRecords(
   log: PartitionLog,
@@ -24,9 +25,10 @@ export async function readRecords(
   if (isRemote()) return (await remote?.tryToRead(log, fromOffset, { maxBytes, wantsAborted })) ?? null
   const slice = await log.slice(fromOffset, maxBytes, upTo)
   if (slice === null) return null
+  const isTooShort = slice.length < minBytes && slice.endOffset >= upTo
   // Retention may have deleted the local segment in the meantime, in which case the slice starts after the
   // requested offset. Return nothing, so that the next fetch reads from remote storage.
-  if (slice.length < minBytes || isRemote()) {
+  if (isTooShort || isRemote()) {
     slice.release()
     return null
   }
