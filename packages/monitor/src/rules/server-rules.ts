@@ -167,7 +167,8 @@ export const serverRules: readonly Rule[] = [
     threshold: 0.85,
     read: ({ values }) => values.open_file_descriptor_count! / values.max_file_descriptor_count!,
     summarize: ratio => `uses ${percent(ratio)} of its file descriptors`,
-    advice: 'At the limit it accepts no more clients. Raise it (ulimit -n, LimitNOFILE).',
+    advice:
+      'At the limit, a server accepts no more clients. A broker that cannot open a file also takes its log directory offline, and may stop. Raise the limit (ulimit -n, LimitNOFILE), or look for a client that leaks connections.',
   }),
   above({
     name: 'ZnodeCount',
