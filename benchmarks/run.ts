@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { fetchPeer, whatIs } from '../tools/interop/peers.ts'
 import { prepareBaseline } from './baseline.ts'
 import { parseArguments } from './command.ts'
+import { cleanUpOnExit } from './interruption.ts'
 import { compileLoadPrograms } from './load-program.ts'
 import { isNamed, type Options } from './options.ts'
 import { runParts } from './parts.ts'
@@ -26,6 +27,7 @@ import { suites } from './suites.ts'
 const resultsFile = fileURLToPath(new URL('results.md', import.meta.url))
 
 const args = parseArguments()
+cleanUpOnExit()
 const { measured, sides } = await prepare().catch((error: Error) => {
   console.error(`Cannot start: ${error.message}`)
   process.exit(1)
