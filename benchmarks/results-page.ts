@@ -72,6 +72,7 @@ All figures come from ${run.origin}.
 
 - \`npm run bench -- --published --save\` measures these rows, and updates this page. \`npm run bench -- SUITE\` measures all rows of a suite, which is
   the first word of a heading, and \`--help\` lists further suites. \`--only TEXT\` picks the workloads whose name contains the text.
+  A section's introduction describes its whole suite, so it may mention rows and columns that only a run without \`--published\` shows.
 - "Apache" is ZooKeeper 3.9, and Kafka 3.9 with one ZooKeeper server. "Kafka 4" has one KRaft controller in place of that server, and runs the
   Kafka workloads of the summary. CPU time and memory include the ZooKeeper server or the controller.
 - In each round, the sides run one after another, in a changing order, on the machine that also runs the load generators. A value is the
@@ -80,6 +81,7 @@ All figures come from ${run.origin}.
   interval is that of the value. An interval covers the noise within a run; separate runs can differ by more.
 - The rounds of a workload go on until all its intervals are within ±${defaultLimits.precision * 100} %, or until its time limit, which is ${defaultLimits.seconds} s by default. A comparison has
   at least ${minComparedRounds} rounds. A row with few rounds has a wide interval; \`--only TEXT --seconds COUNT\` measures it again for longer.
+  Rows on this page may have been measured with different time limits, so compare their intervals rather than their numbers of rounds.
 - A ratio is a tie if its interval includes 1, and a loss if the whole interval favours the other side. The summary shows losses in bold. Its
   last row is the worst loss to Apache's software on this page or, if there is no loss, the worst ratio.
 - In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time, or
