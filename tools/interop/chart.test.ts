@@ -126,6 +126,11 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(JSON.parse(CONFIG_EXTRA!), { canary: true, restartSeconds: 120 })
   })
 
+  test('a new ZooKeeper pod is not ready before DNS caches have dropped its old address', async () => {
+    const { spec } = (await resourcesOf({})).get('StatefulSet/kafka-zookeeper')
+    assert.equal(spec.template.spec.containers[0].readinessProbe.initialDelaySeconds, 30)
+  })
+
   test('a Helm rollback drains brokers even if draining is disabled for upgrades', async () => {
     const resources = await resourcesOf({ broker: { drainOnScaleDown: false, rebalanceOnScaleUp: false } })
     const jobs = [...resources.values()].filter(({ kind }) => kind === 'Job')

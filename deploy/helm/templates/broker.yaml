@@ -73,7 +73,7 @@ container:
   ports:
     - { name: kafka, containerPort: 9092 }
     - { name: http, containerPort: 8080 }
-  {{- include "vivarium.serverProbes" . | nindent 2 }}
+  {{- include "vivarium.serverProbes" 0 | nindent 2 }}
 env:
   - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
   {{- if and $external.enabled $external.domain }}

@@ -19,7 +19,11 @@ container:
   ports:
     - { name: client, containerPort: 2181 }
     - { name: http, containerPort: 8080 }
-  {{- include "vivarium.serverProbes" . | nindent 2 }}
+  {{- /*
+  DNS caches keep a pod's old address for 30 s, and servers of release 0.1 do not tell the new pod whether they can reach
+  it. Without this delay, an update would replace the next server too soon, and client sessions could expire.
+  */}}
+  {{- include "vivarium.serverProbes" 30 | nindent 2 }}
 env:
   - name: ZOO_SERVERS
     value: {{ include "vivarium.eachPod" (list . "zookeeper" .Values.zookeeper.replicas $member) | replace "," " " }}
