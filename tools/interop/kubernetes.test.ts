@@ -55,19 +55,26 @@ describe('the chart on Kubernetes', { skip }, () => {
     await sandbox.run(
       `kubectl --namespace default run pager --image vivarium --image-pull-policy Never --port 8000 --expose -- node --eval ${quote(printPosts)}`,
     )
+    await sandbox.run('kubectl --namespace default wait --for condition=Ready pod/pager --timeout 5m')
     await release.helm('upgrade', {
       monitor: { alerts: { receivers: [{ url: 'http://pager.default:8000/' }] } },
     })
     for (const monitor of ['kafka-monitor-0', 'kafka-monitor-1'])
       await sandbox.until(`kubectl logs ${monitor} | grep 'alerts go to' | grep -v nobody`)
     const killedAt = new Date().toISOString()
+    // On a fast machine, the container would be back before the alert fires. The pod is therefore deleted too,
+    // and no node takes its replacement until the notification has arrived.
     await sandbox.run(`
+      kubectl cordon sandbox
       container=$(kubectl get pod kafka-zookeeper-0 --output jsonpath='{.status.containerStatuses[0].containerID}')
-      ctr --namespace k8s.io tasks kill --signal KILL $(basename $container)`)
+      ctr --namespace k8s.io tasks kill --signal KILL $(basename $container)
+      kubectl delete pod kafka-zookeeper-0 --grace-period 0 --force`)
     // A notification holds an alert together with its consequences, such as ServerDown with QuorumAtRisk.
     const filter = `[.alerts[] | select(.status == "firing" and .startsAt >= "${killedAt}") | .annotations.summary] | select(length > 0)`
     const printNotifications = `kubectl --namespace default logs pager | jq -c ${quote(filter)}`
-    await sandbox.until(`${printNotifications} | grep zookeeper-0`)
+    await sandbox
+      .until(`${printNotifications} | grep zookeeper-0`)
+      .finally(() => sandbox.run('kubectl uncordon sandbox'))
     await delay(alertWindowMs)
     const notifications = await sandbox.run(printNotifications)
     t.diagnostic(notifications)
@@ -118,7 +125,9 @@ describe('the chart on Kubernetes', { skip }, () => {
     assert.equal(await identityOf(servers), before)
   })
 
-  test('rolling restarts of each StatefulSet fail no write, and raise no critical alert', async t => {
+  test('rolling restarts of each StatefulSet fail no write, and raise no critical alert', {
+    timeout: rounds * 300_000,
+  }, async t => {
     const startMs = Date.now()
     const report = await release.underLoad('restarts', async () => {
       for (let round = 0; round < rounds; round++) {
