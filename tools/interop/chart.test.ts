@@ -128,7 +128,7 @@ describe('the Helm chart', { skip }, () => {
 
   test('a new ZooKeeper pod is not ready before DNS caches have dropped its old address', async () => {
     const { spec } = (await resourcesOf({})).get('StatefulSet/kafka-zookeeper')
-    assert.equal(spec.template.spec.containers[0].readinessProbe.initialDelaySeconds, 30)
+    assert.equal(spec.template.spec.containers[0].readinessProbe.initialDelaySeconds, 40)
   })
 
   test('a Helm rollback drains brokers even if draining is disabled for upgrades', async () => {

@@ -21,9 +21,10 @@ container:
     - { name: http, containerPort: 8080 }
   {{- /*
   DNS caches keep a pod's old address for 30 s, and servers of release 0.1 do not tell the new pod whether they can reach
-  it. Without this delay, an update would replace the next server too soon, and client sessions could expire.
+  it. Without this delay, an update would replace the next server too soon, and client sessions could expire. The
+  delay includes 10 s for the new address to reach the DNS servers.
   */}}
-  {{- include "vivarium.serverProbes" 30 | nindent 2 }}
+  {{- include "vivarium.serverProbes" 40 | nindent 2 }}
 env:
   - name: ZOO_SERVERS
     value: {{ include "vivarium.eachPod" (list . "zookeeper" .Values.zookeeper.replicas $member) | replace "," " " }}
