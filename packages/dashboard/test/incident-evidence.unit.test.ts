@@ -58,6 +58,12 @@ test('the diagnosis distinguishes a shutdown, a hang, a network fault and a lost
   assert.equal(failure(routine(-5), 'authentication failed'), null)
 })
 
+test('the error of a failed restart explains why a broker is still down, however late that restart was', () => {
+  const reason = entry(300, 'broker-1', 'ERROR', 'Exiting Kafka: the certificate has expired')
+  const entries = [entry(-5, 'broker-1', 'INFO', 'Rolled'), reason]
+  assert.equal(failure(entries)?.entry?.message, reason.message)
+})
+
 test('a process is reported as killed only if a graceful shutdown would have appeared in its log', () => {
   const kindOf = (server: string) =>
     failure([entry(-5, server, 'INFO', 'Snapshotting')], 'ECONNREFUSED', alert('ServerDown', { server }))

@@ -29,7 +29,7 @@ const fatalExit =
 const expiredCertificate = /certificate.*expired|CERT_HAS_EXPIRED/i
 const processGone = /ECONNREFUSED/
 const noResponse = /ETIMEDOUT|E(HOST|NET)UNREACH|within \d+ ms/
-/** A fatal error explains a failure only if it was logged within this time of the process going down. */
+/** A fatal error explains a failure if it was logged within this time of the process going down. */
 const fatalWithinMs = 30_000
 const maxShutdownMs = 5 * 60_000
 /** The maximum time that the monitor needs to notice that a process is up again. */
@@ -78,8 +78,10 @@ export function failureOf(
   })
 
   const sinceStart = log.filter(({ ts }) => ts >= startedMs && ts <= (endsAt ?? Number.POSITIVE_INFINITY))
+  // If the process is gone, a later fatal error comes from a failed restart, and says why it is still down.
+  const latestMs = processGone.test(summary) ? Number.POSITIVE_INFINITY : downMs + fatalWithinMs
   const error = sinceStart.find(
-    entry => Math.abs(entry.ts - downMs) <= fatalWithinMs && isFatal(entry, summary),
+    entry => entry.ts >= downMs - fatalWithinMs && entry.ts <= latestMs && isFatal(entry, summary),
   )
   if (error !== undefined) return failure('error', error)
   const shutdown = sinceStart.findLast(
