@@ -79,7 +79,7 @@ All figures come from ${run.origin}.
   geometric mean of the rounds. A ratio is Vivarium's value divided by the other side's.
 - Parentheses give the 95 % confidence interval, from Student's t on the logarithms of the rounds' ratios. In a row without another side, the
   interval is that of the value. An interval covers the noise within a run; separate runs can differ by more.
-- The rounds of a workload go on until all its intervals are within ±${defaultLimits.precision * 100} %, or until its time limit, which is ${defaultLimits.seconds} s by default. A comparison has
+- The rounds of a workload go on until all its confidence intervals are within ±${defaultLimits.precision * 100} %, or until its time limit, which is ${defaultLimits.seconds} s by default. A comparison has
   at least ${minComparedRounds} rounds. A row with few rounds has a wide interval; \`--only TEXT --seconds COUNT\` measures it again for longer.
   Rows on this page may have been measured with different time limits, so compare their intervals rather than their numbers of rounds.
 - A ratio is a tie if its interval includes 1, and a loss if the whole interval favours the other side. The summary shows losses in bold. Its

@@ -192,10 +192,11 @@ export class FetchedPartition {
   }
 
   /**
-   * How much this partition counts towards the request's `minBytes`. A read ends at a whole batch and stays
-   * within one segment, so its size can remain below `minBytes` however many records follow. As in Apache
-   * Kafka, a read that has reached the partition's limit therefore counts as the full limit. A full response
-   * or a read from an older segment ends the wait, because waiting cannot add the missing records.
+   * The bytes that this partition counts towards the request's `minBytes`. A read returns only whole batches
+   * from one segment, so it can stay below `minBytes` even with a backlog. As in Apache Kafka, a read that
+   * was stopped by the partition's byte limit therefore counts as that whole limit. A read that was stopped
+   * by the response's byte limit, or that is from an older segment, always satisfies `minBytes`, because
+   * waiting would not make it larger.
    */
   get countedBytes(): number {
     if (this.#stoppedBy === null) return this.#sizeBytes

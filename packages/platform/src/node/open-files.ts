@@ -4,7 +4,7 @@ import { devNull } from 'node:os'
 import type { Log } from '../log.ts'
 import { maxOpenFiles } from './process-metrics.ts'
 
-/** The interval of the check for shortages that no accepted connection has caused. */
+/** How often to look for a shortage of file descriptors that has another cause, such as open files. */
 const checkMs = 5_000
 /**
  * How long health checks keep reporting a shortage of file descriptors after the shortage has ended. During
@@ -16,8 +16,8 @@ const rememberMs = 60_000
  * Logs a message when the process runs out of file descriptors, because Node then closes new connections
  * silently. Returns a function that reports a current or recent shortage to health checks.
  *
- * The check runs after every accepted connection, so even a brief burst of connections is reported, and an
- * idle process rarely has to wake up.
+ * This function looks for a shortage after every accepted connection. Even a brief burst of connections is
+ * therefore reported, without frequent polling.
  */
 export function watchOpenFiles(log: Log): () => string[] {
   const advice =

@@ -78,7 +78,8 @@ export function failureOf(
   })
 
   const sinceStart = log.filter(({ ts }) => ts >= startedMs && ts <= (endsAt ?? Number.POSITIVE_INFINITY))
-  // If the process is gone, a later fatal error comes from a failed restart, and says why it is still down.
+  // If the process has exited, any later fatal error must come from a failed restart. That error explains why
+  // the server is still down, so no time limit applies.
   const latestMs = processGone.test(summary) ? Number.POSITIVE_INFINITY : downMs + fatalWithinMs
   const error = sinceStart.find(
     entry => entry.ts >= downMs - fatalWithinMs && entry.ts <= latestMs && isFatal(entry, summary),

@@ -6,9 +6,8 @@ const earlyMs = 1
 /**
  * Calls several polling tasks from one timer, so that an idle process wakes up once for all of them.
  *
- * The timer fires at the multiples of the interval on the monotonic clock. The monitor's probes start at the
- * same moments, so the tasks usually cause no wake-up of their own. The timer does not keep the process
- * alive.
+ * The timer fires at multiples of the interval on the monotonic clock. The monitor wakes up at those moments
+ * anyway to read its logs, so the timer rarely adds a wake-up. The timer does not keep the process alive.
  */
 export class SharedPoll {
   readonly #intervalMs: number
