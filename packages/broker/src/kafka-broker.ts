@@ -46,6 +46,7 @@ import {
   hasLedTopics,
 } from './metadata/broker-registration.ts'
 import { ClusterFeatures } from './metadata/cluster-features.ts'
+import { explainConnectionFailure } from './metadata/connection-failure.ts'
 import { EntityConfigs } from './metadata/entity-configs.ts'
 import { MetadataCache } from './metadata/metadata-cache.ts'
 import { ZooKeeperSession } from './metadata/zookeeper-session.ts'
@@ -326,14 +327,7 @@ export class KafkaBroker implements Broker {
     try {
       await this.zookeeper.connected()
     } catch (error) {
-      throw new ConfigError({
-        key: 'zookeeper.connect',
-        value: this.settings.values['zookeeper.connect'],
-        where: this.settings.given.get('zookeeper.connect')?.where ?? this.settings.file,
-        problem: `could not be reached: ${(error as Error).message}`,
-        fix: 'start the ensemble, or correct the addresses',
-        isTransient: true,
-      })
+      throw await explainConnectionFailure(this.settings, error as Error, this.clock.wallMs())
     }
     await ensureRootPaths(this.zookeeper)
     this.#clusterId = await ensureClusterId(this.zookeeper, count => this.random.bytes(count))

@@ -71,3 +71,41 @@ test('brokers connect to ZooKeeper over TLS, and protect their znodes from other
     /certificate \(CN=broker\) was rejected: it is not signed by a trusted CA/,
   )
 })
+
+test('a broker that cannot connect to ZooKeeper says that its own certificate has expired', async () => {
+  await using folder = await temporaryFolder()
+  const expiredAt = new Date('2020-02-01T00:00:00Z')
+  const { key, certificate } = makeCertificate({
+    name: 'broker',
+    from: new Date('2020-01-01'),
+    until: expiredAt,
+  })
+  const keyStore = join(folder.path, 'broker.pem')
+  await writeFile(keyStore, key + certificate)
+  await using zookeeper = await startServer({
+    config: {
+      secureClientPort: 0,
+      secureClientPortAddress: '127.0.0.1',
+      'ssl.keyStore.location': keyStore,
+      'ssl.trustStore.location': keyStore,
+    },
+  })
+  const file = join(folder.path, 'server.properties')
+  const lines = [
+    'listeners=PLAINTEXT://127.0.0.1:0',
+    `log.dirs=${join(folder.path, 'logs')}`,
+    `zookeeper.connect=127.0.0.1:${zookeeper.server.clients.secureAddress!.port}`,
+    'zookeeper.connection.timeout.ms=300',
+    'zookeeper.ssl.client.enable=true',
+    `zookeeper.ssl.keystore.location=${keyStore}`,
+  ]
+  await writeFile(file, lines.join('\n'))
+  const world = { clock: nodeClock, random: nodeRandom, disk: nodeDisk, network: nodeNetwork, log: silentLog }
+  const broker = new KafkaBroker(await readSettings(nodeDisk, file), world, error => {
+    throw error
+  })
+  await assert.rejects(
+    broker.start(),
+    /certificate for ZooKeeper expired at 2020-02-01.*renew the certificate/,
+  )
+})
