@@ -32,7 +32,7 @@ const program = `
     connect(server.address().port, '127.0.0.1')
   })`
 
-test('a server reports that a connection took its last file descriptor, however brief the shortage is', {
+test('a server reports running out of file descriptors even if the shortage ends immediately', {
   skip,
 }, async () => {
   const node = [process.execPath, '--conditions=source', '--input-type=module', '--eval', program]

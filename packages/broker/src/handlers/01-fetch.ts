@@ -22,8 +22,8 @@ const firstVersionWithEpoch = 15
 const debuggingConsumer = -2
 
 /**
- * A timer can fire this much too early. The fetch is then answered at once, because waiting for the remainder
- * would wake an idle broker twice for every fetch.
+ * If a fetch's timer fires up to this many milliseconds early, the broker answers the fetch anyway. Setting
+ * another timer would wake an idle broker twice per fetch.
  */
 const earlyMs = 1
 
