@@ -11,27 +11,36 @@ export async function explainConnectionFailure(
   error: Error,
   wallMs: number,
 ): Promise<ConfigError> {
-  const expiry = await certificateExpiry(settings)
-  const hasExpired = expiry !== null && expiry.getTime() < wallMs
-  const hint = hasExpired
-    ? `. This broker's certificate for ZooKeeper expired at ${expiry.toISOString()}`
-    : ''
+  const tls = await findTlsProblem(settings, wallMs)
   return new ConfigError({
     key: 'zookeeper.connect',
     value: settings.values['zookeeper.connect'],
     where: settings.given.get('zookeeper.connect')?.where ?? settings.file,
-    problem: `could not be reached: ${error.message}${hint}`,
-    fix: hasExpired
-      ? 'renew the certificate in zookeeper.ssl.keystore.location'
-      : 'start the ensemble, or correct the addresses',
+    problem: `could not be reached: ${error.message}${tls === null ? '' : `. ${tls.problem}`}`,
+    fix: tls?.fix ?? 'start the ensemble, or correct the addresses',
     isTransient: true,
   })
 }
 
-/** Returns null if the broker presents no certificate to ZooKeeper. */
-async function certificateExpiry({ zooKeeperAccess }: BrokerSettings): Promise<Date | null> {
-  const certificate = (await zooKeeperAccess.tls?.())?.certificates[0]
+/** Returns null if the broker presents no certificate to ZooKeeper, or a certificate that has not expired. */
+async function findTlsProblem(
+  { zooKeeperAccess }: BrokerSettings,
+  wallMs: number,
+): Promise<{ problem: string; fix: string } | null> {
+  // The stores are read again here, and may have been replaced or removed since the broker started.
+  const identity = await zooKeeperAccess.tls?.().catch((error: Error) => error)
+  if (identity instanceof Error)
+    return {
+      problem: `This broker can no longer load its TLS files for ZooKeeper (${identity.message})`,
+      fix: 'restore the key store and the trust store, and check that the ensemble is running',
+    }
+  const certificate = identity?.certificates[0]
   if (certificate === undefined) return null
   const { X509Certificate } = await import('node:crypto')
-  return new X509Certificate(certificate).validToDate
+  const expiry = new X509Certificate(certificate).validToDate
+  if (expiry.getTime() >= wallMs) return null
+  return {
+    problem: `This broker's certificate for ZooKeeper expired at ${expiry.toISOString()}`,
+    fix: 'renew the certificate in zookeeper.ssl.keystore.location',
+  }
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { silentLog, withTls } from '@vivarium/platform'
@@ -72,8 +72,9 @@ test('brokers connect to ZooKeeper over TLS, and protect their znodes from other
   )
 })
 
-test('a broker that cannot connect to ZooKeeper says that its own certificate has expired', async () => {
-  await using folder = await temporaryFolder()
+/** Prepares a broker whose certificate for ZooKeeper has expired. */
+async function withExpiredCertificate(stack: AsyncDisposableStack) {
+  const folder = stack.use(await temporaryFolder())
   const expiredAt = new Date('2020-02-01T00:00:00Z')
   const { key, certificate } = makeCertificate({
     name: 'broker',
@@ -82,7 +83,7 @@ test('a broker that cannot connect to ZooKeeper says that its own certificate ha
   })
   const keyStore = join(folder.path, 'broker.pem')
   await writeFile(keyStore, key + certificate)
-  await using zookeeper = await startServer({
+  const zookeeper = await startServer({
     config: {
       secureClientPort: 0,
       secureClientPortAddress: '127.0.0.1',
@@ -90,6 +91,7 @@ test('a broker that cannot connect to ZooKeeper says that its own certificate ha
       'ssl.trustStore.location': keyStore,
     },
   })
+  stack.use(zookeeper)
   const file = join(folder.path, 'server.properties')
   const lines = [
     'listeners=PLAINTEXT://127.0.0.1:0',
@@ -104,8 +106,21 @@ test('a broker that cannot connect to ZooKeeper says that its own certificate ha
   const broker = new KafkaBroker(await readSettings(nodeDisk, file), world, error => {
     throw error
   })
+  return { broker, keyStore }
+}
+
+test('a broker that cannot connect to ZooKeeper says that its own certificate has expired', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { broker } = await withExpiredCertificate(stack)
   await assert.rejects(
     broker.start(),
     /certificate for ZooKeeper expired at 2020-02-01.*renew the certificate/,
   )
+})
+
+test('a broker whose key store disappears during startup reports both that and the failed connection', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { broker, keyStore } = await withExpiredCertificate(stack)
+  await rm(keyStore)
+  await assert.rejects(broker.start(), /could not be reached.*can no longer load its TLS files.*broker\.pem/s)
 })
