@@ -1,4 +1,5 @@
-import { background } from '@vivarium/platform'
+import { background, sleep } from '@vivarium/platform'
+import { lastMultipleMs, untilNextMultipleMs } from '@vivarium/platform/internal/base'
 import type { MonitorConfig } from '../config.ts'
 import type { BrokersRecord, LogRecord } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
@@ -10,7 +11,6 @@ import { LogWatcher } from './log-files/log-watcher.ts'
 import { RemoteLog } from './log-files/remote-log.ts'
 import type { FollowedLog } from './log-sources.ts'
 import { TopicWatcher } from './log-topics/topic-watcher.ts'
-import { earlyMs, untilNext } from './until-next.ts'
 import { isAuditEntry } from './zookeeper/audit-event.ts'
 import { ServerScraper } from './zookeeper/server-scraper.ts'
 
@@ -112,7 +112,10 @@ export class Collector {
     await this.#kafka?.close()
   }
 
-  /** Calls `task` in a loop. The task returns the interval until its next call. */
+  /**
+   * Calls `task` in a loop. The task returns an interval, and is called again at the next multiple of that
+   * interval. All probes therefore start together, and the samples of one round describe the same instant.
+   */
   #repeat(
     task: (startedMs: number) => Promise<number>,
     onEnd?: () => Promise<void>,
@@ -120,7 +123,10 @@ export class Collector {
   ): void {
     const { clock } = this.#world
     const loop = async () => {
-      while (!signal.aborted) await untilNext(clock, await task(clock.monotonicMs()), signal)
+      while (!signal.aborted) {
+        const intervalMs = await task(clock.monotonicMs())
+        await sleep(clock, untilNextMultipleMs(clock.monotonicMs(), intervalMs), signal)
+      }
     }
     background(loop().finally(onEnd), this.#events.fail)
   }
@@ -133,11 +139,11 @@ export class Collector {
     const { cluster, zookeeper, scrapeIntervalMs } = this.#config
     const scraper = new ServerScraper(server, { ...this.#world, cluster, tls: zookeeper?.tls })
     const scrapeMs = scrapeIntervalMs >= 5_000 ? scrapeIntervalMs : scrapeIntervalMs * probesPerScrape
-    let round = -1
+    let previousRoundMs = -1
     this.#repeat(async startedMs => {
-      const now = Math.floor((startedMs + earlyMs) / scrapeMs)
-      const { record, isScraped } = await scraper.sample(now !== round)
-      round = now
+      const roundMs = lastMultipleMs(startedMs, scrapeMs)
+      const { record, isScraped } = await scraper.sample(roundMs !== previousRoundMs)
+      previousRoundMs = roundMs
       this.#emit({ kind: 'server', record }, startedMs, isScraped)
       return scrapeIntervalMs
     })

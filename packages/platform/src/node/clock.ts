@@ -1,3 +1,4 @@
+import type { AligningClock } from '../base/aligned-timers.ts'
 import type { Clock, Timer } from '../clock.ts'
 
 // Looking up the global each time costs more than the call.
@@ -6,8 +7,7 @@ const { performance } = globalThis
 /** Node fires a timer with a longer delay after 1 ms. */
 const maxDelayMs = 2 ** 31 - 1
 
-/** The machine's clock. */
-export const nodeClock: Clock = {
+const clock: AligningClock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   soon: task => void setImmediate(task),
@@ -16,7 +16,11 @@ export const nodeClock: Clock = {
     delayMs > maxDelayMs ? inParts(delayMs, task, false) : cancellable(setTimeout(task, Math.ceil(delayMs))),
   every: (intervalMs, task) =>
     intervalMs > maxDelayMs ? inParts(intervalMs, task, true) : cancellable(setInterval(task, intervalMs)),
+  alignsTimers: true,
 }
+
+/** The machine's clock. */
+export const nodeClock: Clock = clock
 
 function cancellable(timer: NodeJS.Timeout): Timer {
   return { cancel: () => clearTimeout(timer) }

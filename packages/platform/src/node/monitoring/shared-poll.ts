@@ -1,7 +1,5 @@
+import { untilNextMultipleMs } from '../../base/aligned-timers.ts'
 import { nodeClock } from '../clock.ts'
-
-/** Node's timers can fire this much too early. */
-const earlyMs = 1
 
 /**
  * Calls several polling tasks from one timer, so that an idle process wakes up once for all of them.
@@ -26,8 +24,8 @@ export class SharedPoll {
   }
 
   #plan(): void {
-    const sinceMultipleMs = ((nodeClock.monotonicMs() + earlyMs) % this.#intervalMs) - earlyMs
-    this.#timer = setTimeout(() => this.#poll(), Math.ceil(this.#intervalMs - sinceMultipleMs)).unref()
+    const delayMs = untilNextMultipleMs(nodeClock.monotonicMs(), this.#intervalMs)
+    this.#timer = setTimeout(() => this.#poll(), Math.ceil(delayMs)).unref()
   }
 
   #poll(): void {
