@@ -19,7 +19,7 @@
  * brokers take over.
  */
 import { type Clock, type Log, sleep, type Timer } from '@vivarium/platform'
-import { isBug } from '@vivarium/platform/internal/base'
+import { everyAligned, isBug } from '@vivarium/platform/internal/base'
 
 /**
  * The name of the logger for failed client requests. Its errors are not recorded as bugs in background tasks,
@@ -75,7 +75,7 @@ export class BackgroundTasks {
   everyTogether(intervalMs: number, stopping: AbortSignal, tasks: readonly NamedTask[]): void {
     if (stopping.aborted) return
     const running = new Set<NamedTask>()
-    const timer = this.#clock.every(intervalMs, () => {
+    const timer = everyAligned(this.#clock, intervalMs, () => {
       for (const task of tasks) {
         if (running.has(task)) continue
         running.add(task)

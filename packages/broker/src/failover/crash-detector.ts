@@ -1,4 +1,5 @@
 import type { Timer } from '@vivarium/platform'
+import { alignedDelayMs } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import type { Peer } from '../metadata/cluster-features.ts'
 import { PeerWatch } from './peer-watch.ts'
@@ -62,9 +63,10 @@ export class CrashDetector {
     const { clock, replicas, zookeeper, reachability } = this.#broker
     const intervalMs = heartbeatIntervalMs(this.#broker)
     const watches = [...this.#watches.values()]
-    const dueMs = clock.monotonicMs() + intervalMs
     for (const watch of watches) watch.sendHeartbeat()
-    this.#timer = clock.after(intervalMs, () => {
+    const delayMs = alignedDelayMs(clock, intervalMs)
+    const dueMs = clock.monotonicMs() + delayMs
+    this.#timer = clock.after(delayMs, () => {
       const isObserverSlow = Math.max(clock.monotonicMs() - dueMs, replicas.stalledMs) > 2 * intervalMs
       const counts = missedAfterInterval(watches, { isObserverSlow })
       for (const [at, watch] of watches.entries()) watch.count(counts[at]!)

@@ -9,6 +9,7 @@ import {
   type RecordToWrite,
 } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Random, type Timer } from '@vivarium/platform'
+import { everyAligned } from '@vivarium/platform/internal/base'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import { commitErrors, coordinatorErrors, groupErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
@@ -189,7 +190,7 @@ export class GroupCoordinator {
   }
 
   #startTicking(): void {
-    this.#ticker ??= this.#broker.clock.every(tickMs, () => this.#tick())
+    this.#ticker ??= everyAligned(this.#broker.clock, tickMs, () => this.#tick())
   }
 
   #stopTicking(): void {

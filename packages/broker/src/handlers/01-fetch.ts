@@ -22,12 +22,6 @@ const firstVersionWithEpoch = 15
 const debuggingConsumer = -2
 
 /**
- * If a fetch's timer fires up to this many milliseconds early, the broker answers the fetch anyway. Setting
- * another timer would wake an idle broker twice per fetch.
- */
-const earlyMs = 1
-
-/**
  * Reads record batches for consumers and followers. Waits up to `maxWaitMs` until there are `minBytes`.
  *
  *  v0–1   records are down-converted to message sets of format 0, v2–3 to format 1
@@ -64,6 +58,9 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   // A response cannot grow beyond its limit, so waiting for more than that would be pointless.
   const minBytes = Math.min(request.minBytes, Math.max(1, limitBytes))
   context.waitedMs = 0
+  // A timer can fire just before its deadline. The wait then counts as completed, because a second timer for
+  // the remainder would wake an idle broker twice per fetch.
+  let completedWaitMs = 0
   for (;;) {
     const catchUpBytes = await readAll(fetched, limitBytes, session, memory)
     const remoteWaitMs = fetched.some(entry => entry.awaitsRemote)
@@ -73,11 +70,12 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
     session?.catchUp.responded(catchUpBytes, readMs)
     const waitMs = expected.maxWaitMs(reader.replicaId, Math.max(request.maxWaitMs, remoteWaitMs), readMs)
     const leftMs = nowMs + waitMs - readMs
-    const isOver = leftMs <= (context.waitedMs > 0 ? earlyMs : 0)
+    const isOver = leftMs <= 0 || waitMs <= completedWaitMs
     if (isOver || !mustWait(fetched, minBytes, session)) break
     // Release the memory for others during the wait, because everything is read again afterwards.
     memory.finish()?.release()
-    await somethingMoved(fetched, session, { clock, leftMs, onExpected })
+    const hasMoved = await somethingMoved(fetched, session, { clock, leftMs, onExpected })
+    if (!hasMoved) completedWaitMs = waitMs
     context.waitedMs += clock.monotonicMs() - readMs
     for (const entry of fetched) entry.recheck()
     if (session === null) continue
@@ -179,20 +177,24 @@ interface Waiting {
   onExpected: (listener: () => void) => () => void
 }
 
-/** Resolves when a partition has new records or a new leader, when an idle one changes, or after `leftMs`. */
+/**
+ * Resolves to true when a partition has new records or a new leader, or when an idle partition of the session
+ * changes. Resolves to false if `leftMs` passes first.
+ */
 function somethingMoved(
   fetched: readonly FetchedPartition[],
   session: FetchSession | null,
   { clock, leftMs, onExpected }: Waiting,
-): Promise<void> {
+): Promise<boolean> {
   return new Promise(resolve => {
     const ends: (() => void)[] = []
-    const settle = () => {
+    const finish = (hasMoved: boolean) => {
       for (const end of ends) end()
       timer.cancel()
-      resolve()
+      resolve(hasMoved)
     }
-    const timer = clock.after(leftMs, settle)
+    const settle = () => finish(true)
+    const timer = clock.after(leftMs, () => finish(false))
     ends.push(onExpected(settle))
     if (session !== null) {
       ends.push(session.onWake(settle))

@@ -9,7 +9,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { LogError, type RemotePart } from '@vivarium/log-storage'
 import { background, backoff, type Clock, type Log } from '@vivarium/platform'
-import { isBug, onlyIfBug } from '@vivarium/platform/internal/base'
+import { alignedDelayMs, isBug, onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { hasSpaceToFollow, mayAppendFetched, mayCopy } from '../disk-space/full-disks.ts'
 import type { Release } from '../requests/block-pool.ts'
@@ -32,6 +32,11 @@ const earliestOffset = -2
 const earliestLocalOffset = -4
 /** How long the next request waits for logs that are still being written. */
 const writeWaitMs = 50
+/**
+ * A fetch may wait for only half of `replica.fetch.wait.max.ms`, so that all idle fetches end together. Every
+ * new record ends a fetch at an arbitrary moment, so the fetches must get back into alignment quickly.
+ */
+const maxWaitShortening = 0.5
 /** Initial backoff after a partition error. Usually its leader has simply not got its role yet. */
 const initialBackoffMs = 10
 
@@ -203,7 +208,7 @@ export class ReplicaFetcher {
       usesIds ? fetchVersion : fetchVersionWithNames,
       {
         ...replica,
-        maxWaitMs: waitMs,
+        maxWaitMs: alignedDelayMs(clock, waitMs, maxWaitShortening),
         minBytes,
         maxBytes,
         sessionId: planned.sessionId,

@@ -152,7 +152,7 @@ export const brokerKeys = {
   'replica.socket.timeout.ms': int(30000, 'How long a follower waits for its leader’s response.'),
   'num.replica.fetchers': int(1, 'Number of replica fetchers (connections) per source broker.', { ...live }),
   'replica.fetch.max.bytes': int(1048576, 'Maximum bytes per partition in a follower’s Fetch request.', { min: 0 }),
-  'replica.fetch.wait.max.ms': int(500, 'How long a follower’s Fetch request waits for new records.'),
+  'replica.fetch.wait.max.ms': int(500, 'The longest time that a follower’s Fetch request waits for new records.'),
   'replica.fetch.backoff.ms': int(1000, 'Backoff of a follower after a failed Fetch request.', { min: 0 }),
   'replica.fetch.min.bytes': int(1, 'A follower’s Fetch request waits until this many bytes are available, or until replica.fetch.wait.max.ms.'),
   'replica.fetch.response.max.bytes': int(10485760, 'Maximum size of a response to a follower’s Fetch request.', { min: 0 }),
