@@ -5,6 +5,11 @@ import { decodeRecord, type SchemaRecord } from '../store/records.ts'
 
 const partition = 0
 const pollMs = 1_000
+/**
+ * How long a fetch waits for new schemas. A longer wait would save more wake-ups, but the registry would notice
+ * later that the topic's leader has frozen.
+ */
+const maxWaitMs = 500
 const retryBackoffMs = 500
 
 /** Reads the registry's topic from the beginning, and keeps following it. */
@@ -58,7 +63,7 @@ export class SchemaLog {
 
   /** Reads until the client is closed. `reached` waits until a given offset has been read. */
   async follow(): Promise<void> {
-    const reader = new PartitionReader(this.#cluster, { outOfRange: 'earliest' })
+    const reader = new PartitionReader(this.#cluster, { outOfRange: 'earliest', maxWaitMs })
     const topicPartition = { topic: this.#topic, partition }
     try {
       reader.add(topicPartition, 0)
