@@ -150,12 +150,16 @@ async function fill(cluster: Cluster, topic: string, size: number): Promise<void
 }
 
 /** Explanation of the figures, for readers of results.md. */
-export const method = `CPU time that a program takes for each record that it writes or reads with a Kafka client, on ${partitions} partitions of a Vivarium broker.
-Settings have their defaults. Readers are members of a group and look at each value. Writers send strings.
-${shapes.map(({ called, calls }) => `With ${called}, a writer keeps ${calls} calls of \`send\` in flight.`).join(' ')}
-librdkafka is written in C; its column shows its own program \`rdkafka_performance\`,
-which writes values without keys. In the rows "kafkajs API", the same program runs on \`vivarium/kafkajs\` and on kafkajs.
-The rows of elapsed time show that idle consumers do not slow a busy consumer that shares their connections.`
+export const method = `These rows show how much CPU time a client program uses per record. The topic has ${partitions} partitions on a Vivarium broker, and all
+clients use their default settings.
+
+- Consumers belong to a consumer group, and access the value of each record.
+- Producers send strings. A producer that passes one record to each \`send\` keeps ${shapes[0]!.calls} calls in flight. A producer that passes
+  ${shapes[1]!.recordsPerCall} records keeps ${shapes[1]!.calls} calls in flight.
+- In the "kafkajs API" rows, the same program runs once with \`vivarium/kafkajs\` and once with kafkajs.
+- librdkafka, the C client, is measured with its own tool \`rdkafka_performance\`, which writes records without keys.
+- Some rows give elapsed time instead of CPU time. They show whether a busy consumer slows down when it shares its connections with idle
+  consumers.`
 
 /** Measures all clients in turn on the same broker, which is Vivarium's, because it is faster. */
 export async function* measure(options: Options): AsyncGenerator<Row> {

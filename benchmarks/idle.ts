@@ -6,9 +6,10 @@ import { type Figure, less, type Row } from './results.ts'
 import { inRounds, turnsOf } from './rounds.ts'
 import { cpuSecondsOf, memoryMbOf } from './servers.ts'
 
-export const method = `These rows add up the CPU time and memory of all processes of an idle \`npm start\`, which has no client and no browser. The
-measurement begins a minute after the start. The monitor keeps probing the servers and
-publishing their metrics, and the brokers keep exchanging heartbeats. A round takes 10 s, and the time limit is twice the usual one.`
+export const method = `These rows add up the CPU time and the memory of all processes that \`npm start\` runs. No application or browser is connected.
+The cluster still does background work: the servers exchange heartbeats, and the monitor probes them and publishes their metrics.
+
+The measurement begins one minute after startup. In each round, the benchmark observes the cluster for 10 s.`
 
 const settleSeconds = 60
 const secondsPerTurn = 10

@@ -18,14 +18,16 @@ import { inRounds, type Turn } from './rounds.ts'
 import { cpuSecondsOf, memoryMbOf, Servers, until } from './servers.ts'
 import { ours } from './sides.ts'
 
-export const method = `An agent serves two log files to a monitor over TLS, and the monitor publishes them to one broker. The backlog is a million lines
-of 160 bytes, timed until the last is in the topic. Each of 100 lines in the second log fires a rule of its own, and is timed until the
-webhook has it. In the rows that mention a storm, the first log meanwhile grows by 50,000 lines a second.
+export const method = `An agent sends two log files to a monitor over TLS, and the monitor publishes their lines to one broker.
 
-Memory is measured after the first and the last of ten further backlogs.
+- **Backlog:** the first file holds a million lines of 160 bytes. The benchmark measures how fast these lines reach the topic.
+- **Line to webhook:** the benchmark appends 100 lines to the second file, and each line triggers a different alert rule. The latency is the
+  time from writing a line until the webhook receives the alert.
+- **Storm:** the benchmark measures the alert latency again while the first file grows by 50,000 lines per second.
+- **Memory:** the monitor ships ten backlogs in a row. Its memory is measured after the first backlog and after the tenth.
 
-Debian's rsyslog ships the same backlog from a file to the same broker (\`imfile\` to \`omkafka\`, with its defaults); it neither
-parses nor compresses the lines, and applies no rules. All processes share the machine.`
+For comparison, Debian's rsyslog ships the same backlog to the same broker, using \`imfile\` and \`omkafka\` with their default settings.
+Unlike the monitor, rsyslog does not parse or compress the lines, and evaluates no alert rules. All processes run on one machine.`
 
 const backlogLines = 1_000_000
 /**

@@ -1,5 +1,5 @@
-// The rows of results.md: those by which users choose. `npm run bench -- --published --save` measures them;
-// the others stay runnable.
+// Selects the rows of results.md, which are the rows that matter most to users who compare systems.
+// `npm run bench -- --published --save` measures these rows. Without `--published`, all rows are measured.
 import * as clients from './clients.ts'
 import * as idle from './idle.ts'
 import * as logs from './logs.ts'
@@ -48,28 +48,36 @@ export const published: Readonly<Record<string, Selection>> = {
 
 /** The sections of results.md in order, each with the method of its rows. */
 export const sections: Readonly<Record<string, string>> = {
-  ZooKeeper: `Znodes have 100 bytes. Pipelined loads use 8 connections with 64 requests in flight on each. The election after \`kill -9\` of the leader is
-timed on a new ensemble in each round.`,
-  'Kafka: produce': 'One broker. The figures of lz4 count the bytes before compression.',
-  'Kafka: fetch': `In the rows "cold history", six connections read 1 GB that is evicted from the page cache every 250 ms, while a group reads 1,000 new records/s
-from the same broker.
+  ZooKeeper: `Each znode holds 100 bytes. Pipelined workloads use 8 connections, with 64 requests in flight on each connection. To measure
+failover, each round starts a new ensemble, kills its leader with \`kill -9\`, and waits until another server is the leader.`,
+  'Kafka: produce': 'These workloads write to a single broker. The lz4 rows count bytes before compression.',
+  'Kafka: fetch': `The "cold history" rows measure reads from disk. Six connections read 1 GB of old records, which the benchmark evicts from the
+page cache every 250 ms. Meanwhile, a consumer group reads 1,000 new records per second from the same broker, and reports their latency.
 
-In the rows "lone record", a record is timed from franz-go's producer, which lingers for 5 ms, through three brokers to a consumer. The
-record spends most of that time waiting, so compiled code matters little, and the warm-up gets only a quarter of the usual time limit.`,
-  'Kafka: replication': `With fsync, the topic has \`flush.messages=1\`, and each partition has a producer of 16 KB batches. All three brokers share one disk. Memory is
-measured during the last load of this table. Kafka 4 runs only the summary's loads, so its heap may have grown less by then.
-Apache's brokers have a heap limit of 1 GB each.`,
-  'Kafka: application loads': `A producer of franz-go writes keyed records of 1 KB to three brokers, with \`acks=all\` and a linger of 5 ms, while ten groups read along. Latencies are
-end to end. At 200 records/s each record is a batch of its own. To find the highest rate, the benchmark tries different rates for 1.5 s
-each, and keeps the highest rate whose latency stays within 100 ms. The result varies severalfold when the machine stalls. If even
-250 records/s is too slow, the round counts as 125, because a ratio needs a value above 0.`,
-  'Kafka: transactions': `Eight producers run one transaction after another on one broker. Apache's broker makes them back off for 20 ms while it ends their previous
-transaction, so few of them commit at the same time. The row of the lone producer compares a commit without that difference.`,
-  'Kafka: failover': `Three producers, each with another client library, write steadily to 12 partitions on three brokers. One broker, which is not the controller,
-is killed. Timeouts of brokers and producers have their defaults.`,
+The "lone record" rows measure the end-to-end latency of a single record in a cluster of three brokers. The producer is the Go client
+franz-go, with a linger of 5 ms. JIT compilation hardly affects this latency, so the warm-up is limited to a quarter of the usual time.`,
+  'Kafka: replication': `All three brokers share one disk. In the fsync rows, each partition has its own producer, which sends 16 KB batches.
+"fsync on" means that the topic has \`flush.messages=1\`.
+
+Memory is measured during the last workload of this table. Each Apache broker has a heap limit of 1 GB. Kafka 4 runs fewer workloads before
+that measurement than the other systems do, which may lower its memory use.`,
+  'Kafka: application loads': `A franz-go producer writes keyed 1 KB records to three brokers, with \`acks=all\` and a linger of 5 ms. Ten consumer groups
+read all records. Latency is measured from the producer to the consumers. At 200 records per second, each batch holds a single record.
+
+For the "highest rate" row, the benchmark tries several rates for 1.5 s each, and reports the highest rate at which the latency stays within
+100 ms. This row is noisy, because one brief stall of the machine can fail an attempt.
+
+The lowest rate that the benchmark tries is 250 records per second. If a system fails even at that rate, the benchmark records 125 instead
+of 0, so that it can still compute a ratio.`,
+  'Kafka: transactions': `Eight producers run transactions back to back on one broker. Apache Kafka makes a producer back off for 20 ms while the
+broker completes that producer's previous transaction. Apache Kafka therefore handles fewer concurrent commits than Vivarium, which favours its
+commit latency. The "lone producer" row uses a single producer, so that neither broker handles concurrent commits.`,
+  'Kafka: failover': `Three producers write steadily to 12 partitions on three brokers. Each producer uses a different client library. The
+benchmark kills a broker that is not the controller, and reports each producer's slowest write. Brokers and producers use their default
+timeouts.`,
   Scale: scale.method,
   Streams:
-    "Vivarium's streams and Kafka Streams 3.9 run in turn on a Vivarium broker, which has one core. The application has another core.",
+    "The same application runs with Vivarium's stream library and with Kafka Streams 3.9, against a Vivarium broker. The broker and the application each have one core.",
   Clients: clients.method,
   Logs: logs.method,
   Recovery: recovery.method,

@@ -10,8 +10,14 @@ import type { Options } from './options.ts'
 import { type Figure, less, type Row } from './results.ts'
 import { inRounds } from './rounds.ts'
 
-export const method =
-  'A topic of six partitions with incompressible records of 10 kB is backed up to a local directory without a throttle, and restored into three new brokers with three replicas. There it is deleted and undeleted. Each time covers a whole command, including the time that Node.js needs to load the TypeScript sources. A restore first verifies the backup. Afterwards a consumer counts the records.'
+export const method = `The test topic has six partitions of incompressible 10 kB records. The benchmark runs these steps:
+
+1. It backs up the topic to a local directory, without a throttle.
+2. It restores the backup into a new cluster of three brokers, with a replication factor of 3. The restore first verifies the backup.
+3. It deletes the restored topic, and undeletes it.
+4. It counts the records with a consumer, to check that none is missing.
+
+Each duration covers a whole command, including the time that Node.js needs to load the TypeScript sources.`
 
 export async function* measure(options: Options): AsyncGenerator<Row> {
   if (options.isWanted('back up', 'restore', 'undelete')) yield* await inRounds(options, { ours: recover })

@@ -70,23 +70,32 @@ ${summaryOf([...sections.values()].flat())}
 
 All figures come from ${run.origin}.
 
-- \`npm run bench -- --published --save\` measures these rows, and updates this page. \`npm run bench -- SUITE\` measures all rows of a suite, which is
-  the first word of a heading, and \`--help\` lists further suites. \`--only TEXT\` picks the workloads whose name contains the text.
-  A section's introduction describes its whole suite, so it may mention rows and columns that only a run without \`--published\` shows.
-- "Apache" is ZooKeeper 3.9, and Kafka 3.9 with one ZooKeeper server. "Kafka 4" has one KRaft controller in place of that server, and runs the
-  Kafka workloads of the summary. CPU time and memory include the ZooKeeper server or the controller.
-- In each round, the sides run one after another, in a changing order, on the machine that also runs the load generators. A value is the
-  geometric mean of the rounds. A ratio is Vivarium's value divided by the other side's.
-- Parentheses give the 95 % confidence interval, from Student's t on the logarithms of the rounds' ratios. In a row without another side, the
-  interval is that of the value. An interval covers the noise within a run; separate runs can differ by more.
-- The rounds of a workload go on until all its confidence intervals are within ±${defaultLimits.precision * 100} %, or until its time limit, which is ${defaultLimits.seconds} s by default. A comparison has
-  at least ${minComparedRounds} rounds. A row with few rounds has a wide interval; \`--only TEXT --seconds COUNT\` measures it again for longer.
-  Rows on this page may have been measured with different time limits, so compare their intervals rather than their numbers of rounds.
-- A ratio is a tie if its interval includes 1, and a loss if the whole interval favours the other side. The summary shows losses in bold. Its
-  last row is the worst loss to Apache's software on this page or, if there is no loss, the worst ratio.
-- In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time, or
-  until a time limit, which is ${defaultWarmUpSeconds} s by default. A JVM that reaches the limit may become faster later. Failovers use newly started servers.
-- Rows with TLS use version 1.3 and the cipher TLS_AES_256_GCM_SHA384 on both sides.
+**Reading the tables**
+
+- "Apache" is ZooKeeper 3.9, or Kafka 3.9 with one ZooKeeper server. "Kafka 4" runs with one KRaft controller, and is measured only for the
+  Kafka workloads in the summary above. The CPU time and memory of a Kafka cluster include its ZooKeeper server or KRaft controller.
+- A ratio is Vivarium's value divided by the other system's value. Parentheses give the 95 % confidence interval.
+- A ratio is marked as a tie if its interval includes 1, and as a loss if the whole interval favours the other system.
+- The summary shows losses in bold, and always ends with Vivarium's worst result against Apache's software.
+
+**Method**
+
+- A workload is measured in rounds. In each round, the systems run one after another, and their order changes from round to round. The load
+  generators run on the same machine as the servers.
+- Each value is the geometric mean of the rounds. Confidence intervals come from Student's t-distribution, applied to the logarithms of the
+  per-round ratios. An interval covers only the noise within one run, so separate runs can differ by more.
+- The benchmark adds rounds until all intervals of a workload are within ±${defaultLimits.precision * 100} %, or until a time limit is reached. The default limit is ${defaultLimits.seconds} s
+  (twice that for the Idle suite), but every comparison gets at least ${minComparedRounds} rounds. Rows may have been measured with different limits.
+- ZooKeeper and Kafka workloads begin with a warm-up. The warm-up ends when the CPU time per request is steady and the JIT compilers use
+  less than 5 % of the JVMs' CPU time. It lasts at most ${defaultWarmUpSeconds} s, so a JVM may not always reach its full speed. Failover workloads have no warm-up.
+- All systems use TLS 1.3 with the cipher TLS_AES_256_GCM_SHA384 in the TLS rows.
+
+**Repeating the measurements**
+
+- \`npm run bench -- --published --save\` measures all rows on this page, and updates the page.
+- \`npm run bench -- SUITE\` runs one whole suite, such as \`kafka\`. A suite has more rows than this page shows, and the descriptions below also
+  cover some of those rows. \`--help\` lists all suites.
+- \`--only TEXT\` selects the workloads whose names contain the text. \`--seconds COUNT\` sets the time limit; more time gives narrower intervals.
 
 ${body.join('\n\n')}
 `

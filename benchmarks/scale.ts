@@ -15,7 +15,8 @@ const turns = 5
 
 const start = 'start with 1 000 000 znodes'
 
-export const method = `A single server with znodes of 100 bytes is killed after ten seconds of writes, and timed until it accepts clients again.`
+export const method = `A single ZooKeeper server holds znodes of 100 bytes each. The benchmark writes to the server for ten seconds, kills it, and
+measures how long the restarted server takes to accept clients.`
 
 export async function* measure(options: Options): AsyncGenerator<Row> {
   const sides = withoutKraft(options.sides)
