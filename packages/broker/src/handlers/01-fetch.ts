@@ -178,8 +178,8 @@ interface Waiting {
 }
 
 /**
- * Resolves to true when a partition has new records or a new leader, or when an idle partition of the session
- * changes. Resolves to false if `leftMs` passes first.
+ * Resolves to true when the fetch must read its partitions again, for example because a partition has new
+ * records or a new leader. Resolves to false if `leftMs` passes first.
  */
 function somethingMoved(
   fetched: readonly FetchedPartition[],

@@ -22,7 +22,7 @@ export async function explainConnectionFailure(
   })
 }
 
-/** Returns null if the broker presents no certificate to ZooKeeper, or a certificate that has not expired. */
+/** Checks for an expired certificate and for unreadable TLS files. Returns null if it finds no problem. */
 async function findTlsProblem(
   { zooKeeperAccess }: BrokerSettings,
   wallMs: number,

@@ -33,8 +33,8 @@ const earliestLocalOffset = -4
 /** How long the next request waits for logs that are still being written. */
 const writeWaitMs = 50
 /**
- * A fetch may wait for only half of `replica.fetch.wait.max.ms`, so that all idle fetches end together. Every
- * new record ends a fetch at an arbitrary moment, so the fetches must get back into alignment quickly.
+ * A follower shortens the wait of a fetch by up to this fraction, so that all idle fetches end at the same
+ * moment. The fraction is large because every new record ends a fetch early, and so undoes the alignment.
  */
 const maxWaitShortening = 0.5
 /** Initial backoff after a partition error. Usually its leader has simply not got its role yet. */

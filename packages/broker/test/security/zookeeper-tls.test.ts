@@ -118,7 +118,7 @@ test('a broker that cannot connect to ZooKeeper says that its own certificate ha
   )
 })
 
-test('a broker whose key store disappears during startup reports both that and the failed connection', async () => {
+test('a starting broker reports the failed connection even if its key store has disappeared', async () => {
   await using stack = new AsyncDisposableStack()
   const { broker, keyStore } = await withExpiredCertificate(stack)
   await rm(keyStore)

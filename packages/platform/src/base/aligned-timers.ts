@@ -2,9 +2,9 @@
  * Makes periodic timers fire at the same moments, so that an idle process wakes up less often.
  *
  * A process that wakes up finds its CPU caches cold, so the first task costs far more than the tasks that
- * follow it. Timers coincide if they all fire at multiples of their intervals. The multiples are counted on
- * the wall clock where processes exchange messages, because all processes share that clock. A broker then
- * sends its own heartbeats and answers the heartbeats of its peers in one wake-up.
+ * follow it. Timers coincide if they all fire at multiples of their intervals. Brokers use the wall clock
+ * for this, so that the timers of different brokers coincide too. A broker then sends its own heartbeats and
+ * answers the heartbeats of its peers in one wake-up.
  *
  *     unaligned   A . . B . C . . . A . . B . C . . .
  *     aligned     ABC . . . . . . . ABC . . . . . . .
