@@ -79,3 +79,10 @@ test('a fetch waits for minBytes while another partition can still supply them',
   await write(cluster, 1, 2)
   assert.deepEqual(await counts, [3, 2])
 })
+
+test('a fetch returns the first batch even if its response limit is 0 bytes (KIP-74)', async () => {
+  await using cluster = await start()
+  await write(cluster, 0, 2)
+  await write(cluster, 1, 2)
+  assert.deepEqual(await recordCounts(cluster, { maxBytes: 0 }), [1, 0])
+})

@@ -56,7 +56,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   session?.catchUp.requested(nowMs)
   const limitBytes = limitOf(broker, request, reader)
   // A response cannot grow beyond its limit, so waiting for more than that would be pointless.
-  const minBytes = Math.min(request.minBytes, Math.max(1, limitBytes))
+  const minBytes = Math.min(request.minBytes, limitBytes)
   context.waitedMs = 0
   // A timer can fire just before its deadline. The wait then counts as completed, because a second timer for
   // the remainder would wake an idle broker twice per fetch.
@@ -121,8 +121,9 @@ function readerOf(request: FetchRequest, { apiVersion, listenerName, client }: R
   }
 }
 
+/** Returns the size limit of the response. A limit of 0 becomes 1, so that the first batch is still sent. */
 function limitOf({ settings }: Broker, { maxBytes }: FetchRequest, { replicaId }: Reader): number {
-  return replicaId >= 0 ? maxBytes : Math.min(maxBytes, settings.values['fetch.max.bytes'])
+  return Math.max(1, replicaId >= 0 ? maxBytes : Math.min(maxBytes, settings.values['fetch.max.bytes']))
 }
 
 /**
