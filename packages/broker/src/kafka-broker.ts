@@ -480,6 +480,8 @@ export class KafkaBroker implements Broker {
     this.controller.stop()
     this.configs.stop()
     this.features.stop()
+    // Stop the fetchers before their connections close, or they would report the closing as a failure.
+    this.replicas.stopFetching()
     this.channels.close()
     this.controlChannels.close()
     // Close ZooKeeper before the replicas: if the ensemble is gone, their last requests would wait forever.

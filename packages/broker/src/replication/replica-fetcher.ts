@@ -410,7 +410,8 @@ export class ReplicaFetcher {
 
   #delay(followed: FollowedPartition, error: Error | null): void {
     const { clock, backoffMs } = this.#options
-    if (error !== null)
+    // A shutdown interrupts the pending requests, so their errors are expected.
+    if (error !== null && (!this.#isStopped || isBug(error)))
       this.#log.error(`${this.#name} ${followed.partition.log.name}: ${error.message}`, onlyIfBug(error))
     const delayMs =
       error === null

@@ -267,6 +267,10 @@ export class ReplicaManager implements ControlledReplicas {
     await (this.#logs as LogManager | undefined)?.stop()
   }
 
+  stopFetching(): void {
+    this.#fetchers.stop()
+  }
+
   partition(topic: string, index: number): Partition | null {
     return this.#partitions.get(topic, index) ?? null
   }

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { clusterWithOrders } from './orders.ts'
+
+test('a follower that shuts down does not report its interrupted fetch as a failure', async () => {
+  const settings = { 'controlled.shutdown.enable': 'false' }
+  const { world, cluster } = await clusterWithOrders(1, [[1, 2]], settings)
+  await world.pass(5_000)
+  const follower = cluster.brokers[1]!
+  follower.lines.length = 0
+  await during(world, 'the follower has shut down', follower.shutDown())
+  assert.match(follower.lines.join(''), /shut down completed/)
+  assert.doesNotMatch(follower.lines.join(''), / (warn|error) /)
+})
