@@ -70,8 +70,8 @@ For the "highest rate" row, the benchmark tries several rates for 1.5 s each, an
 The lowest rate that the benchmark tries is 250 records per second. If a system fails even at that rate, the benchmark records 125 instead
 of 0, so that it can still compute a ratio.`,
   'Kafka: transactions': `Eight producers run transactions back to back on one broker. Apache Kafka makes a producer back off for 20 ms while the
-broker completes that producer's previous transaction. Apache Kafka therefore handles fewer concurrent commits than Vivarium, which favours its
-commit latency. The "lone producer" row uses a single producer, so that neither broker handles concurrent commits.`,
+broker completes that producer's previous transaction. Apache Kafka therefore handles fewer concurrent commits than Vivarium, and this lowers
+Apache Kafka's commit latency. The "lone producer" row uses a single producer, so that neither broker handles concurrent commits.`,
   'Kafka: failover': `Three producers write steadily to 12 partitions on three brokers. Each producer uses a different client library. The
 benchmark kills a broker that is not the controller, and reports each producer's slowest write. Brokers and producers use their default
 timeouts.`,

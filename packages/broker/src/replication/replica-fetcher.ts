@@ -34,7 +34,8 @@ const earliestLocalOffset = -4
 const writeWaitMs = 50
 /**
  * A follower shortens the wait of a fetch by up to this fraction, so that all idle fetches end at the same
- * moment. The fraction is large because every new record ends a fetch early, and so undoes the alignment.
+ * moment. Every new record ends a fetch early, and so undoes the alignment. A large fraction restores the
+ * alignment within two fetches.
  */
 const maxWaitShortening = 0.5
 /** Initial backoff after a partition error. Usually its leader has simply not got its role yet. */

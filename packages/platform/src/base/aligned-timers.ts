@@ -23,7 +23,7 @@ export interface AligningClock extends Clock {
   readonly alignsTimers?: boolean
 }
 
-/** Timers can fire slightly early. A moment that is this close to the next multiple counts as that multiple. */
+/** Node's timers can fire early. A timer that is early by at most this many milliseconds counts as on time. */
 const earlyMs = 5
 
 /** Returns the most recent multiple of `intervalMs`. */
