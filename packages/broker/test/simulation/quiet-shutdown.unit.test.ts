@@ -8,8 +8,8 @@ test('a follower that shuts down does not report its interrupted fetch as a fail
   const { world, cluster } = await clusterWithOrders(1, [[1, 2]], settings)
   await world.pass(5_000)
   const follower = cluster.brokers[1]!
-  follower.lines.length = 0
   await during(world, 'the follower has shut down', follower.shutDown())
-  assert.match(follower.lines.join(''), /shut down completed/)
-  assert.doesNotMatch(follower.lines.join(''), / (warn|error) /)
+  const sinceShutdown = follower.log.slice(follower.log.indexOf('shutting down'))
+  assert.match(sinceShutdown, /shut down completed/)
+  assert.doesNotMatch(sinceShutdown, / (warn|error) /)
 })
