@@ -84,6 +84,8 @@ export class Sender {
   #openTurn = 0
   #isPreparing = false
   #isLocating = false
+  /** The earliest time for another metadata lookup, after a lookup has left a partition without a leader. */
+  #nextLookupMs = 0
   #isScheduled = false
   #isStopped = false
   #timer: Timer | null = null
@@ -296,7 +298,10 @@ export class Sender {
       this.#requests.add(request)
     }
     if (unprepared.length > 0) void this.#prepare(unprepared)
-    if (lost.length > 0) void this.#locate(lost)
+    if (lost.length > 0) {
+      if (nowMs < this.#nextLookupMs) this.#scheduleRecheck()
+      else void this.#locate(lost)
+    }
     this.#lingerTimer?.cancel()
     this.#lingerTimer =
       lingerEndMs === Number.POSITIVE_INFINITY
@@ -355,6 +360,8 @@ export class Sender {
     await lookUpLeaders(this.#cluster, outboxes, (outbox, error) => {
       while (!outbox.isSending && outbox.queue.length > 0) this.#giveUp(outbox, error)
     })
+    if (outboxes.some(({ topic, partition }) => this.#cluster.leaderOf(topic, partition) === null))
+      this.#nextLookupMs = this.#cluster.clock.monotonicMs() + recheckMs
     this.#isLocating = false
     this.#schedule()
   }
