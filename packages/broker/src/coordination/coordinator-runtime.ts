@@ -114,6 +114,14 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
     return held.isLoaded ? held : errorCode.COORDINATOR_LOAD_IN_PROGRESS
   }
 
+  /**
+   * Whether this broker still has this state of the partition. Unlike `at`, this method ignores an isolation
+   * of the broker. Background work must outlast an isolation, because the broker may remain the coordinator.
+   */
+  holds(coordinated: Coordinated<S>): boolean {
+    return this.#partitions.get(coordinated.index) === coordinated
+  }
+
   /** All partitions that this broker coordinates. */
   all(): Iterable<Coordinated<S>> {
     return this.#partitions.values()
@@ -197,7 +205,7 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
     const startMs = clock.monotonicMs()
     const log = this.#broker.replicas.partition(topic, held.index)?.log
     if (log === undefined) throw new Error('this broker has no such partition')
-    const isWanted = () => this.#partitions.get(held.index) === held
+    const isWanted = () => this.holds(held)
     let offset = log.logStartOffset
     while (offset < log.logEndOffset && isWanted()) {
       await log.spotCheck(offset, loadBufferBytes)

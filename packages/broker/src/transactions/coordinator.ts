@@ -306,9 +306,7 @@ export class TransactionCoordinator {
   #finish(statePartition: StatePartition, entry: Entry): void {
     const ended = entry.transaction!
     const isWanted = () =>
-      !this.#isStopped &&
-      this.#runtime.at(statePartition.index) === statePartition &&
-      entry.transaction === ended
+      !this.#isStopped && this.#runtime.holds(statePartition) && entry.transaction === ended
     const complete = async () => {
       const isWritten = await this.#markers.write(ended, () => (isWanted() ? statePartition.epoch : null))
       while (isWritten && isWanted()) {
@@ -318,7 +316,9 @@ export class TransactionCoordinator {
           decide.complete(ended, this.#broker.clock.wallMs()),
         )
         if (code === errorCode.NONE) return
-        this.#log.warn(`Could not store that the transaction of ${entry.id} is complete (error ${code})`)
+        // An isolated broker rejects every attempt, and has already logged the reason.
+        if (code !== errorCode.NOT_COORDINATOR)
+          this.#log.warn(`Could not store that the transaction of ${entry.id} is complete (error ${code})`)
         this.unstoredEnds++
         await sleep(this.#broker.clock, retryMs)
         this.unstoredEnds--

@@ -94,6 +94,11 @@ export class SharePartition {
   #lastEmptyRead: { offset: number; end: number } | null = null
   #deadLetterWrite: Promise<void> | null = null
   #isEnded = false
+  /**
+   * Stays true even if an isolated broker turns out to be the leader after all. Loading the state and writing
+   * dead letters have stopped by then, so a new `SharePartition` must replace this object.
+   */
+  #hasLostLeadership = false
   readonly #unstored: Unstored[] = []
   #storing: Promise<void> | null = null
   /** Fetches that are waiting for records, in arrival order. */
@@ -125,7 +130,8 @@ export class SharePartition {
   /** Whether the delivery state is loaded and no other broker can have changed it. */
   get isCurrent(): boolean {
     const { isSureLeader, leaderEpoch } = this.partition
-    if (this.#isEnded || !isSureLeader) return false
+    this.#hasLostLeadership ||= !isSureLeader
+    if (this.#isEnded || this.#hasLostLeadership) return false
     // If another broker had led in between, the epoch would have been bumped twice.
     if (leaderEpoch === this.#epoch + 1) this.#epoch = leaderEpoch
     return leaderEpoch === this.#epoch
