@@ -280,6 +280,7 @@ export interface RequestContext {
     readonly mute: (ms: number) => void;
     readonly holdBack: (isHeldBack: boolean) => void;
     readonly reconnect: () => void;
+    readonly disconnect?: () => void;
     readonly onClosed: (listener: () => void) => () => void;
     readonly memory: ResponseMemory;
     waitedMs: number | null;

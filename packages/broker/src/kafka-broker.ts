@@ -30,6 +30,7 @@ import { Controller } from './controller/controller.ts'
 import { Repairs } from './disks/repairs.ts'
 import { startScrubbing } from './disks/scrubber.ts'
 import { CrashDetector } from './failover/crash-detector.ts'
+import { IsolationWatch } from './failover/isolation-watch.ts'
 import { PendingFailovers } from './failover/pending-failovers.ts'
 import { Reachability } from './failover/reachability.ts'
 import { Refutation } from './failover/refutation.ts'
@@ -212,7 +213,8 @@ export class KafkaBroker implements Broker {
     this.lastBackupMs = followLastBackup(this.zookeeper, this.log)
     this.controller = new Controller(this)
     this.rebalancer = new Rebalancer(this)
-    this.#crashDetector = new CrashDetector(this)
+    const isolationWatch = new IsolationWatch(this, () => this.#listeners.endConnections())
+    this.#crashDetector = new CrashDetector(this, isolationWatch)
     this.#refutation = new Refutation(this, {
       registerAgain: () => this.#registration!.registerAgain(),
       refuseConnections: isRefusing =>

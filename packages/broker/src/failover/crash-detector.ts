@@ -2,6 +2,7 @@ import type { Timer } from '@vivarium/platform'
 import { alignedDelayMs } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import type { Peer } from '../metadata/cluster-features.ts'
+import type { IsolationWatch } from './isolation-watch.ts'
 import { PeerWatch } from './peer-watch.ts'
 import { maxMissed, missedAfterInterval } from './verdicts.ts'
 
@@ -20,12 +21,14 @@ export function heartbeatIntervalMs({ settings: { values } }: Broker): number {
  */
 export class CrashDetector {
   readonly #broker: Broker
+  readonly #isolationWatch: IsolationWatch
   readonly #watches = new Map<number, PeerWatch>()
   #timer: Timer | null = null
   #isStopped = false
 
-  constructor(broker: Broker) {
+  constructor(broker: Broker, isolationWatch: IsolationWatch) {
     this.#broker = broker
+    this.#isolationWatch = isolationWatch
   }
 
   start(): void {
@@ -55,7 +58,10 @@ export class CrashDetector {
     }
     this.#timer?.cancel()
     if (peers.size > 0 && features.fastFailoverLevel > 1) this.#sendHeartbeats()
-    else for (const watch of this.#watches.values()) watch.count(null)
+    else {
+      for (const watch of this.#watches.values()) watch.count(null)
+      if (!this.#isStopped) this.#isolationWatch.check([])
+    }
     if (!this.#isStopped) this.#broker.reachability.follow(this.#watches)
   }
 
@@ -71,6 +77,7 @@ export class CrashDetector {
       const counts = missedAfterInterval(watches, { isObserverSlow })
       for (const [at, watch] of watches.entries()) watch.count(counts[at]!)
       reachability.check()
+      if (!isObserverSlow) this.#isolationWatch.check(watches)
       // A peer that has missed two heartbeats may have failed together with this broker's ZooKeeper server,
       // if both run on one machine. Switch servers early if that server is silent too, because reporting the
       // peer requires ZooKeeper.

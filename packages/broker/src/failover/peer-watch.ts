@@ -52,6 +52,11 @@ export class PeerWatch {
   readonly peer: Peer
   /** The number of consecutive heartbeats that the peer has missed. Null until the peer has responded. */
   missed: number | null = null
+  /**
+   * The number of heartbeat intervals since the peer last responded. Unlike `missed`, this count keeps
+   * growing if all peers are silent.
+   */
+  silentIntervals = 0
   readonly #broker: Broker
   readonly #address: Address
   readonly #log: Log
@@ -123,6 +128,7 @@ export class PeerWatch {
   count(missed: number | null): void {
     this.missed = missed
     this.#intervals++
+    if (this.isAwaited) this.silentIntervals++
     if (this.#isSilent && !this.#isReporting) void this.#reportSilence()
   }
 
@@ -174,6 +180,7 @@ export class PeerWatch {
       this.#unanswered = null
       this.#isHeard = true
       this.missed = 0
+      this.silentIntervals = 0
     }
     // Send the first heartbeat immediately, because a peer that has just started does not report itself ready
     // until every running broker has reached it.

@@ -38,7 +38,8 @@
  * - A wrong verdict costs availability, but no `acks=all` record: new leaders are elected by the ordinary
  *   rules.
  *
- * This file does no I/O. `peer-watch.ts` acts for an observer, and `refutation.ts` for a suspect.
+ * This file does no I/O. `peer-watch.ts` acts for an observer, `refutation.ts` for a suspect, and
+ * `isolation-watch.ts` for a suspect that cannot reach ZooKeeper.
  */
 import { backoff } from '@vivarium/platform'
 import type { Suspicion } from '../metadata/suspicion-znode.ts'
@@ -88,6 +89,16 @@ export function seemsRunning(peer: {
   isRefusing: boolean
 }): boolean {
   return !peer.isRefusing && (peer.missed ?? peer.intervals) < maxMissed
+}
+
+/**
+ * Whether a broker may be on the losing side of a network partition. That requires enough silent peers to
+ * fence the broker, and these peers must make up at least half of the cluster. The second condition keeps a
+ * large cluster serving if a few brokers fail during an outage of ZooKeeper.
+ */
+export function isInMinority({ peers, silentPeers }: { peers: number; silentPeers: number }): boolean {
+  const brokers = peers + 1
+  return silentPeers >= minObservers && silentPeers >= brokers / 2
 }
 
 export interface Observation {

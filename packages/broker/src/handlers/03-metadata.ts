@@ -106,6 +106,11 @@ async function byName(
   if (!client.may('Describe', 'Topic', name))
     return missing(name, ZERO_UUID, errorCode.TOPIC_AUTHORIZATION_FAILED)
   if (broker.metadata.topic(name) !== null) return known(broker, context, name, request)
+  if (broker.replicas.isolation.isIsolated) {
+    // The topic may have been created during the isolation, so the client must ask another broker.
+    context.disconnect?.()
+    return missing(name, ZERO_UUID, errorCode.LEADER_NOT_AVAILABLE)
+  }
   return {
     ...missing(name, ZERO_UUID, await problemOf(broker, context, name, request, allowance)),
     ...operationsOf(context, name, request),
@@ -172,6 +177,10 @@ function partitionOf(broker: Broker, context: RequestContext, topic: string, ind
     offlineReplicas: [...offlineReplicas],
   }
   const isLost = leader === broker.id && broker.replicas.isCutOff(topic, index)
+  // Clients keep sending Metadata requests to the same broker for as long as the connection stays open.
+  // Disconnect the client if other brokers may know a newer leader or leader epoch.
+  if (isLost || (broker.replicas.isolation.isIsolated && replicas.some(id => id !== broker.id)))
+    context.disconnect?.()
   if (isLost || !isThere(leader)) {
     partition.leaderId = -1
     partition.errorCode =

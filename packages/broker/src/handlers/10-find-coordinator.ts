@@ -85,7 +85,7 @@ export default handler(findCoordinator, [0, 6], async (request, context, broker)
 
 async function find(
   broker: Broker,
-  { apiVersion, listenerName, client }: RequestContext,
+  { apiVersion, listenerName, client, disconnect }: RequestContext,
   key: string,
   keyType: number,
 ) {
@@ -109,7 +109,10 @@ async function find(
   }
   const index = coordinatorOf(broker).partitionFor(key)
   const partition = broker.metadata.partition(topic, index)
-  const isKnown = partition !== null && !broker.replicas.isCutOff(topic, index)
+  const isCutOff = broker.replicas.isCutOff(topic, index)
+  // Other brokers may know a newer coordinator, so make the client send its next request elsewhere.
+  if (isCutOff || broker.replicas.isolation.isIsolated) disconnect?.()
+  const isKnown = partition !== null && !isCutOff
   const leader = isKnown ? broker.metadata.broker(partition.leader, listenerName) : null
   if (leader === null)
     return none(

@@ -155,8 +155,10 @@ export class FetchedPartition {
     if (partition === null || this.#errorCode !== errorCode.NONE) return
     const isGone = this.#broker.replicas.partition(from.topic, from.partition) !== partition
     const { needsLeader, replicaId } = this.#reader
-    // While a follower fetches from this broker, no other replica leads.
-    const isRefused = (needsLeader && !partition.isLeader) || (replicaId < 0 && partition.isCutOff)
+    const { isolation } = this.#broker.replicas
+    // A possibly stale replica rejects only consumers. The controller tells followers where to fetch.
+    const mayBeStale = replicaId < 0 && (partition.isCutOff || isolation.isIsolatedFromIsr(partition))
+    const isRefused = (needsLeader && !partition.isLeader) || mayBeStale
     if (isGone || isRefused) {
       this.#errorCode = errorCode.NOT_LEADER_OR_FOLLOWER
       return

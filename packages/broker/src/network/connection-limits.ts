@@ -31,9 +31,8 @@ class Entry {
  *
  *  max.connections.per.ip, .overrides   closed immediately
  *  connection_creation_rate of an ip    closed after a while, so that the client cannot reconnect sooner (KIP-612)
- *  max.connections                      waits until another one closes. Other brokers do not wait: the connection of a client that
- * has
- *                                       been silent for longest is closed for them (KIP-402)
+ *  max.connections                      waits until another one closes. Other brokers do not wait: the
+ *                                       idlest client connection is closed for them (KIP-402)
  *  max.connection.creation.rate         waits
  */
 export class ConnectionLimits {

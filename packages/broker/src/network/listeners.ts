@@ -99,6 +99,11 @@ export class Listeners {
     for (const connection of this.#connections) connection.close(reason)
   }
 
+  /** Closes all connections without waiting for their pending requests. Clients may connect again. */
+  endConnections(): void {
+    for (const connection of this.#connections) connection.end()
+  }
+
   #accept(connection: Connection, listener: ListenerSettings): void {
     const { host } = connection.remote
     if (!this.#limits.entered(host, listener.name)) return connection.destroy()
@@ -179,7 +184,7 @@ export class Listeners {
     this.#timer?.cancel()
     const closing = [...this.#listeners.values()].map(listener => listener.close())
     for (const authenticator of this.#entering) authenticator.close()
-    for (const connection of this.#connections) connection.end()
+    this.endConnections()
     await Promise.all(closing)
   }
 }

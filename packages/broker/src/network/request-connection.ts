@@ -164,6 +164,10 @@ export class RequestConnection {
     if (this.#broker.features.changes > this.#knownFeatures) this.#isEnding = true
   }
 
+  readonly #disconnect = (): void => {
+    this.#isEnding = true
+  }
+
   readonly #onClosed = (listener: () => void): (() => void) => {
     this.#closeListeners.add(listener)
     return () => this.#closeListeners.delete(listener)
@@ -237,6 +241,7 @@ export class RequestConnection {
       mute: this.#mute,
       holdBack: this.#holdBack,
       reconnect: this.#reconnect,
+      disconnect: this.#disconnect,
       onClosed: this.#onClosed,
       memory: this.#responseMemory,
       waitedMs: null,

@@ -97,6 +97,18 @@ export class FetchSession {
     this.#idle.set(from, stopListening)
   }
 
+  /**
+   * Makes the next request check all partitions, including the idle partitions.
+   * @internal
+   */
+  wakeAll(): void {
+    for (const [from, stopListening] of this.#idle) {
+      stopListening()
+      this.#awake.add(from)
+    }
+    this.#idle.clear()
+  }
+
   /** Calls `listener` when an idle partition changes. Returns a function that removes the listener. */
   onWake(listener: () => void): () => void {
     this.#onWake = listener

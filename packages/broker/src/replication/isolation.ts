@@ -19,6 +19,9 @@ export interface IsolationOptions {
  * leader. A disconnected broker cannot learn of that, and the records that it accepts would be lost. However,
  * as long as an in-sync follower still fetches from this broker, no other replica has become the leader, and
  * this broker has only lost its connection to ZooKeeper.
+ *
+ * With fast failover, the other brokers take over long before the session expires.
+ * `failover/isolation-watch.ts` detects that case, and reports it with `setIsolatedFrom`.
  */
 export class Isolation {
   readonly #options: IsolationOptions
@@ -30,6 +33,8 @@ export class Isolation {
   #epochOfRoles = -1
   /** The last registration that was fenced while this broker was running. */
   #fencedEpoch = Number.NEGATIVE_INFINITY
+  /** The brokers on the other side of a network partition. Empty unless this broker is isolated. */
+  #isolatedFrom: readonly number[] = []
   #hasWarned = false
 
   constructor(options: IsolationOptions) {
@@ -62,14 +67,48 @@ export class Isolation {
     this.#fencedEpoch = this.#endedEpoch = this.#options.broker.epoch
   }
 
+  /**
+   * Records the unreachable brokers that may have fenced this broker. An empty list ends the isolation.
+   * @internal
+   */
+  setIsolatedFrom(brokerIds: readonly number[]): void {
+    this.#isolatedFrom = brokerIds
+  }
+
+  /**
+   * Whether this broker has lost contact with ZooKeeper and with at least half of the cluster.
+   * @internal
+   */
+  get isIsolated(): boolean {
+    return this.#isolatedFrom.length > 0
+  }
+
+  /**
+   * Whether this broker is isolated from an in-sync replica of the partition. If so, the partition may be
+   * getting records that never reach this broker.
+   * @internal
+   */
+  isIsolatedFromIsr({ topic, partition, isr, isLeader }: Partition): boolean {
+    if (!this.isIsolated) return false
+    // A follower learns of changes to the ISR only through the cluster metadata.
+    const current = isLeader ? isr : (this.#options.metadata.partition(topic, partition)?.isr ?? isr)
+    return current.some(id => this.#isolatedFrom.includes(id))
+  }
+
   /** Whether the controller may consider this broker dead. */
   get isPossible(): boolean {
+    return this.isIsolated || this.#hasLostRegistration
+  }
+
+  get #hasLostRegistration(): boolean {
     return this.#options.zookeeper.mustHaveExpired || this.#epochOfRoles <= this.#endedEpoch
   }
 
   /** Whether another replica may already lead the partition. */
-  concerns({ isr, followers, log }: Partition): boolean {
-    if (!this.isPossible) return false
+  concerns(partition: Partition): boolean {
+    if (this.isIsolatedFromIsr(partition)) return true
+    if (!this.#hasLostRegistration) return false
+    const { isr, followers, log } = partition
     if (this.#epochOfRoles <= this.#fencedEpoch) return isr.length > 1
     const { broker, clock, lagLimitMs } = this.#options
     const others = isr.filter(id => id !== broker.id)

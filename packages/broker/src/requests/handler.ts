@@ -27,6 +27,11 @@ export interface RequestContext {
    * reconnect to learn of the change.
    */
   readonly reconnect: () => void
+  /**
+   * Closes the connection once its pending requests are answered, so that the client tries another broker.
+   * The broker always sets this field. It is optional only for programs that build their own contexts.
+   */
+  readonly disconnect?: () => void
   /** Calls `listener` when the connection closes. Returns a function that unregisters it. */
   readonly onClosed: (listener: () => void) => () => void
   /** Memory for large parts of the response. */

@@ -139,3 +139,22 @@ test('a group coordinator that is isolated from all others refuses members', asy
   }
   await during(world, 'members are sent away', run())
 })
+
+test('a consumer with an idle fetch session learns that its leader is isolated, even without fast failover', async () => {
+  const settings = { 'vivarium.fast.failover.enable': 'false' }
+  const { world, cluster, client } = await clusterWithOrders(5, [[1, 2, 3]], settings)
+  const run = async () => {
+    const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000 }]
+    const opening = { sessionEpoch: 0, topics: [{ topic: replicated, partitions }] }
+    const { sessionId } = (await client.ask(1, fetch, 12, opening))!
+    cutOff(cluster, cluster.brokers[0]!)
+    const endMs = world.nowMs + noticedMs
+    for (let sessionEpoch = 1; world.nowMs < endMs; sessionEpoch++) {
+      const answer = await client.ask(1, fetch, 12, { sessionId, sessionEpoch, maxWaitMs: 100, minBytes: 1 })
+      const [topic] = answer!.responses
+      if (topic !== undefined) return topic.partitions[0]!.errorCode
+    }
+    return null
+  }
+  assert.equal(await during(world, 'it has fetched', run()), errorCode.NOT_LEADER_OR_FOLLOWER)
+})

@@ -8,7 +8,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import type { Clock } from '@vivarium/platform'
 import { ConnectionError, isRetriable } from '../common/errors.ts'
-import type { Address } from './connection.ts'
+import type { Address, BrokerConnection } from './connection.ts'
 import type { ConnectionPool } from './connection-pool.ts'
 import type { Dialer, KnownAddress } from './dialer.ts'
 import { firstResult } from './hedging.ts'
@@ -35,6 +35,8 @@ export class BrokerSearch {
   /** Whether the most recent request failed on every known broker. */
   hasFailed = false
   readonly #parts: SearchParts
+  /** The connection on which the most recent answer arrived. */
+  #lastUsed: BrokerConnection | null = null
 
   constructor(parts: SearchParts) {
     this.#parts = parts
@@ -48,6 +50,11 @@ export class BrokerSearch {
   ): Promise<Infer<R>> {
     const { clock, dialer, pool, brokers } = this.#parts
     if (this.hasFailed) await dialer.rebootstrap()
+    if (this.#lastUsed?.isClosed) {
+      // An isolated broker closes the connection after a possibly stale answer, so prefer another broker.
+      pool.setSuspect(this.#lastUsed.address, true)
+      this.#lastUsed = null
+    }
     const outcome = await firstResult(
       dialer.addresses(brokers()),
       address => this.#askAt(address, api, body, verify),
@@ -78,6 +85,7 @@ export class BrokerSearch {
       const answer = await connection.request(api, body, requestTimeoutMs)
       verify(answer)
       pool.setSuspect(address, false)
+      this.#lastUsed = connection
       return answer
     } catch (error) {
       if (isRetriable(error)) pool.setSuspect(address, true)

@@ -33,8 +33,9 @@ export class ConnectionPool {
   /** Lanes that belong to one reader or member and were not closed yet. */
   readonly #ownedLanes = new Set<Lane>()
   #lanesOpened = 0
-  /** Addresses that failed last time. */
-  readonly #suspects = new Set<string>()
+  /** The addresses that failed last time. A higher number means a more recent failure. */
+  readonly #suspects = new Map<string, number>()
+  #failures = 0
   #isClosed = false
   /** The newest features that a broker has reported. */
   features: ClusterFeatures = { epoch: -1, levels: new Map() }
@@ -81,12 +82,18 @@ export class ConnectionPool {
 
   /** Remembers whether an address fails or hangs, so that requests to any broker try the others first. */
   setSuspect(address: Address, isSuspect: boolean): void {
-    if (isSuspect) this.#suspects.add(formatAddress(address))
+    if (isSuspect) this.#suspects.set(formatAddress(address), ++this.#failures)
     else this.#suspects.delete(formatAddress(address))
   }
 
-  isSuspect(address: Address): boolean {
-    return this.#suspects.has(formatAddress(address))
+  /**
+   * Ranks an address for requests that any broker can answer. Lower ranks are tried first: addresses with an
+   * open connection, then unused addresses, and then failed addresses, beginning with the oldest failure.
+   */
+  rankOf(address: Address): number {
+    const failure = this.#suspects.get(formatAddress(address))
+    if (failure !== undefined) return 1 + failure
+    return this.usable(address, 'control') === null ? 1 : 0
   }
 
   /**

@@ -43,11 +43,7 @@ export class Dialer {
     const byName = new Map<string, KnownAddress>(brokers.map(broker => [formatAddress(broker), broker]))
     for (const address of this.#bootstrap)
       if (!byName.has(formatAddress(address))) byName.set(formatAddress(address), address)
-    const rankOf = (address: Address) => {
-      if (this.#pool.isSuspect(address)) return 2
-      return this.#pool.usable(address, 'control') === null ? 1 : 0
-    }
-    return [...byName.values()].sort((a, b) => rankOf(a) - rankOf(b))
+    return [...byName.values()].sort((a, b) => this.#pool.rankOf(a) - this.#pool.rankOf(b))
   }
 
   /** Keeps the old bootstrap servers if there are no new ones. */

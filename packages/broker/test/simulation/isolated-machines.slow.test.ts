@@ -1,0 +1,166 @@
+// A network partition separates some machines from the rest of the cluster, while clients can still reach
+// every broker. Each machine has a ZooKeeper server and a broker, with the shipped timeouts.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { errorCode } from '@vivarium/kafka-protocol'
+import { World } from '@vivarium/simulator'
+import {
+  Cluster,
+  type ClusterOptions,
+  GroupConsumer,
+  JobQueue,
+  Producer,
+  TransactionalProducer,
+} from '../../../kafka-client/src/index.ts'
+import { brokerPort, during, SimulatedBroker, start } from '../../../test-support/src/simulation/cluster.ts'
+import { Administrator } from './administrator.ts'
+import { shippedCluster } from './machines.ts'
+import { createTopic } from './orders.ts'
+
+/** Clients must have left an isolated broker this long after the network partition began. */
+const promisedMs = 4_000
+const requestTimeoutMs = 5_000
+
+/** Starts a cluster with one rack per broker. The topic `orders` has one partition, on the given brokers. */
+async function clusterWith(replicas: readonly number[], brokerIds = [1, 2, 3]) {
+  const world = new World(1)
+  const shipped = shippedCluster(world, {
+    'replica.selector.class': 'org.apache.kafka.common.replica.RackAwareReplicaSelector',
+    'share.coordinator.state.topic.num.partitions': 3,
+    'min.insync.replicas': 1,
+    'request.timeout.ms': requestTimeoutMs,
+  })
+  const { settings } = shipped.brokers[0]!
+  const brokers = brokerIds.map(
+    id => new SimulatedBroker(id, world, { ...settings, 'broker.rack': `rack-${id}` }),
+  )
+  const cluster = { ...shipped, brokers }
+  await start(cluster)
+  const client = new Administrator('10.0.4.1', cluster, new Set())
+  await createTopic({ world, cluster, client }, 'orders', [replicas])
+  const { members } = cluster.ensemble
+  const hostsOf = (id: number) => [brokers[id - 1]!, ...members.slice(id - 1, id)].map(({ host }) => host)
+  let clientCount = 0
+  return {
+    world,
+    cluster,
+    client,
+    isolate(...ids: number[]) {
+      const others = brokerIds.filter(id => !ids.includes(id))
+      world.partition(ids.flatMap(hostsOf), others.flatMap(hostsOf), false)
+    },
+    /** Creates a client that gets its metadata from the given broker. */
+    connectTo(id: number, options: Partial<ClusterOptions> = {}) {
+      const { network, clock, random } = world.machine(`10.0.5.${++clientCount}`).start()
+      const bootstrapServers = `${brokers[id - 1]!.host}:${brokerPort}`
+      return new Cluster({ bootstrapServers, network, clock, random, logger: false, ...options })
+    },
+  }
+}
+
+type Setup = Awaited<ReturnType<typeof clusterWith>>
+type Reader = (cluster: Cluster, onRecord: (record: { value: unknown }) => void) => Promise<unknown>
+
+const subscription = { groupId: 'billing', topics: ['orders'], startAt: 'earliest' } as const
+const consumer: Reader = (cluster, onRecord) => new GroupConsumer(cluster, subscription).eachRecord(onRecord)
+const queue: Reader = (cluster, onRecord) => new JobQueue(cluster, subscription).eachJob(onRecord)
+
+/** Isolates machines while a reader is idle, and requires that the next record reaches the reader in time. */
+async function assertReaderMovesOn({ world, isolate, connectTo }: Setup, read: Reader, victims: number[]) {
+  const received = new Set<string>()
+  void read(connectTo(victims[0]!), ({ value }) => void received.add(String(value)))
+  const producer = new Producer(connectTo(victims[0]!))
+  void producer.send([{ topic: 'orders', value: 'before' }])
+  await world.until('the first record arrives', 60_000, () => received.has('before'))
+  await world.pass(10_000)
+  isolate(...victims)
+  void producer.send([{ topic: 'orders', value: 'after' }])
+  await world.until('the second record arrives', promisedMs, () => received.has('after'))
+}
+
+// Isolating each machine in turn covers the ZooKeeper leader, its followers, and the group coordinator.
+for (const victim of [1, 2, 3]) {
+  const others = [1, 2, 3].filter(id => id !== victim)
+  for (const [name, read] of Object.entries({ consumer, queue }))
+    test(`a ${name} finds the new leader after the old leader, broker ${victim}, is isolated`, async () => {
+      await assertReaderMovesOn(await clusterWith([victim, ...others]), read, [victim])
+    })
+}
+
+test('a consumer stops asking an isolated follower for metadata', async () => {
+  await assertReaderMovesOn(await clusterWith([2, 3, 1]), consumer, [1])
+})
+
+test('a consumer stops fetching from an isolated follower in its own rack', async () => {
+  const inRack: Reader = (cluster, onRecord) =>
+    new GroupConsumer(cluster, { ...subscription, rackId: 'rack-1' }).eachRecord(onRecord)
+  await assertReaderMovesOn(await clusterWith([2, 3, 1]), inRack, [1])
+})
+
+test('a consumer finds the new leader after the old leader is isolated together with a follower', async () => {
+  await assertReaderMovesOn(await clusterWith([1, 4, 2], [1, 2, 3, 4, 5]), consumer, [1, 4])
+})
+
+test('a new client can still write and read a partition whose only replica is on an isolated broker', async () => {
+  const { world, client, isolate, connectTo } = await clusterWith([1])
+  isolate(1)
+  await world.pass(promisedMs)
+  // An idempotent producer would first need a producer id, which the broker gets from ZooKeeper.
+  const producer = new Producer(connectTo(1), { isIdempotent: false })
+  await during(world, 'it is written', producer.send([{ topic: 'orders', value: 'a' }]))
+  const fetched = await during(world, 'it is read', client.fetch({ id: 1, epoch: -1 }, 'orders', 0, 0))
+  assert.equal(fetched!.highWatermark, 1)
+})
+
+test('a leader that loses its peers, but not ZooKeeper, keeps serving', async () => {
+  const { world, cluster, client } = await clusterWith([1, 2, 3])
+  const [leader, ...followers] = cluster.brokers.map(({ host }) => host)
+  world.partition([leader!], followers, false)
+  for (const endMs = world.nowMs + 10_000; world.nowMs < endMs; ) {
+    const fetched = await during(world, 'it answers', client.fetch({ id: 1, epoch: -1 }, 'orders', 0, 0))
+    assert.equal(fetched?.errorCode, errorCode.NONE)
+  }
+})
+
+test('an isolated leader that was not replaced serves again when the network recovers', async () => {
+  const { world, client, isolate } = await clusterWith([1, 2, 3])
+  const write = () => during(world, 'it answers', client.write(1, 'orders', 0, 'a'))
+  for (const id of [1, 2]) isolate(id)
+  await world.pass(promisedMs)
+  assert.equal(await write(), errorCode.NOT_LEADER_OR_FOLLOWER)
+  world.network.heal()
+  await world.pass(10_000)
+  assert.equal(await write(), errorCode.NONE)
+})
+
+test('a coordinator that was isolated but not replaced completes its prepared transaction', async () => {
+  const { world, cluster, isolate, connectTo } = await clusterWith([1, 2, 3])
+  const producer = new TransactionalProducer(connectTo(1), { transactionalId: 'payments' })
+  const transact = () => producer.transaction(() => producer.send([{ topic: 'orders', value: 'a' }]))
+  await during(world, 'the producer has started', producer.start())
+  const committing = transact()
+  await world.until('the commit is prepared', 10_000, () =>
+    cluster.brokers.some(({ broker }) => {
+      const found = broker!.transactions.find('payments')
+      return typeof found !== 'number' && found?.status === 'PrepareCommit'
+    }),
+  )
+  // No machine can reach any other machine, so no broker is fenced. The transaction marker times out.
+  for (const id of [1, 2]) isolate(id)
+  await world.pass(2 * requestTimeoutMs)
+  world.network.heal()
+  await during(world, 'the next transaction is committed', committing.then(transact))
+})
+
+test('a producer pauses between Metadata requests while its partition has no leader', async () => {
+  const { world, isolate, connectTo } = await clusterWith([1])
+  isolate(1)
+  await world.pass(promisedMs)
+  let requests = 0
+  const producer = new Producer(connectTo(2, { onRequest: () => void requests++ }))
+  const sending = producer.send([{ topic: 'orders', value: 'a' }])
+  await world.pass(2_000)
+  assert.ok(requests > 0 && requests < 50, `${requests} requests in 2 s`)
+  world.network.heal()
+  await during(world, 'it is written', sending)
+})
