@@ -51,3 +51,9 @@ test('repairs detect a lost transaction index without a producer snapshot, and a
   process.env.ONLY = 'damage'
   for (const seed of [99, 139, 256]) await live(seed)
 })
+
+test('writes resume quickly when a machine restarts before its failure is noticed', async t => {
+  t.after(() => delete process.env.ONLY)
+  process.env.ONLY = 'machines'
+  await live(209_867_338)
+})

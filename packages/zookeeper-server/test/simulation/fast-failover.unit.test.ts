@@ -51,6 +51,20 @@ for (const [what, strike] of Object.entries(silentFaults)) {
   })
 }
 
+test('followers disconnect from a leader that loses power and restarts before it is suspected', async () => {
+  for (const seed of seeds) {
+    const site = await Site.start(seed)
+    const { world, leader } = site
+    const client = await site.clientAt(site.followers[0]!)
+    leader.losePower()
+    // The leader returns at a new IP address, so nothing resets the followers' old connections.
+    world.network.moveAway(leader.host)
+    await world.pass(100)
+    leader.boot()
+    assertInBudget(await site.msUntilWritten(client), seed)
+  }
+})
+
 test('a leader that can send but not receive messages is replaced', async () => {
   const site = await Site.start(1)
   const { leader } = site

@@ -5,6 +5,7 @@
  * | observation                                        | action                                             |
  * |----------------------------------------------------|----------------------------------------------------|
  * | a quorum suspects the leader                       | its learners leave it, and an election follows     |
+ * | the leader's heartbeats come from a new process    | its learners leave it, and an election follows     |
  * | the elected server is silent, or does not lead     | a learner that is still dialling it gives up       |
  * | the voters follow another leader, or look for one  | this leader steps down                             |
  * | the leader suspects a member                       | its clients and ZooKeeper observers can move away  |
@@ -91,6 +92,11 @@ export class FastFailover implements Greeter {
    * about who is leader.
    */
   #disagreements = 0
+  /**
+   * The process of the leader or observer master to which this learner is connected. Null until that process
+   * has sent a heartbeat.
+   */
+  #masterProcess: { sid: Sid; incarnation: number } | null = null
   /**
    * Whether every running member has connected to this server at least once. Once this is true, connection
    * problems of peers no longer affect this server's readiness.
@@ -273,6 +279,7 @@ export class FastFailover implements Greeter {
         `Server ${sid} was replaced as leader, but was only paused or cut off. Check the network and that machine's load. For ${backoff.durationMs} ms, it is suspected only after ${backoff.timeoutMs} ms of silence`,
       )
     if (this.#suspects.length > 0) this.#publishSuspects()
+    if (sid === this.#member.master()) this.#leaveRestartedMaster(sid, heartbeat)
     if (heartbeat.suspects.length > 0) this.#leaveFailedMaster()
     if (this.#isCallBackWanted(heartbeat, this.#myId)) this.#callBack(sid)
   }
@@ -296,6 +303,17 @@ export class FastFailover implements Greeter {
         this.#member.leave(`the observer master, server ${master}, misses the leader's heartbeats`)
     }
     this.#member.verdictsChanged()
+  }
+
+  /**
+   * Disconnects from the leader or observer master if it has restarted. After a power loss, the connection to
+   * the old process still looks open, and the heartbeats of the new process would hide the failure.
+   */
+  #leaveRestartedMaster(sid: Sid, { incarnation }: Heartbeat): void {
+    if (this.#masterProcess?.sid !== sid) this.#masterProcess = { sid, incarnation }
+    if (this.#masterProcess.incarnation === incarnation) return
+    this.#masterProcess = null
+    this.#leave(`server ${sid} has restarted`)
   }
 
   #depose(leader: Sid): void {
@@ -330,11 +348,9 @@ export class FastFailover implements Greeter {
     return `the elected server ${leader} does not lead`
   }
 
-  /**
-   * Resets the count of disagreements about who is leader. Call it when this server begins to lead or to
-   * follow.
-   */
+  /** Forgets the observations of the previous role. Call it when this server begins to lead or to follow. */
   roleBegan(): void {
+    this.#masterProcess = null
     this.#disagreements = 0
   }
 
