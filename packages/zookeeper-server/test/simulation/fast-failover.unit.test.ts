@@ -65,6 +65,24 @@ test('followers disconnect from a leader that loses power and restarts before it
   }
 })
 
+test('a follower disconnects from a leader with a smaller id that has restarted at an unreachable address', async () => {
+  const site = await Site.start(1)
+  const { world } = site
+  const follower = site.members[2]!
+  follower.kill()
+  await site.replaced(follower, 2_000)
+  follower.boot()
+  await site.serving(site.members, 5_000)
+  await world.pass(2_000)
+  const { leader } = site
+  const { lookings } = follower.server!.stats
+  leader.losePower()
+  world.network.moveAway(leader.host)
+  world.network.makeUnreachable(leader.host, 30_000, [follower.host])
+  leader.boot()
+  await world.until('the follower has left', 2_000, () => follower.server!.stats.lookings > lookings)
+})
+
 test('a leader that can send but not receive messages is replaced', async () => {
   const site = await Site.start(1)
   const { leader } = site

@@ -54,6 +54,8 @@ export interface Greeter {
   isWelcome(greeting: Greeting): boolean
   /** Takes over a connection after the peer has been authenticated. */
   accept(greeting: Greeting, connection: Connection, received: Buffer): void
+  /** Called when a server with a smaller id asks this server to open the election connection. */
+  connectionRequested(sid: Sid): void
 }
 
 /** Callbacks that receive the result of opening a fast failover connection. */
@@ -411,6 +413,7 @@ export class ElectionConnections {
         return this.#log.warn(`Ignoring election connection of server ${sid}: it is not in the configuration`)
       this.#connections.get(sid)?.destroy()
       this.#connections.delete(sid)
+      this.greeter?.connectionRequested(sid)
       return this.#connect(sid)
     }
     if (rest !== null) this.#register(sid, connection, rest)

@@ -5,7 +5,7 @@
  * | observation                                        | action                                             |
  * |----------------------------------------------------|----------------------------------------------------|
  * | a quorum suspects the leader                       | its learners leave it, and an election follows     |
- * | the leader's heartbeats come from a new process    | its learners leave it, and an election follows     |
+ * | the leader has restarted                           | its learners leave it, and an election follows     |
  * | the elected server is silent, or does not lead     | a learner that is still dialling it gives up       |
  * | the voters follow another leader, or look for one  | this leader steps down                             |
  * | the leader suspects a member                       | its clients and ZooKeeper observers can move away  |
@@ -98,6 +98,12 @@ export class FastFailover implements Greeter {
    */
   #masterProcess: { sid: Sid; incarnation: number } | null = null
   /**
+   * Whether the leader has asked for a new election connection since its last heartbeat. If the heartbeats do
+   * not resume, the leader has restarted at an address that this server cannot reach. The new process sends
+   * no heartbeats to this server, because it has not received this server's vote.
+   */
+  #hasLeaderRedialled = false
+  /**
    * Whether every running member has connected to this server at least once. Once this is true, connection
    * problems of peers no longer affect this server's readiness.
    */
@@ -172,6 +178,10 @@ export class FastFailover implements Greeter {
     if (!this.isWelcome(greeting)) connection.destroy()
     else if (greeting.purpose === 'heartbeats') this.#linkTo(greeting.sid).accept(connection, received)
     else this.#member.calledBack(connection, received)
+  }
+
+  connectionRequested(sid: Sid): void {
+    if (sid === this.#member.elections.leader) this.#hasLeaderRedialled = true
   }
 
   /** Closes the heartbeat links to servers that are no longer members. Call it after a reconfiguration. */
@@ -279,6 +289,7 @@ export class FastFailover implements Greeter {
         `Server ${sid} was replaced as leader, but was only paused or cut off. Check the network and that machine's load. For ${backoff.durationMs} ms, it is suspected only after ${backoff.timeoutMs} ms of silence`,
       )
     if (this.#suspects.length > 0) this.#publishSuspects()
+    if (sid === this.#member.elections.leader) this.#hasLeaderRedialled = false
     if (sid === this.#member.master()) this.#leaveRestartedMaster(sid, heartbeat)
     if (heartbeat.suspects.length > 0) this.#leaveFailedMaster()
     if (this.#isCallBackWanted(heartbeat, this.#myId)) this.#callBack(sid)
@@ -343,6 +354,8 @@ export class FastFailover implements Greeter {
       const isAbandoned = this.#member.rules().some(rule => this.#detector.isAbandoned(rule))
       return isAbandoned ? 'too many servers follow another leader, or are looking for one' : null
     }
+    if (this.#hasLeaderRedialled && this.#detector.isSuspected(leader))
+      return `the leader, server ${leader}, seems to have restarted, and this server cannot reach it`
     const elected = this.#detector.fresh(leader)
     if (this.#member.master() !== null || elected === null || elected.state === peerState.LEADING) return null
     return `the elected server ${leader} does not lead`
@@ -350,6 +363,7 @@ export class FastFailover implements Greeter {
 
   /** Forgets the observations of the previous role. Call it when this server begins to lead or to follow. */
   roleBegan(): void {
+    this.#hasLeaderRedialled = false
     this.#masterProcess = null
     this.#disagreements = 0
   }
