@@ -52,8 +52,8 @@ test('repairs detect a lost transaction index without a producer snapshot, and a
   for (const seed of [99, 139, 256]) await live(seed)
 })
 
-test('writes resume quickly when a machine restarts before its failure is noticed', async t => {
+test('writes resume quickly after a power loss that leaves half-open connections', async t => {
   t.after(() => delete process.env.ONLY)
   process.env.ONLY = 'machines'
-  await live(209_867_338)
+  for (const seed of [209_867_338, 209_867_358, 209_867_368]) await live(seed)
 })

@@ -186,7 +186,9 @@ export class Cluster implements AsyncDisposable {
 
   #learn(answer: MetadataResponse, isWhole: boolean): TopicInfo[] {
     this.#learnClusterId(answer.clusterId)
+    const before = this.#brokers
     this.#brokers = new Map(answer.brokers.map(({ nodeId, ...broker }) => [nodeId, broker]))
+    for (const [id, address] of before) if (!this.#brokers.has(id)) this.#pool.closeIdle(address)
     this.#controllerId = answer.controllerId
     return this.#topics.learn(answer, isWhole, this.clock.monotonicMs())
   }

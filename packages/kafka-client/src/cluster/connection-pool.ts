@@ -13,6 +13,11 @@ import {
  */
 export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'join' | 'jobs'} ${string}`
 
+/** The lanes that do not belong to a single reader or group member. */
+const sharedLanes: readonly Lane[] = ['control', 'admin', 'fetch', 'produce']
+/** A connection that was used more recently than this may still be sending records with `acks: 0`. */
+const minIdleMs = 1_000
+
 /**
  * Returns a function that verifies the cluster id on a new connection, or null if the client does not know
  * the cluster id yet.
@@ -77,6 +82,18 @@ export class ConnectionPool {
       if (lane === null ? !key.startsWith(prefix) : key !== `${prefix}${lane}`) continue
       this.#aborters.delete(key)
       aborter.abort(reason)
+    }
+    this.closeIdle(address)
+  }
+
+  /**
+   * Closes the idle connections to a broker that may have failed. After a power loss, these connections still
+   * look open. If the broker returned at a new IP address, the next request would wait for its full timeout.
+   */
+  closeIdle(address: Address): void {
+    for (const lane of sharedLanes) {
+      const connection = this.usable(address, lane)
+      if (connection !== null && connection.idleMs >= minIdleMs) connection.close()
     }
   }
 

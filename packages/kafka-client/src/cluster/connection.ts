@@ -192,6 +192,14 @@ export class BrokerConnection {
   }
 
   /**
+   * The time since the last request was sent, or 0 while a request is in flight.
+   * @internal
+   */
+  get idleMs(): number {
+    return this.#waiting.size > 0 ? 0 : this.#clock.monotonicMs() - this.#lastUsedMs
+  }
+
+  /**
    * How long the next request is held back, because the client has exceeded its quota.
    * @internal
    */
