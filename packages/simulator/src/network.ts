@@ -46,6 +46,12 @@ export class SimulatedNetwork {
   readonly #owners = new Map<string, string>()
   /** Hosts whose requests may arrive late. */
   readonly #late = new Map<string, { rate: number; maxMs: number }>()
+  /**
+   * Whether a connection attempt during a network partition is repeated after 1, 3, 7, … seconds, as TCP does
+   * (RFC 6298). Scenarios that measure recovery times need this. By default, the attempt always times out.
+   * @internal
+   */
+  retransmitsSyn = false
   #nextPort = firstEphemeralPort
 
   constructor(timeline: Timeline, chance: Chance) {
@@ -221,11 +227,13 @@ export class SimulatedNetwork {
       })
       const there = this.latencyMs()
       const back = this.latencyMs()
-      life.after(there, () => {
-        // The packets are lost, so the attempt ends with its timeout.
-        if (this.isBlocked(host, to.host) || this.isBlocked(to.host, host) || this.isWithoutPower(to.host))
+      const sendSyn = (retransmitMs: number): void => {
+        if (this.isBlocked(host, to.host) || this.isBlocked(to.host, host)) {
+          if (this.retransmitsSyn) life.after(retransmitMs, () => isSettled || sendSyn(2 * retransmitMs))
           return
-        if (this.#isUnreachable(host, to.host)) return
+        }
+        // The packets are lost, so the attempt ends with its timeout.
+        if (this.isWithoutPower(to.host) || this.#isUnreachable(host, to.host)) return
         const listener = this.#listeners.get(`${to.host}:${to.port}`)
         if (listener === undefined || listener.life.isOver || this.#rejected.has(`${host}>${to.host}`)) {
           life.after(back, () => {
@@ -245,7 +253,8 @@ export class SimulatedNetwork {
           if (near.isClosed) fail('ECONNRESET', '')
           else resolve(near)
         })
-      })
+      }
+      life.after(there, () => sendSyn(1_000))
     })
   }
 

@@ -58,6 +58,7 @@ export class MachineFailures {
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster
+    cluster.world.network.retransmitsSyn = true
     this.machines = machinesOf(cluster)
     this.clients = new TimedClients(cluster)
   }
