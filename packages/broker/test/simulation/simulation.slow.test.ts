@@ -55,5 +55,5 @@ test('repairs detect a lost transaction index without a producer snapshot, and a
 test('writes resume quickly after a power loss that leaves half-open connections', async t => {
   t.after(() => delete process.env.ONLY)
   process.env.ONLY = 'machines'
-  for (const seed of [209_867_338, 209_867_358, 209_867_368]) await live(seed)
+  for (const seed of [209_867_338, 209_867_358, 209_867_368, 209_867_426]) await live(seed)
 })

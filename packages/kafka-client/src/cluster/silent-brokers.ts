@@ -160,11 +160,16 @@ export class SilentBrokers {
       const [id, address] = witnesses[(first + n) % witnesses.length]!
       const others = late.filter(({ brokerId }) => brokerId !== id)
       this.#witnessesInFlight.add(id)
+      // The witness may have failed too. An unanswered question must not block its connection after it returns.
+      const endWatch = this.watch({ brokerId: id, address, lane: 'control' })
       this.#question(id, address, others)
         // Ignore a failed query, because it says nothing about the unresponsive broker. The late requests
         // still have their own timeouts.
         .catch(() => {})
-        .finally(() => this.#witnessesInFlight.delete(id))
+        .finally(() => {
+          endWatch()
+          this.#witnessesInFlight.delete(id)
+        })
     }
   }
 

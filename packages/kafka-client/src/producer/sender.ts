@@ -360,7 +360,7 @@ export class Sender {
     await lookUpLeaders(this.#cluster, outboxes, (outbox, error) => {
       while (!outbox.isSending && outbox.queue.length > 0) this.#giveUp(outbox, error)
     })
-    if (outboxes.some(({ topic, partition }) => this.#cluster.leaderOf(topic, partition) === null))
+    if (this.#busy.values().some(({ topic, partition }) => this.#cluster.leaderOf(topic, partition) === null))
       this.#nextLookupMs = this.#cluster.clock.monotonicMs() + recheckMs
     this.#isLocating = false
     this.#schedule()
