@@ -59,6 +59,7 @@ import { ReplicaManager } from './replication/replica-manager.ts'
 import { EarlyRequests } from './requests/early-requests.ts'
 import { guarded } from './requests/guarded-handlers.ts'
 import { informed } from './requests/informed-handlers.ts'
+import { unlessIsolated } from './requests/isolated-handlers.ts'
 import { metered } from './requests/metered-handlers.ts'
 import { Security } from './security/security.ts'
 import { applyDynamicConfig, declarationOf, passwordEncryption } from './settings/live-settings.ts'
@@ -92,7 +93,7 @@ export class KafkaBroker implements Broker {
   readonly compact: Compact | undefined
   readonly inspect: Inspect | undefined
   readonly metrics: BrokerMetrics
-  readonly handlers = handlers.map(handler => informed(guarded(metered(handler))))
+  readonly handlers = handlers.map(handler => unlessIsolated(informed(guarded(metered(handler)))))
   readonly zookeeper: ZooKeeperSession
   readonly metadata: MetadataCache = new MetadataCache()
   readonly earlyRequests: EarlyRequests

@@ -15,7 +15,8 @@
  *
  * Invariants:
  * - Neither an outage of ZooKeeper alone nor a failure of other brokers alone makes a broker isolated.
- * - The isolation ends as soon as either sign is gone.
+ * - The isolation ends as soon as either sign is gone. If only the peers are back, the broker may have been
+ *   replaced, so it leads again only when a follower fetches from it (`replication/isolation.ts`).
  * - At most one probe is pending, and a broker that hears most of the cluster sends no probes.
  */
 import type { Log } from '@vivarium/platform'
@@ -62,11 +63,12 @@ export class IsolationWatch {
   }
 
   async #probe(): Promise<void> {
-    const { id, zookeeper } = this.#broker
+    const { id, zookeeper, replicas } = this.#broker
     this.#isProbing = true
     try {
       await zookeeper.multi([{ op: 'check', path: paths.broker(id), version: -1 }])
       this.#unconfirmedIntervals = 0
+      replicas.isolation.confirmed()
     } catch (error) {
       // An expired session or a missing registration is logged elsewhere, and counts as a failed probe.
       if (isBug(error)) this.#log.error('Could not check whether this broker is isolated', error)

@@ -303,7 +303,7 @@ function verified(
   // The log rejects corrupt batches.
   if (records.length < batchHeaderBytes || !batch.isTransactional) return null
   const partition = replicas.partition(topic, index)
-  if (partition === null || !partition.isLeader) return null
+  if (partition === null || !partition.isSureLeader) return null
   const { producerId, producerEpoch, baseSequence } = batch
   return verification.verify(partition, { ...sender, producerId, producerEpoch }, baseSequence)
 }

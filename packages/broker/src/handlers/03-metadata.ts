@@ -30,6 +30,8 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
         .filter(name => client.sees('Describe', 'Topic', name))
         .map(name => ({ name, topicId: ZERO_UUID }))
     : request.topics!
+  const { isIsolated } = broker.replicas.isolation
+  if (isIsolated && asked.length === 0) disconnectIfRepeated(context)
   const topics = []
   const seen = new Set<string>()
   const allowance = { partitions: maxNewPartitions }
@@ -48,13 +50,25 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
       ...former.filter(({ id }) => !broker.metadata.isAlive(id)),
     ].map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack })),
     clusterId: broker.clusterId,
-    controllerId: broker.metadata.controllerId ?? -1,
+    controllerId: isIsolated ? -1 : (broker.metadata.controllerId ?? -1),
     topics,
     ...(apiVersion <= 10 && request.includeClusterAuthorizedOperations
       ? { clusterAuthorizedOperations: client.operations('Cluster') }
       : {}),
   }
 })
+
+/** The client connections that have asked an isolated broker for metadata without naming a topic. */
+const askedWhileIsolated = new WeakSet<RequestContext['client']>()
+
+/**
+ * Disconnects a client that keeps asking an isolated broker for the controller. The first request on a
+ * connection is tolerated, because some clients send such a request to check the cluster id after connecting.
+ */
+function disconnectIfRepeated({ client, disconnect }: RequestContext): void {
+  if (askedWhileIsolated.has(client)) disconnect?.()
+  askedWhileIsolated.add(client)
+}
 
 /**
  * Waits until the new leaders are known, and returns the brokers that were alive before the failover. The
@@ -89,7 +103,10 @@ function missing(name: string | null, topicId: string, code: number) {
 
 function byId(broker: Broker, context: RequestContext, topicId: string, request: Request) {
   const name = broker.metadata.topicName(topicId)
-  if (name === null) return missing(null, topicId, errorCode.UNKNOWN_TOPIC_ID)
+  if (name === null) {
+    if (broker.replicas.isolation.isIsolated) context.disconnect?.()
+    return missing(null, topicId, errorCode.UNKNOWN_TOPIC_ID)
+  }
   if (!context.client.may('Describe', 'Topic', name))
     return missing(null, topicId, errorCode.TOPIC_AUTHORIZATION_FAILED)
   return known(broker, context, name, request)

@@ -1,6 +1,7 @@
 import { errorCode, initProducerId } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
 import { handler } from '../requests/handler.ts'
+import { BrokerIsolatedError } from '../requests/isolated-handlers.ts'
 import type { Permission } from '../requests/permissions.ts'
 
 export const permission: Permission = {
@@ -21,6 +22,7 @@ export default handler(initProducerId, [0, 5], async (request, { apiVersion, cli
   if (producerId < 0 !== producerEpoch < 0) return refused(errorCode.INVALID_REQUEST)
   const mayWrite = () => client.sees('IdempotentWrite', 'Cluster') || client.maySomewhere('Write', 'Topic')
   if (transactionalId === null && !mayWrite()) return refused(errorCode.CLUSTER_AUTHORIZATION_FAILED)
+  if (broker.replicas.isolation.isIsolated && broker.producerIds.isExhausted) throw new BrokerIsolatedError()
   const expected = producerId < 0 ? null : { producerId, producerEpoch }
   try {
     if (transactionalId === null) return await identify(broker)

@@ -16,6 +16,7 @@ import type { Broker } from '../broker.ts'
 import { FrameReceiver } from '../cluster/frame-receiver.ts'
 import type { Block, BlockPool } from '../requests/block-pool.ts'
 import type { Handler, PipelinedHandler } from '../requests/handler.ts'
+import { BrokerIsolatedError } from '../requests/isolated-handlers.ts'
 import { CloseConnection } from '../requests/late-requests.ts'
 import { guaranteedBytes, ResponseMemory, type ResponseParts } from '../requests/response-memory.ts'
 import { type Capabilities, versionsToTell } from '../requests/versions.ts'
@@ -374,6 +375,7 @@ export class RequestConnection {
   }
 
   #failed(error: Error, apiName: string): void {
+    if (error instanceof BrokerIsolatedError) return this.end()
     if (!(error instanceof CloseConnection))
       this.#broker.log
         .named('kafka.server.KafkaApis')

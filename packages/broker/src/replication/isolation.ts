@@ -35,6 +35,11 @@ export class Isolation {
   #fencedEpoch = Number.NEGATIVE_INFINITY
   /** The brokers on the other side of a network partition. Empty unless this broker is isolated. */
   #isolatedFrom: readonly number[] = []
+  /**
+   * The brokers that may have taken over partitions during the most recent isolation. The list outlasts the
+   * isolation, until ZooKeeper, the controller or a follower has shown whether this broker was replaced.
+   */
+  #possibleSuccessors: readonly number[] = []
   #hasWarned = false
 
   constructor(options: IsolationOptions) {
@@ -51,12 +56,23 @@ export class Isolation {
   heardOf(followerId: number): void {
     const { clock, metadata } = this.#options
     if (metadata.isAlive(followerId)) this.#heardMs.set(followerId, clock.monotonicMs())
+    // No follower fetches from a fenced broker.
+    if (this.#possibleSuccessors.includes(followerId)) this.confirmed()
   }
 
   /** Call when the controller has given this broker its roles, for the registration of this epoch. */
   rolesGiven(brokerEpoch = this.#options.broker.epoch): void {
     this.#epochOfRoles = Math.max(this.#epochOfRoles, brokerEpoch)
     this.#hasWarned = false
+    this.confirmed()
+  }
+
+  /**
+   * Call when this broker is back in contact with the cluster, so that it would learn of a replacement.
+   * @internal
+   */
+  confirmed(): void {
+    this.#possibleSuccessors = []
   }
 
   /**
@@ -73,6 +89,7 @@ export class Isolation {
    */
   setIsolatedFrom(brokerIds: readonly number[]): void {
     this.#isolatedFrom = brokerIds
+    if (this.isIsolated) this.#possibleSuccessors = brokerIds
   }
 
   /**
@@ -97,7 +114,7 @@ export class Isolation {
 
   /** Whether the controller may consider this broker dead. */
   get isPossible(): boolean {
-    return this.isIsolated || this.#hasLostRegistration
+    return this.#possibleSuccessors.length > 0 || this.#hasLostRegistration
   }
 
   get #hasLostRegistration(): boolean {
@@ -105,10 +122,10 @@ export class Isolation {
   }
 
   /** Whether another replica may already lead the partition. */
-  concerns(partition: Partition): boolean {
-    if (this.isIsolatedFromIsr(partition)) return true
+  concerns({ isr, followers, log }: Partition): boolean {
+    if (!this.isPossible) return false
+    if (isr.some(id => this.#possibleSuccessors.includes(id))) return true
     if (!this.#hasLostRegistration) return false
-    const { isr, followers, log } = partition
     if (this.#epochOfRoles <= this.#fencedEpoch) return isr.length > 1
     const { broker, clock, lagLimitMs } = this.#options
     const others = isr.filter(id => id !== broker.id)

@@ -22,8 +22,16 @@ export class ProducerIds {
     this.#broker = broker
   }
 
+  /**
+   * Whether the next producer id requires a new block from ZooKeeper.
+   * @internal
+   */
+  get isExhausted(): boolean {
+    return this.#next > this.#end
+  }
+
   async next(): Promise<number> {
-    while (this.#next > this.#end) {
+    while (this.isExhausted) {
       this.#taking ??= this.#takeBlock().finally(() => {
         this.#taking = null
       })

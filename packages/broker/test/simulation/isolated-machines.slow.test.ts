@@ -2,9 +2,10 @@
 // every broker. Each machine has a ZooKeeper server and a broker, with the shipped timeouts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { errorCode } from '@vivarium/kafka-protocol'
+import { buildBatch, errorCode, initProducerId, produce } from '@vivarium/kafka-protocol'
 import { World } from '@vivarium/simulator'
 import {
+  Admin,
   Cluster,
   type ClusterOptions,
   GroupConsumer,
@@ -164,3 +165,77 @@ test('a producer pauses between Metadata requests while its partition has no lea
   world.network.heal()
   await during(world, 'it is written', sending)
 })
+
+test('a producer pauses between Metadata requests while every broker is isolated from all others', async () => {
+  const setup = await clusterWith([1, 2, 3])
+  const { world, isolate, connectTo } = setup
+  await createTopic(setup, 'spread', [
+    [1, 2],
+    [2, 3],
+    [3, 1],
+  ])
+  let requests = 0
+  const producer = new Producer(connectTo(1, { onRequest: () => void requests++ }))
+  const send = () => producer.send([0, 1, 2].map(partition => ({ topic: 'spread', partition, value: 'a' })))
+  await during(world, 'it is written', send())
+  for (const id of [1, 2]) isolate(id)
+  const sending = send()
+  await world.pass(promisedMs)
+  requests = 0
+  await world.pass(2_000)
+  assert.ok(requests > 0 && requests < 300, `${requests} requests in 2 s`)
+  world.network.heal()
+  await during(world, 'it is written', sending)
+})
+
+test('an isolated leader rejects a transactional batch without waiting for the transaction coordinator', async () => {
+  const { world, client, isolate } = await clusterWith([1, 2, 3])
+  isolate(1)
+  await world.pass(promisedMs)
+  const sender = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true }
+  const records = buildBatch({ records: [{ key: null, value: null, timestampMs: 1 }], ...sender })
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
+  const request = { transactionalId: 'payments', acks: -1, timeoutMs: 1_000, topicData }
+  const answer = await during(world, 'it answers', client.ask(1, produce, 9, request))
+  assert.equal(answer!.responses[0]!.partitionResponses[0]!.errorCode, errorCode.NOT_LEADER_OR_FOLLOWER)
+})
+
+test('requests that need ZooKeeper move from an isolated controller to another broker without delay', async () => {
+  const { world, cluster, isolate, connectTo } = await clusterWith([1, 2, 3])
+  const { id } = cluster.brokers.find(({ broker }) => broker!.controller.isActive)!
+  const client = connectTo(id)
+  await during(world, 'it knows the controller', client.refresh([]))
+  isolate(id)
+  await world.pass(promisedMs)
+  const beganMs = world.nowMs
+  await during(
+    world,
+    'it is created',
+    new Admin(client).createTopics([{ name: 'new', replicationFactor: 2 }]),
+  )
+  const identifying = connectTo(id).broker(id, initProducerId, {
+    transactionalId: null,
+    transactionTimeoutMs: 0,
+  })
+  await during(world, 'it is sent away', assert.rejects(identifying, /closed the connection/))
+  assert.ok(world.nowMs - beganMs < 500, `${world.nowMs - beganMs} ms`)
+})
+
+for (const [name, isolated, expected] of [
+  ['a replaced leader keeps rejecting clients', [1], errorCode.NOT_LEADER_OR_FOLLOWER],
+  ['a leader that was not replaced serves clients', [1, 2], errorCode.NONE],
+] as const)
+  test(`${name} when it reaches its peers again, but not ZooKeeper`, async () => {
+    const { world, cluster, client, isolate } = await clusterWith([1, 2, 3])
+    for (const id of isolated) isolate(id)
+    await world.pass(promisedMs)
+    world.network.heal()
+    const servers = cluster.ensemble.members.map(({ host }) => host)
+    world.partition(
+      cluster.brokers.map(({ host }) => host),
+      servers,
+      false,
+    )
+    await world.pass(promisedMs)
+    assert.equal(await during(world, 'it answers', client.write(1, 'orders', 0, 'a')), expected)
+  })
