@@ -115,8 +115,9 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * Whether this broker still has this state of the partition. Unlike `at`, this method ignores an isolation
-   * of the broker. Background work must outlast an isolation, because the broker may remain the coordinator.
+   * Whether the given coordinator state has not been unloaded. Unlike `at`, this method also succeeds while
+   * the broker is isolated. Background tasks must keep retrying during an isolation, because the broker may
+   * still be the coordinator afterwards.
    */
   holds(coordinated: Coordinated<S>): boolean {
     return this.#partitions.get(coordinated.index) === coordinated

@@ -15,8 +15,8 @@
  *
  * Invariants:
  * - Neither an outage of ZooKeeper alone nor a failure of other brokers alone makes a broker isolated.
- * - The isolation ends as soon as either sign is gone. If only the peers are back, the broker may have been
- *   replaced, so it leads again only when a follower fetches from it (`replication/isolation.ts`).
+ * - The isolation ends as soon as either sign is gone. If ZooKeeper is still unreachable, the broker acts as
+ *   leader again only after a follower has fetched from it (`replication/isolation.ts`).
  * - At most one probe is pending, and a broker that hears most of the cluster sends no probes.
  */
 import type { Log } from '@vivarium/platform'
@@ -27,8 +27,8 @@ import type { PeerWatch } from './peer-watch.ts'
 import { isInMinority, maxMissed } from './verdicts.ts'
 
 /**
- * Probing starts after the peers have been silent for this many heartbeat intervals. The early start lets the
- * broker send its clients away at about the time when its partitions get new leaders.
+ * The broker starts probing ZooKeeper after its peers have missed this many heartbeats. The value is below
+ * `maxMissed`, so that the probe's result is known by the time the peers count as unreachable.
  */
 const intervalsBeforeProbing = 2
 

@@ -92,9 +92,9 @@ export function seemsRunning(peer: {
 }
 
 /**
- * Whether a broker may be on the losing side of a network partition. That requires enough silent peers to
- * fence the broker, and these peers must make up at least half of the cluster. The second condition keeps a
- * large cluster serving if a few brokers fail during an outage of ZooKeeper.
+ * Whether a broker may be on the minority side of a network partition. At least half of the cluster's brokers
+ * must be unreachable. At least two brokers must be unreachable, because a single broker cannot fence
+ * another.
  */
 export function isInMinority({ peers, silentPeers }: { peers: number; silentPeers: number }): boolean {
   const brokers = peers + 1

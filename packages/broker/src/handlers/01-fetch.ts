@@ -92,8 +92,8 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   for (const entry of fetched)
     if (session !== null && entry.partition !== null && entry.isRead)
       session.rest(entry.from, entry.partition, reader)
-  // A partition does not change when this broker is cut off from the cluster, so nothing else would wake an
-  // idle partition to tell the consumer that it must look for a new leader.
+  // A fetch session normally skips partitions without new records. If this broker may have lost its
+  // leadership, check every partition in the next fetch, so that the consumer gets NOT_LEADER_OR_FOLLOWER.
   if (reader.replicaId < 0 && broker.replicas.isolation.isPossible) session?.wakeAll()
   return response
 })

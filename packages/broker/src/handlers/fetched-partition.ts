@@ -156,7 +156,8 @@ export class FetchedPartition {
     const isGone = this.#broker.replicas.partition(from.topic, from.partition) !== partition
     const { needsLeader, replicaId } = this.#reader
     const { isolation } = this.#broker.replicas
-    // A possibly stale replica rejects only consumers. The controller tells followers where to fetch.
+    // If this replica may be stale, reject consumers, so that they look for the current leader. Followers are
+    // still served, because the controller tells them when the leader changes.
     const mayBeStale = replicaId < 0 && (partition.isCutOff || isolation.isIsolatedFromIsr(partition))
     const isRefused = (needsLeader && !partition.isLeader) || mayBeStale
     if (isGone || isRefused) {

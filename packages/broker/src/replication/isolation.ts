@@ -36,8 +36,9 @@ export class Isolation {
   /** The brokers on the other side of a network partition. Empty unless this broker is isolated. */
   #isolatedFrom: readonly number[] = []
   /**
-   * The brokers that may have taken over partitions during the most recent isolation. The list outlasts the
-   * isolation, until ZooKeeper, the controller or a follower has shown whether this broker was replaced.
+   * The brokers that may have become leaders of this broker's partitions while this broker was isolated. The
+   * list is cleared when this broker reaches ZooKeeper, gets its roles from the controller, or receives a
+   * fetch from a listed broker.
    */
   #possibleSuccessors: readonly number[] = []
   #hasWarned = false
@@ -56,7 +57,7 @@ export class Isolation {
   heardOf(followerId: number): void {
     const { clock, metadata } = this.#options
     if (metadata.isAlive(followerId)) this.#heardMs.set(followerId, clock.monotonicMs())
-    // No follower fetches from a fenced broker.
+    // The fetch shows that this broker was not fenced, because followers stop fetching from a fenced broker.
     if (this.#possibleSuccessors.includes(followerId)) this.confirmed()
   }
 
@@ -68,7 +69,7 @@ export class Isolation {
   }
 
   /**
-   * Call when this broker is back in contact with the cluster, so that it would learn of a replacement.
+   * Lets this broker act as leader again after an isolation. Call when contact with the cluster is restored.
    * @internal
    */
   confirmed(): void {

@@ -316,7 +316,7 @@ export class TransactionCoordinator {
           decide.complete(ended, this.#broker.clock.wallMs()),
         )
         if (code === errorCode.NONE) return
-        // An isolated broker rejects every attempt, and has already logged the reason.
+        // Do not log NOT_COORDINATOR: every retry fails with that error while this broker is isolated.
         if (code !== errorCode.NOT_COORDINATOR)
           this.#log.warn(`Could not store that the transaction of ${entry.id} is complete (error ${code})`)
         this.unstoredEnds++

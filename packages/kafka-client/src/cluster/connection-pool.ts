@@ -15,7 +15,10 @@ export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'joi
 
 /** The lanes that do not belong to a single reader or group member. */
 const sharedLanes: readonly Lane[] = ['control', 'admin', 'fetch', 'produce']
-/** A connection that was used more recently than this may still be sending records with `acks: 0`. */
+/**
+ * A connection must be idle for this long before `closeIdle` closes it. Closing it sooner could drop buffered
+ * records with `acks: 0`.
+ */
 const minIdleMs = 1_000
 
 /**

@@ -160,7 +160,8 @@ export class SilentBrokers {
       const [id, address] = witnesses[(first + n) % witnesses.length]!
       const others = late.filter(({ brokerId }) => brokerId !== id)
       this.#witnessesInFlight.add(id)
-      // The witness may have failed too. An unanswered question must not block its connection after it returns.
+      // Monitor this Metadata request too, because the broker that receives it may also have failed.
+      // Otherwise the unanswered request would block the connection until the request timeout.
       const endWatch = this.watch({ brokerId: id, address, lane: 'control' })
       this.#question(id, address, others)
         // Ignore a failed query, because it says nothing about the unresponsive broker. The late requests

@@ -65,9 +65,10 @@ test('followers disconnect from a leader that loses power and restarts before it
   }
 })
 
-test('a follower disconnects from a leader with a smaller id that has restarted at an unreachable address', async () => {
+test('a follower starts an election after its leader restarts at an unreachable address', async () => {
   const site = await Site.start(1)
   const { world } = site
+  // Make server 3 a follower. It has the largest id, so it must open its election connections itself.
   const follower = site.members[2]!
   follower.kill()
   await site.replaced(follower, 2_000)

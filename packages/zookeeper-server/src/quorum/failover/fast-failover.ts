@@ -8,7 +8,7 @@
  * | the leader has restarted                           | its learners leave it, and an election follows     |
  * | the elected server is silent, or does not lead     | a learner that is still dialling it gives up       |
  * | the voters follow another leader, or look for one  | this leader steps down                             |
- * | the leader suspects a member                       | its clients and ZooKeeper observers can move away  |
+ * | the leader suspects a member                       | that member's clients and observers switch servers |
  * | the voters cannot connect to this server           | it avoids leading, and fails its readiness check   |
  * | a learner cannot connect to this leader            | the leader opens the connection: it calls back     |
  *
@@ -98,9 +98,9 @@ export class FastFailover implements Greeter {
    */
   #masterProcess: { sid: Sid; incarnation: number } | null = null
   /**
-   * Whether the leader has asked for a new election connection since its last heartbeat. If the heartbeats do
-   * not resume, the leader has restarted at an address that this server cannot reach. The new process sends
-   * no heartbeats to this server, because it has not received this server's vote.
+   * Whether the leader has asked for a new election connection since its last heartbeat. A leader does that
+   * after a restart. If this server cannot connect to the restarted leader, no heartbeats arrive, and that
+   * request is the only sign of the restart.
    */
   #hasLeaderRedialled = false
   /**

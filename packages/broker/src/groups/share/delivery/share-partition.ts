@@ -95,8 +95,9 @@ export class SharePartition {
   #deadLetterWrite: Promise<void> | null = null
   #isEnded = false
   /**
-   * Stays true even if an isolated broker turns out to be the leader after all. Loading the state and writing
-   * dead letters have stopped by then, so a new `SharePartition` must replace this object.
+   * Whether this broker has ever stopped acting as the partition's leader since this object was created. This
+   * object's background tasks end at that point. If the broker leads again, it creates a new
+   * `SharePartition`.
    */
   #hasLostLeadership = false
   readonly #unstored: Unstored[] = []
