@@ -62,8 +62,9 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
 const askedWhileIsolated = new WeakSet<RequestContext['client']>()
 
 /**
- * Disconnects a client that keeps asking an isolated broker for the controller. The first request on a
- * connection is tolerated, because some clients send such a request to check the cluster id after connecting.
+ * Closes a connection after its second Metadata request without topics. Admin clients repeat that request
+ * until they find the controller, which an isolated broker does not know. The first request leaves the
+ * connection open, because Vivarium's client sends it after connecting, to check the cluster id.
  */
 function disconnectIfRepeated({ client, disconnect }: RequestContext): void {
   if (askedWhileIsolated.has(client)) disconnect?.()
@@ -124,7 +125,8 @@ async function byName(
     return missing(name, ZERO_UUID, errorCode.TOPIC_AUTHORIZATION_FAILED)
   if (broker.metadata.topic(name) !== null) return known(broker, context, name, request)
   if (broker.replicas.isolation.isIsolated) {
-    // The topic may have been created during the isolation, so the client must ask another broker.
+    // This broker does not know the topic, but the rest of the cluster may have created it in the meantime.
+    // Make the client ask another broker.
     context.disconnect?.()
     return missing(name, ZERO_UUID, errorCode.LEADER_NOT_AVAILABLE)
   }

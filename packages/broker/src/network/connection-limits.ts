@@ -29,11 +29,12 @@ class Entry {
 /**
  * Decides which connections a broker accepts, and when, before anything is read from them.
  *
- *  max.connections.per.ip, .overrides   closed immediately
- *  connection_creation_rate of an ip    closed after a while, so that the client cannot reconnect sooner (KIP-612)
- *  max.connections                      waits until another one closes. Other brokers do not wait: the
- *                                       idlest client connection is closed for them (KIP-402)
- *  max.connection.creation.rate         waits
+ * - Above `max.connections.per.ip` or its overrides, the broker closes the new connection immediately.
+ * - Above an address's `connection_creation_rate`, the broker holds the new connection for the throttle time
+ *   and then closes it (KIP-612).
+ * - Above `max.connections`, the new connection waits until another connection closes. To admit another
+ *   broker, the broker closes its idlest client connection instead (KIP-402).
+ * - Above `max.connection.creation.rate`, the new connection waits.
  */
 export class ConnectionLimits {
   readonly #broker: LimitsHost

@@ -13,7 +13,7 @@ import {
  */
 export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'join' | 'jobs'} ${string}`
 
-/** The lanes that do not belong to a single reader or group member. */
+/** The kinds of connection that all producers, consumers and admin clients of a `Cluster` share. */
 const sharedLanes: readonly Lane[] = ['control', 'admin', 'fetch', 'produce']
 /**
  * A connection must be idle for this long before `closeIdle` closes it. Closing it sooner could drop buffered

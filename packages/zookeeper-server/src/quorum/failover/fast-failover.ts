@@ -93,8 +93,8 @@ export class FastFailover implements Greeter {
    */
   #disagreements = 0
   /**
-   * The process of the leader or observer master to which this learner is connected. Null until that process
-   * has sent a heartbeat.
+   * Identifies the server from which this learner gets its transactions. `incarnation` changes whenever that
+   * server restarts. Null until the server has sent a heartbeat.
    */
   #masterProcess: { sid: Sid; incarnation: number } | null = null
   /**

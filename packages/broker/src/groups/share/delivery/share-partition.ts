@@ -95,9 +95,8 @@ export class SharePartition {
   #deadLetterWrite: Promise<void> | null = null
   #isEnded = false
   /**
-   * Whether this broker has ever stopped acting as the partition's leader since this object was created. This
-   * object's background tasks end at that point. If the broker leads again, it creates a new
-   * `SharePartition`.
+   * Set when this broker stops acting as the partition's leader, which ends this object's background tasks.
+   * The flag is never reset: if the broker leads again, it creates a new `SharePartition`.
    */
   #hasLostLeadership = false
   readonly #unstored: Unstored[] = []
