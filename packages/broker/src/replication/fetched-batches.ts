@@ -43,3 +43,22 @@ export function hasNewGaps({ log }: Partition, records: Buffer, leaderHighWaterm
   }
   return false
 }
+
+/**
+ * Detects a damaged log that ends in the middle of the leader's next batch. Returns that batch's base offset,
+ * to which the follower must truncate, or null.
+ *
+ * If the last batches of a log are unreadable, recovery takes the log end offset from the checkpoint files. A
+ * damaged checkpoint can give an offset inside a batch, and no copy of whole batches can then repair the log.
+ * The truncation removes only offsets that are already reported as lost.
+ */
+export function incompleteBatchOffset({ log }: Partition, records: Buffer): number | null {
+  if (!log.isDamaged) return null
+  const batch = new BatchCursor(records)
+  if (!batch.next() || batch.baseOffset >= log.logEndOffset) return null
+  const isLost = log.damage
+    .values()
+    .flatMap(({ lost = [] }) => lost)
+    .some(({ offset, nextOffset }) => offset <= batch.baseOffset && nextOffset === log.logEndOffset)
+  return isLost ? batch.baseOffset : null
+}

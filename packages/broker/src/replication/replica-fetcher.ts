@@ -15,7 +15,7 @@ import { hasSpaceToFollow, mayAppendFetched, mayCopy } from '../disk-space/full-
 import type { Release } from '../requests/block-pool.ts'
 import { byTopicId } from './by-topic-id.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
-import { hasNewGaps, plausibleBatches } from './fetched-batches.ts'
+import { hasNewGaps, incompleteBatchOffset, plausibleBatches } from './fetched-batches.ts'
 import type { Partition } from './partition.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 import { truncationOffset } from './truncation.ts'
@@ -325,6 +325,11 @@ export class ReplicaFetcher {
     try {
       partition.lacksSpace = records !== null && !this.#hasSpaceFor(partition, records)
       if (records !== null && records.length > 0 && !partition.lacksSpace) {
+        const incomplete = incompleteBatchOffset(partition, records)
+        if (incomplete !== null) {
+          this.#cut(followed, () => log.truncateDiverging(incomplete))
+          return false
+        }
         if (hasNewGaps(partition, records, highWatermark)) {
           // The leader has compacted these batches, so they may lack tombstones. First record in the log's
           // checkpoint that tombstones may be missing, and then fetch the batches again. The checkpoint

@@ -110,6 +110,24 @@ test('a follower with an empty disk rejoins the ISR although the leader’s log 
   )
 })
 
+test('a follower recovers if its last batch is damaged, and its recovery point lies inside that batch', async () => {
+  const { world, cluster, client, flip, first, third } = await scene()
+  const record = { key: null, value: Buffer.from('<last>'), timestampMs: 1 }
+  const records = buildBatch({ records: [record, record] })
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
+  await during(world, 'it is written', client.ask(1, produce, 9, { acks: -1, timeoutMs: 1_000, topicData }))
+  await world.pass(6_000)
+  third.kill()
+  flip(third, '<last>')
+  world
+    .machine(third.host)
+    .disk.install('/kafka/recovery-point-offset-checkpoint', `0\n1\norders 0 ${count + 1}\n`)
+  third.boot()
+  await world.pass(10_000)
+  assert.ok(isWhole(cluster), 'all replicas are in sync')
+  assert.deepEqual(storedBytes(cluster, third), storedBytes(cluster, first))
+})
+
 test('leadership moves to a healthy replica while the repair of the damaged replica is delayed', async () => {
   const { world, cluster, flip, consume, first } = await scene({ 'vivarium.disk.reserve.bytes': 0 })
   const { disk } = world.machine(first.host)

@@ -7,7 +7,7 @@ import { live } from './scenario.ts'
 const onlySeed = process.env.SEED
 const minSeeds = 12
 /** Seeds that have failed once. */
-const failedBefore = [9_300_944, 9_301_726, 240_195_981, 500_703, 604_954_413]
+const failedBefore = [9_300_944, 9_301_726, 240_195_981, 500_703, 604_954_413, 824_068_476]
 /** Enough for the rarest fault. Each change of the code gives the seeds other event histories. */
 const maxSeeds = 60
 
