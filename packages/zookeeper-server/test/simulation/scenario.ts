@@ -213,10 +213,12 @@ function strike(
     () => {
       events.add('slow fsync')
       const { disk } = world.machine(victim.host)
-      const { latencyMs } = disks
-      disk.faults = { ...disk.faults, latencyMs: [300, 1_500] }
+      const { latencyMs, stallRate } = disks
+      // Turn off stalls, which multiply the latency by 100. A single operation could otherwise take minutes,
+      // and would still be pending when the run has ended all faults and checks the recovery.
+      disk.faults = { ...disk.faults, latencyMs: [300, 1_500], stallRate: 0 }
       world.timeline.after(1_000, () => {
-        disk.faults = { ...disk.faults, latencyMs }
+        disk.faults = { ...disk.faults, latencyMs, stallRate }
       })
     },
     () => {

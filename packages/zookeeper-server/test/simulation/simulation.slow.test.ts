@@ -8,6 +8,8 @@ const mendedSeeds = [
   210_339_674,
   // A client asked only an unreachable server and a leaderless observer about its silent server.
   165,
+  // An injected disk stall lasted longer than the time that is allowed for recovery.
+  270_992_798,
 ]
 const seeds =
   process.env.SEED === undefined
