@@ -128,12 +128,13 @@ async function setUp(parts: AsyncDisposableStack, { secure = false } = {}) {
     await read(last, /Firing for/)
     return annotations
   }
+  const untilQuiet = (rule: RegExp) => until(async () => !(await firing(rule)), monitorLog, 5 * minuteMs)
   /** The page tells the same story afterwards. */
   const resolved = async (rule: RegExp) => {
-    await until(async () => !(await firing(rule)), monitorLog, 5 * minuteMs)
+    await untilQuiet(rule)
     await read({ ...last, name: `${last.name}-resolved` }, /Resolved after/)
   }
-  return { site, cluster, kafka, producer, start, investigate, resolved }
+  return { site, cluster, kafka, producer, start, investigate, resolved, untilQuiet }
 }
 
 test('incidents show impact, cause and evidence on a cluster without TLS or authentication', {
@@ -141,7 +142,7 @@ test('incidents show impact, cause and evidence on a cluster without TLS or auth
   timeout: 30 * minuteMs,
 }, async t => {
   await using parts = new AsyncDisposableStack()
-  const { site, cluster, producer, start, investigate, resolved } = await setUp(parts)
+  const { site, cluster, producer, start, investigate, resolved, untilQuiet } = await setUp(parts)
   const [brokers, servers] = [cluster.all('broker'), cluster.all('zookeeper')]
 
   await t.test('a slow fsync in ZooKeeper raises FsyncSlow, and the incident names the host', async () => {
@@ -204,11 +205,14 @@ test('incidents show impact, cause and evidence on a cluster without TLS or auth
       evidence: /ENOSPC|no space left/i,
     })
     free()
+    // Read the page before restarting the servers. If this host runs the ZooKeeper leader, the restart causes
+    // an election, and the page would rightly report that election as the incident's worst impact.
+    await resolved(/BrokerDiskFull/)
     for (const service of [servers[2]!, brokers[2]!]) {
       await service.kill()
       await start([service])
     }
-    await resolved(/DiskFull|Down/)
+    await untilQuiet(/DiskFull|Down/)
   })
 })
 
