@@ -50,7 +50,10 @@ export function hasNewGaps({ log }: Partition, records: Buffer, leaderHighWaterm
  *
  * If the last batches of a log are unreadable, recovery takes the log end offset from the checkpoint files. A
  * damaged checkpoint can give an offset inside a batch, and no copy of whole batches can then repair the log.
- * The truncation removes only offsets that are already reported as lost.
+ *
+ * The truncation must remove only offsets that are already reported as lost. `truncateDiverging` cuts a
+ * segment at its first lost range, so this function returns null while the segment has an earlier lost range.
+ * The intact batches between the two ranges may be the last copy.
  */
 export function incompleteBatchOffset({ log }: Partition, records: Buffer): number | null {
   if (!log.isDamaged) return null
@@ -58,7 +61,7 @@ export function incompleteBatchOffset({ log }: Partition, records: Buffer): numb
   if (!batch.next() || batch.baseOffset >= log.logEndOffset) return null
   const isLost = log.damage
     .values()
-    .flatMap(({ lost = [] }) => lost)
+    .flatMap(({ lost = [] }) => lost.slice(0, 1))
     .some(({ offset, nextOffset }) => offset <= batch.baseOffset && nextOffset === log.logEndOffset)
   return isLost ? batch.baseOffset : null
 }

@@ -110,8 +110,10 @@ test('a follower with an empty disk rejoins the ISR although the leader’s log 
   )
 })
 
-test('a follower recovers if its last batch is damaged, and its recovery point lies inside that batch', async () => {
-  const { world, cluster, client, flip, first, third } = await scene()
+/** Kills the third broker, damages its last batch, and moves its recovery point into that batch. */
+async function sceneWithDamagedTail(settings: Record<string, number> = {}) {
+  const made = await scene(settings)
+  const { world, client, flip, third } = made
   const record = { key: null, value: Buffer.from('<last>'), timestampMs: 1 }
   const records = buildBatch({ records: [record, record] })
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
@@ -122,10 +124,29 @@ test('a follower recovers if its last batch is damaged, and its recovery point l
   world
     .machine(third.host)
     .disk.install('/kafka/recovery-point-offset-checkpoint', `0\n1\norders 0 ${count + 1}\n`)
+  return made
+}
+
+test('a follower recovers if its last batch is damaged, and its recovery point lies inside that batch', async () => {
+  const { world, cluster, first, third } = await sceneWithDamagedTail()
   third.boot()
   await world.pass(10_000)
   assert.ok(isWhole(cluster), 'all replicas are in sync')
   assert.deepEqual(storedBytes(cluster, third), storedBytes(cluster, first))
+})
+
+test('a follower whose last batch is damaged keeps the only intact copy of an earlier batch', async () => {
+  const { world, cluster, client, flip, consume, first, second, third } = await sceneWithDamagedTail({
+    'log.segment.bytes': 1_000_000,
+  })
+  for (const broker of cluster.brokers) flip(broker, '<20>')
+  for (const broker of [first, second]) flip(broker, '<51>')
+  third.boot()
+  await world.pass(20_000)
+  const lost = { topic: 'orders', partition: 0, offset: 20, nextOffset: 21 }
+  await during(world, 'it is skipped', client.ask(leaderOf(cluster)!.id, skipDamaged, 0, lost))
+  assert.deepEqual(await consume(20_000), [...all.toSpliced(20, 1), count, count + 1])
+  await world.until('all replicas are in sync', 60_000, () => isWhole(cluster))
 })
 
 test('leadership moves to a healthy replica while the repair of the damaged replica is delayed', async () => {
