@@ -22,6 +22,7 @@
  *   fail with a retriable `ConnectionError`. So order, idempotence and transactions rest on the same code as
  *   after a timeout, and never on the evidence being right.
  * - Each witness has at most one question to answer at a time.
+ * - Late questions do not cause further questions forever, so an idle client stops polling.
  */
 import { errorCode, findCoordinator, type MetadataResponse, metadata } from '@vivarium/kafka-protocol'
 import type { Clock, Timer } from '@vivarium/platform'
@@ -73,6 +74,8 @@ interface Wait extends Duty {
    * time does not count as lateness.
    */
   readonly allowedMs?: number | undefined
+  /** Whether `SilentBrokers` itself has sent this request, to ask about another broker. */
+  readonly isQuestion?: boolean
 }
 
 /** The parts of a `Cluster` that `SilentBrokers` uses. */
@@ -153,6 +156,7 @@ export class SilentBrokers {
     const witnesses = [...this.#cluster.brokers()].filter(
       ([id]) => !this.#witnessesInFlight.has(id) && late.some(({ brokerId }) => brokerId !== id),
     )
+    const isApplicationWaiting = late.some(({ isQuestion }) => !isQuestion)
     // Rotate through the other brokers, so that the client does not keep asking one broker that may have
     // stale metadata.
     const first = this.#rounds++
@@ -160,15 +164,18 @@ export class SilentBrokers {
       const [id, address] = witnesses[(first + n) % witnesses.length]!
       const others = late.filter(({ brokerId }) => brokerId !== id)
       this.#witnessesInFlight.add(id)
-      // Monitor this Metadata request too, because the broker that receives it may also have failed.
-      // Otherwise the unanswered request would block the connection until the request timeout.
-      const endWatch = this.watch({ brokerId: id, address, lane: 'control' })
+      // Monitor this Metadata request too, because the broker that receives it may also have failed. Do so
+      // only while an application's request is late. Otherwise, with two unreachable brokers, the client
+      // would ask each broker about the other forever.
+      const endWatch = isApplicationWaiting
+        ? this.watch({ brokerId: id, address, lane: 'control', isQuestion: true })
+        : null
       this.#question(id, address, others)
         // Ignore a failed query, because it says nothing about the unresponsive broker. The late requests
         // still have their own timeouts.
         .catch(() => {})
         .finally(() => {
-          endWatch()
+          endWatch?.()
           this.#witnessesInFlight.delete(id)
         })
     }
