@@ -24,6 +24,7 @@ import { isBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
 import type { PeerWatch } from './peer-watch.ts'
+import { loadSuspicion } from './stored-suspicion.ts'
 import { isInMinority, maxMissed } from './verdicts.ts'
 
 /**
@@ -63,12 +64,15 @@ export class IsolationWatch {
   }
 
   async #probe(): Promise<void> {
-    const { id, zookeeper, replicas } = this.#broker
+    const { id, epoch: brokerEpoch, zookeeper, replicas } = this.#broker
     this.#isProbing = true
     try {
       await zookeeper.multi([{ op: 'check', path: paths.broker(id), version: -1 }])
       this.#unconfirmedIntervals = 0
-      replicas.isolation.confirmed()
+      // A fenced broker keeps its registration, so only the suspicion znode shows whether it was replaced.
+      const { suspicion } = await loadSuspicion(zookeeper, id)
+      const isFenced = suspicion?.state === 'fenced' && suspicion.brokerEpoch === brokerEpoch
+      if (!isFenced) replicas.isolation.confirmed()
     } catch (error) {
       // An expired session or a missing registration is logged elsewhere, and counts as a failed probe.
       if (isBug(error)) this.#log.error('Could not check whether this broker is isolated', error)

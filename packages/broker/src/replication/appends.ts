@@ -78,7 +78,7 @@ export class Appends {
     append: (findings: Findings | null) => void,
   ): void {
     const found = this.#replicas.partition(topic, partition)
-    if (found === null || !found.isLeader) append(null)
+    if (found === null || !found.isSureLeader) append(null)
     else found.log.whenInspected(records, append)
   }
 

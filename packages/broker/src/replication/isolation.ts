@@ -37,8 +37,8 @@ export class Isolation {
   #isolatedFrom: readonly number[] = []
   /**
    * The brokers that may have become leaders of this broker's partitions while this broker was isolated. The
-   * list is cleared when this broker reaches ZooKeeper, gets its roles from the controller, or receives a
-   * fetch from a listed broker.
+   * list is cleared when ZooKeeper shows that this broker was not fenced, when the controller assigns this
+   * broker's roles, or when a listed broker fetches from this broker.
    */
   #possibleSuccessors: readonly number[] = []
   #hasWarned = false
@@ -90,7 +90,8 @@ export class Isolation {
    */
   setIsolatedFrom(brokerIds: readonly number[]): void {
     this.#isolatedFrom = brokerIds
-    if (this.isIsolated) this.#possibleSuccessors = brokerIds
+    // Keep the brokers that have become reachable again, because they may still have taken over as leaders.
+    if (this.isIsolated) this.#possibleSuccessors = [...new Set([...this.#possibleSuccessors, ...brokerIds])]
   }
 
   /**

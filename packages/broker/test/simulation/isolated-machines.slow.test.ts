@@ -2,7 +2,7 @@
 // every broker. Each machine has a ZooKeeper server and a broker, with the shipped timeouts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { buildBatch, errorCode, initProducerId, produce } from '@vivarium/kafka-protocol'
+import { buildBatch, errorCode, initProducerId, metadata, produce } from '@vivarium/kafka-protocol'
 import { World } from '@vivarium/simulator'
 import {
   Admin,
@@ -239,3 +239,76 @@ for (const [name, isolated, expected] of [
     await world.pass(promisedMs)
     assert.equal(await during(world, 'it answers', client.write(1, 'orders', 0, 'a')), expected)
   })
+
+/** Writes a record to broker 1 with `acks=1`, and resolves to the error code. */
+async function writeWithoutReplication({ world, client }: Setup) {
+  const records = buildBatch({ records: [{ key: null, value: null, timestampMs: 1 }] })
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
+  const answer = await during(
+    world,
+    'it answers',
+    client.ask(1, produce, 9, { acks: 1, timeoutMs: 1_000, topicData }),
+  )
+  return answer?.responses[0]?.partitionResponses[0]?.errorCode
+}
+
+test('a replaced leader keeps rejecting writes when only its link to the new leader recovers', async () => {
+  const setup = await clusterWith([1, 2], [1, 2, 3, 4, 5])
+  const { world, cluster, isolate } = setup
+  world.network.retransmitsSyn = true
+  await world.pass(2_000)
+  isolate(1)
+  await world.pass(promisedMs)
+  world.network.heal()
+  const unreachable = [...cluster.brokers.slice(2), ...cluster.ensemble.members].map(({ host }) => host)
+  world.partition([cluster.brokers[0]!.host], unreachable, false)
+  await world.pass(promisedMs)
+  assert.equal(await writeWithoutReplication(setup), errorCode.NOT_LEADER_OR_FOLLOWER)
+})
+
+test('a replaced leader acknowledges no write while it reconnects to ZooKeeper', async () => {
+  const setup = await clusterWith([1, 2, 3])
+  const { world, cluster, isolate } = setup
+  world.network.retransmitsSyn = true
+  await world.pass(2_000)
+  isolate(1)
+  await world.pass(promisedMs + 1_000)
+  world.network.heal()
+  const partition = cluster.brokers[0]!.broker!.replicas.partition('orders', 0)!
+  for (const endMs = world.nowMs + 20_000; partition.isLeader && world.nowMs < endMs; )
+    assert.notEqual(await writeWithoutReplication(setup), errorCode.NONE)
+  assert.ok(!partition.isLeader, 'the broker has become a follower')
+})
+
+test('a client that cannot reach two brokers stops polling for metadata once it is idle', async () => {
+  const { world, cluster, connectTo } = await clusterWith([1, 2, 3], [1, 2, 3, 4, 5])
+  let requests = 0
+  const client = connectTo(1, { onRequest: () => void requests++ })
+  await during(world, 'it knows the brokers', client.refresh([]))
+  world.partition(
+    ['10.0.5.1'],
+    cluster.brokers.slice(3).map(({ host }) => host),
+    false,
+  )
+  await during(world, 'the request fails', assert.rejects(client.broker(5, metadata, { topics: [] })))
+  await world.pass(30_000)
+  requests = 0
+  await world.pass(10_000)
+  assert.equal(requests, 0)
+})
+
+test('a queue resumes after its leader was isolated but not replaced', async () => {
+  const { world, isolate, connectTo } = await clusterWith([1, 2, 3])
+  const received: string[] = []
+  void queue(connectTo(1), ({ value }) => void received.push(String(value)))
+  const producer = new Producer(connectTo(1))
+  void producer.send([{ topic: 'orders', value: 'before' }])
+  await world.until('the first record arrives', 60_000, () => received.length > 0)
+  await world.pass(2_000)
+  for (const id of [1, 2]) isolate(id)
+  await world.pass(promisedMs)
+  world.network.heal()
+  void producer.send([{ topic: 'orders', value: 'after' }])
+  await world.until('the second record arrives', 20_000, () => received.length > 1)
+  assert.deepEqual(received, ['before', 'after'])
+})
