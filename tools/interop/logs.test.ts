@@ -224,7 +224,7 @@ for (const kind of ['ours', 'apache'] as const) {
       await Promise.all(deployment.all('broker').map(broker => broker.kill()))
       report(t, 'the same while Kafka is down', await measure(markers / 2, markers))
       const paged = () => pager.pages.map(({ rule }) => rule).filter(rule => rule.startsWith('Marker'))
-      assert.equal(paged().length, markers)
+      assert.equal(paged().length, markers, `${paged().length} notifications\n${logsOf(deployment)()}`)
 
       for (const [index, role] of (['active', 'standby', 'active'] as const).entries()) {
         const victim = (await untilPaired())[role]

@@ -362,11 +362,16 @@ export class LogFollower {
   }
 
   /** Opens a file that a search has found. Returns null if the file has been rotated since the search. */
-  async #open({ path, inode }: Seen): Promise<LogFile | null> {
+  async #open({ path, inode, id }: Seen): Promise<LogFile | null> {
     const file = await this.#files.open(path)
-    if (file?.inode === inode) return file
-    await file?.close()
-    return null
+    let isSameFile = false
+    try {
+      // Compare the content too, because `copytruncate` keeps the inode.
+      isSameFile = file?.inode === inode && (id === null || (await isCopyOf(file, id)))
+      return isSameFile ? file : null
+    } finally {
+      if (!isSameFile) await file?.close()
+    }
   }
 
   /** The start of the first line within the backlog. */

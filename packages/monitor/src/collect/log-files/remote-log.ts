@@ -86,8 +86,7 @@ export class RemoteLog implements LogFiles {
     signal.addEventListener('abort', () => this.#client.close())
     for (let waits = false; !signal.aborted; await sleep(this.#clock, waits ? batchMs : reconnectMs, signal))
       try {
-        const after = this.#version
-        const { value, bytes } = await this.#ask<'follow'>({ ask: 'follow', after, waits })
+        const { value, bytes } = await this.#askForNews(waits)
         // A server that is about to exit stays up only until our next `follow` request acknowledges its last
         // lines. So fetch the last bytes of its rotated files now, before sending that request.
         if (value.isSpool && (!waits || !this.#isCurrent(value.current))) await this.#list(true)
@@ -121,7 +120,11 @@ export class RemoteLog implements LogFiles {
         const file = known()
         const count =
           file === undefined ? copyHead(opened.head, into, position) : copyKnown(file, into, position)
-        return count ?? (await this.#fetch(opened, position, into.length)).bytes.copy(into)
+        if (count !== null) return count
+        // Do not read beyond the cached size, although the file may have grown. Otherwise `size` would return
+        // less than the reader's position, and the reader would conclude that the file was truncated.
+        const length = file === undefined ? into.length : Math.min(into.length, file.sizeBytes - position)
+        return (await this.#fetch(opened, position, length)).bytes.copy(into)
       },
       close: async () => {},
     }
@@ -133,9 +136,7 @@ export class RemoteLog implements LogFiles {
       // The file that we have cached as the current file may just have been rotated. If so, mark it as
       // replaced. Otherwise a reader would get the same lines twice: from the cache, and from the rotated
       // copy in the new list.
-      const current = this.#current
-      if (current !== null && current.sizeBytes > 0 && (await this.#fetch(current, 0, 0)).sizeBytes === 0)
-        this.#replaced = current
+      await this.#markCurrentIfReplaced()
     }
     return [...this.#rotated.keys()]
   }
@@ -151,6 +152,26 @@ export class RemoteLog implements LogFiles {
 
   #ask<Ask extends keyof FeedResponses>(request: Asked<Ask>) {
     return this.#client.ask<FeedResponses[Ask]>({ ...request, log: this.#kind }, timeoutMs)
+  }
+
+  /**
+   * Asks for the state of the current file. If the cached file is marked as replaced during the request, the
+   * response may still describe the replaced file, so the request is repeated.
+   */
+  async #askForNews(waits: boolean) {
+    const request = { ask: 'follow', after: this.#version } as const
+    const replacedBefore = this.#replaced
+    const news = await this.#ask<'follow'>({ ...request, waits })
+    return this.#replaced === replacedBefore ? news : this.#ask<'follow'>({ ...request, waits: false })
+  }
+
+  async #markCurrentIfReplaced(): Promise<void> {
+    const current = this.#current
+    if (current === null || current === this.#replaced || current.sizeBytes === 0) return
+    if ((await this.#fetch(current, 0, 0)).sizeBytes > 0) return
+    this.#replaced = current
+    // A `follow` response may have updated the cache during the check, and may be outdated too.
+    return this.#markCurrentIfReplaced()
   }
 
   #pathOf(inode: string): string {
