@@ -8,8 +8,8 @@
  *
  * 1. The broker refuses connections or misses heartbeats. This sign alone proves nothing, because a firewall
  *    can cause it.
- * 2. The broker does not answer through ZooKeeper. This sign alone proves nothing either, because the broker
- *    may only have lost its ZooKeeper server.
+ * 2. The broker does not write to ZooKeeper when it is asked to prove that it is alive. This sign alone
+ *    proves nothing either, because the broker may only have lost its ZooKeeper server.
  *
  * Each broker has a suspicion znode, which the other brokers (the observers) and the suspect both write:
  *
@@ -92,9 +92,9 @@ export function seemsRunning(peer: {
 }
 
 /**
- * Whether a broker may be on the minority side of a network partition. At least half of the cluster's brokers
- * must be unreachable. At least two brokers must be unreachable, because a single broker cannot fence
- * another.
+ * Whether a broker may be on the minority side of a network partition, because it cannot reach at least half
+ * of the cluster's brokers. One unreachable broker is never enough, because it takes two brokers to declare
+ * that another broker has failed.
  */
 export function isInMinority({ peers, silentPeers }: { peers: number; silentPeers: number }): boolean {
   const brokers = peers + 1

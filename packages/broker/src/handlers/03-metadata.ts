@@ -62,9 +62,10 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
 const askedWhileIsolated = new WeakSet<RequestContext['client']>()
 
 /**
- * Closes a connection after its second Metadata request without topics. Admin clients repeat that request
- * until they find the controller, which an isolated broker does not know. The first request leaves the
- * connection open, because Vivarium's client sends it after connecting, to check the cluster id.
+ * While this broker is isolated, it cannot name the controller, so admin clients keep sending Metadata
+ * requests without topics. This function closes the connection after the second such request, so that the
+ * client asks another broker. The first request is allowed, because Vivarium's client sends it after
+ * connecting, to check the cluster id.
  */
 function disconnectIfRepeated({ client, disconnect }: RequestContext): void {
   if (askedWhileIsolated.has(client)) disconnect?.()

@@ -85,7 +85,8 @@ export class Isolation {
   }
 
   /**
-   * Records the unreachable brokers that may have fenced this broker. An empty list ends the isolation.
+   * Marks this broker as isolated, and records which brokers it cannot reach. An empty list ends the
+   * isolation.
    * @internal
    */
   setIsolatedFrom(brokerIds: readonly number[]): void {

@@ -48,7 +48,10 @@ const needZooKeeper: ReadonlySet<number> = new Set(
   ].map(({ key }) => key),
 )
 
-/** Sends administrative requests away while the broker is isolated (`failover/isolation-watch.ts`). */
+/**
+ * Wraps a handler that needs ZooKeeper. While the broker is isolated (`failover/isolation-watch.ts`), the
+ * wrapper closes the client's connection instead of handling the request.
+ */
 export function unlessIsolated(handler: Handler | PipelinedHandler): Handler | PipelinedHandler {
   if ('begin' in handler || !needZooKeeper.has(handler.api.key)) return handler
   return {

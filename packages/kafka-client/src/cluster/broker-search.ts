@@ -51,7 +51,8 @@ export class BrokerSearch {
     const { clock, dialer, pool, brokers } = this.#parts
     if (this.hasFailed) await dialer.rebootstrap()
     if (this.#lastUsed?.isClosed) {
-      // An isolated broker closes the connection after a possibly stale answer, so prefer another broker.
+      // The broker that answered last has since closed the connection. That broker may be cut off from the
+      // cluster and have stale metadata, so try the other brokers first.
       pool.setSuspect(this.#lastUsed.address, true)
       this.#lastUsed = null
     }
