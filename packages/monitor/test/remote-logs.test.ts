@@ -42,7 +42,7 @@ async function setUp(t: TestContext, files: LogFiles, secrets = { source: [secre
     clock,
     network: secretNetwork(secrets.source),
   })
-  const listener = await feed.listen({ host: '127.0.0.1', port: 0 })
+  let listener = await feed.listen({ host: '127.0.0.1', port: 0 })
   const network = secretNetwork(secrets.monitor)
   const remote = new RemoteLog('zk', listener.address, 'zookeeper', { clock, network })
   const stopping = new AbortController()
@@ -53,10 +53,13 @@ async function setUp(t: TestContext, files: LogFiles, secrets = { source: [secre
     await folder[Symbol.asyncDispose]()
   })
   const gaps: string[] = []
-  const readerAt = (position: Position | null) => {
+  const readerAt = (
+    position: Position | null,
+    source: { path: string; files: LogFiles } = { path: 'zk', files: remote },
+  ) => {
     const reader = new LogReader(
-      { cluster: 'c', name: 'zk', path: 'zk' },
-      { files: remote, clock },
+      { cluster: 'c', name: 'zk', path: source.path },
+      { files: source.files, clock },
       { position, onGap: gap => gaps.push(gap) },
     )
     const seen: number[] = []
@@ -76,7 +79,17 @@ async function setUp(t: TestContext, files: LogFiles, secrets = { source: [secre
     }
     return { reader, readUpTo }
   }
-  return { path, feed, listener, remote, network, gaps, readerAt }
+  /** Runs `action` while the monitor cannot reach the source. */
+  const whileUnreachable = async <T>(action: () => T | Promise<T>) => {
+    await feed.untilDelivered(1)
+    await listener.close()
+    await until(() => remote.problem !== null)
+    const result = await action()
+    listener = await feed.listen(listener.address)
+    await until(() => remote.problem === null)
+    return result
+  }
+  return { path, feed, listener, remote, network, gaps, readerAt, whileUnreachable }
 }
 
 test('a remote file is read through growth, rotation and copytruncate, and from an earlier position', async t => {
@@ -142,6 +155,52 @@ test('new lines arrive after a power loss has truncated the log to before the re
   assert.deepEqual(await readUpTo(20), range(1, 20))
   assert.deepEqual(await readerAt(position).readUpTo(20), range(6, 20))
   assert.deepEqual(gaps, [])
+})
+
+for (const place of ['the cached file', 'a newer file'])
+  test(`a monitor with an outdated cache resumes at its peer’s position in ${place}`, async t => {
+    const { path, readerAt, gaps, whileUnreachable } = await setUp(t, spoolFiles)
+    writeFileSync(`${path}.1`, lines(1, 10))
+    writeFileSync(path, lines(11, 20))
+    const { readUpTo } = await whileUnreachable(async () => {
+      if (place === 'a newer file') renameSync(path, `${path}.2`)
+      appendFileSync(path, lines(21, 30))
+      const peer = readerAt(null, { path, files: spoolFiles })
+      await peer.readUpTo(30)
+      await peer.reader.close()
+      const successor = readerAt(peer.reader.position)
+      await successor.reader.poll()
+      appendFileSync(path, lines(31, 35))
+      return successor
+    })
+    assert.deepEqual(await readUpTo(35), range(31, 35))
+    assert.deepEqual(gaps, [])
+  })
+
+test('lines that a power loss removes from the spool are read from the cache, even after two restarts', async t => {
+  const { path, readerAt, gaps, whileUnreachable } = await setUp(t, spoolFiles)
+  writeFileSync(path, lines(1, 20))
+  await whileUnreachable(() => {
+    truncateSync(path, lines(1, 12).length + 9)
+    renameSync(path, `${path}.1`)
+    writeFileSync(path, lines(21, 25))
+  })
+  await whileUnreachable(() => {
+    renameSync(path, `${path}.2`)
+    writeFileSync(path, lines(26, 30))
+  })
+  assert.deepEqual(await readerAt(null).readUpTo(30), range(1, 30))
+  assert.deepEqual(gaps, [])
+})
+
+test('a burst that exceeds one response stays readable after the remote server dies', async t => {
+  const { path, feed, listener, readerAt } = await setUp(t, spoolFiles)
+  writeFileSync(path, lines(1, 10))
+  await feed.untilDelivered(1)
+  appendFileSync(path, lines(11, 40_000))
+  await feed.untilDelivered(1)
+  await listener.close()
+  assert.deepEqual(await readerAt(null).readUpTo(40_000), range(1, 40_000))
 })
 
 test('a log that is deleted and written again is read from its beginning', async t => {

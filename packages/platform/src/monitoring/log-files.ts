@@ -11,6 +11,11 @@ export interface LogFiles {
   readonly track?: ((path: string) => TrackedLog) | undefined
   /** null if there is no such file. Lets readers skip a file that has not changed, so it must be cheap. */
   stat?(path: string): { inode: string; sizeBytes: number; modifiedMs: number } | null
+  /**
+   * Starts to update the cached state of remote files. Returns a function that tells whether the update has
+   * finished. Local files have no cache, and do not implement this method.
+   */
+  refresh?(): () => boolean
   /** Calls `onChange` when the file may have changed, until the returned function is called. */
   watch?(path: string, onChange: () => void): () => void
   /**

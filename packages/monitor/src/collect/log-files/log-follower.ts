@@ -121,11 +121,18 @@ export class LogFollower {
    * successor to the open file. While these values stay the same, the search is not repeated.
    */
   #searchedVersion: string | null = null
+  /**
+   * Whether the cached state of a remote log is at least as new as the saved position. A position that another
+   * monitor has saved can lie beyond the files that this monitor has seen so far.
+   */
+  readonly #isCacheFresh: () => boolean
   /** Whether the last attempt to open the log found no file. */
   isMissing = false
 
   constructor(options: FollowerOptions) {
-    const { position } = options
+    const { position, files, path } = options
+    const mayBeOutdated = position !== null && files.refresh !== undefined && files.stat?.(path) != null
+    this.#isCacheFresh = mayBeOutdated ? files.refresh!() : () => true
     this.#options = options
     this.#own = position && { id: position.file, inode: inodeIn(position.file) }
     this.#assembler = this.#assemblerAt(position?.offset ?? 0)
@@ -259,10 +266,13 @@ export class LogFollower {
   async #moveOn(version: string | null): Promise<Polled> {
     const { files, path, onGap } = this.#options
     const wanted = { ...this.#own!, offset: this.#assembler.position }
+    const isCacheFresh = this.#isCacheFresh()
     const place = await findPlace(this.#files, path, wanted, { acceptsCopy: !files.isSpool })
     if (place === null) return pollLater
     const { current, own, later } = place
     this.isMissing = current === null
+    // An outdated cache is no evidence that the file has vanished or was truncated.
+    if (!isCacheFresh && (own === null || own.sizeBytes < wanted.offset)) return pollLater
     if (!this.#isAmongCopies && !files.isSpool && this.#showsTruncation(place)) this.#isAmongCopies = true
     this.#seenCurrent = current
     if (own === null) return this.#skipVanishedFile(place, version)

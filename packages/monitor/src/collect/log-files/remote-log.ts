@@ -1,4 +1,4 @@
-import { type Address, type Clock, Fifo, type Network, sleep } from '@vivarium/platform'
+import { type Address, type Clock, type Network, sleep } from '@vivarium/platform'
 import {
   ChannelClient,
   type FeedRequest,
@@ -10,13 +10,8 @@ import {
   type LogFiles,
   type LogKind,
 } from '@vivarium/platform/internal'
+import { CachedTail, maxTailBytes } from './cached-tail.ts'
 
-/**
- * This many bytes at the end of the current file are cached, so that a server's last lines can be published
- * after the server has died.
- */
-const maxTailBytes = 8 * 2 ** 20
-const maxTailParts = 2_000
 /**
  * The number of rotated spool files whose last bytes are also cached. A spool is the set of files in which a
  * server buffers its log for monitors. Several files are cached because a server in a crash loop creates a
@@ -41,14 +36,15 @@ interface Known {
   sizeBytes: number
   head: Buffer
   gapAfter: string | undefined
-  /** The cached end of the file, as contiguous chunks. */
-  tail: Fifo<{ position: number; bytes: Buffer }>
+  tail: CachedTail
 }
 
 /**
  * The current log file. `modifiedMs` is the time at which the file last grew, on the monitor's wall clock.
  */
 type Current = Known & { modifiedMs: number }
+
+type News = { value: FeedResponses['follow']; bytes: Buffer }
 
 type Asked<Ask> = Omit<FeedRequest & { ask: Ask }, 'log'>
 
@@ -73,6 +69,12 @@ export class RemoteLog implements LogFiles {
   /** The rotated files, oldest first, keyed by the paths that `rotated` returns. */
   #rotated = new Map<string, Known>()
   #disk: { size: FeedResponses['follow']['disk']; atMs: number } | null = null
+  /** The sequence number of the latest `follow` request. */
+  #requestNumber = 0
+  /** The sequence number of the `follow` request whose response is in the cache. */
+  #cachedRequestNumber = 0
+  /** Abandons the pending `follow` request, and sends a new request that the source answers at once. */
+  #repeatRequest = () => {}
 
   constructor(path: string, address: Address, kind: LogKind, world: { network: Network; clock: Clock }) {
     this.#path = path
@@ -91,6 +93,7 @@ export class RemoteLog implements LogFiles {
         // lines. So fetch the last bytes of its rotated files now, before sending that request.
         if (value.isSpool && (!waits || !this.#isCurrent(value.current))) await this.#list(true)
         this.#apply(value, bytes)
+        this.#cachedRequestNumber = this.#requestNumber
         waits = true
       } catch (error) {
         // Node's error has an empty message if every address of a host name refuses the connection, so fall
@@ -141,6 +144,12 @@ export class RemoteLog implements LogFiles {
     return [...this.#rotated.keys()]
   }
 
+  refresh(): () => boolean {
+    const outdated = this.#requestNumber
+    this.#repeatRequest()
+    return () => this.#cachedRequestNumber > outdated
+  }
+
   stat(): Current | null {
     return this.#current
   }
@@ -155,14 +164,35 @@ export class RemoteLog implements LogFiles {
   }
 
   /**
-   * Asks for the state of the current file. If the cached file is marked as replaced during the request, the
-   * response may still describe the replaced file, so the request is repeated.
+   * Asks for the state of the current file. If a reader suspects during the request that the cache is
+   * outdated, the response may be outdated too. The response is then discarded, and the request is repeated.
    */
-  async #askForNews(waits: boolean) {
-    const request = { ask: 'follow', after: this.#version } as const
-    const replacedBefore = this.#replaced
-    const news = await this.#ask<'follow'>({ ...request, waits })
-    return this.#replaced === replacedBefore ? news : this.#ask<'follow'>({ ...request, waits: false })
+  async #askForNews(waits: boolean): Promise<News> {
+    const interruption = Promise.withResolvers<null>()
+    this.#repeatRequest = () => interruption.resolve(null)
+    this.#requestNumber++
+    const news = await Promise.race([interruption.promise, this.#fetchNews(waits)])
+    return news ?? this.#askForNews(false)
+  }
+
+  /** Returns the state of the current file, with all of its new bytes if they fit into the cache. */
+  async #fetchNews(waits: boolean): Promise<News> {
+    const cached = this.#current
+    const news = await this.#ask<'follow'>({ ask: 'follow', after: this.#version, waits })
+    const { current } = news.value
+    if (cached === null || current === null || cached !== this.#current || !this.#isCurrent(current))
+      return news
+    if (current.sizeBytes - cached.sizeBytes > maxTailBytes) return news
+    // After a burst of lines, the response holds only the newest bytes, so fetch the bytes before them.
+    const missing: Buffer[] = []
+    const end = current.sizeBytes - news.bytes.length
+    for (let position = cached.sizeBytes; position < end; ) {
+      const { bytes } = await this.#fetch(knownOf(current), position, end - position)
+      if (bytes.length === 0) return news
+      missing.push(bytes)
+      position += bytes.length
+    }
+    return missing.length === 0 ? news : { ...news, bytes: Buffer.concat([...missing, news.bytes]) }
   }
 
   async #markCurrentIfReplaced(): Promise<void> {
@@ -170,6 +200,7 @@ export class RemoteLog implements LogFiles {
     if (current === null || current === this.#replaced || current.sizeBytes === 0) return
     if ((await this.#fetch(current, 0, 0)).sizeBytes > 0) return
     this.#replaced = current
+    this.#repeatRequest()
     // A `follow` response may have updated the cache during the check, and may be outdated too.
     return this.#markCurrentIfReplaced()
   }
@@ -207,17 +238,31 @@ export class RemoteLog implements LogFiles {
     for (const [index, state] of files.entries()) {
       const path = this.#pathOf(state.inode)
       const isKept = keepsEnds && index >= files.length - keptFiles
-      const before = this.#rotated.get(path)
       const file = knownOf(state)
-      if (isKept && before?.head.equals(file.head) && before.tail.length > 0) file.tail = before.tail
-      else if (isKept) {
-        const position = Math.max(0, file.sizeBytes - keptBytes)
-        const { bytes } = await this.#fetch(file, position, keptBytes)
-        if (bytes.length > 0) file.tail.push({ position, bytes })
+      const before = this.#current?.inode === file.inode ? this.#current : this.#rotated.get(path)
+      const isKnown =
+        keepsEnds && before !== undefined && isSameContent(state.head, before.head.toString('base64'))
+      // If a power loss has shortened the file, the cache holds the only copy of the file's last lines.
+      const isShortened = isKnown && before.sizeBytes > file.sizeBytes
+      if (isShortened && isKept && before.tail.start <= file.sizeBytes) {
+        rotated.set(path, before)
+        continue
+      }
+      if (isKnown) file.gapAfter ??= isShortened ? 'the file has lost its last lines' : before.gapAfter
+      if (isKept) {
+        const isCached = isKnown && before !== this.#current && before.sizeBytes === file.sizeBytes
+        file.tail =
+          isCached && before.tail.start < before.tail.end ? before.tail : await this.#fetchTail(file)
       }
       rotated.set(path, file)
     }
     this.#rotated = rotated
+  }
+
+  async #fetchTail(file: Known): Promise<CachedTail> {
+    const tail = new CachedTail(Math.max(0, file.sizeBytes - keptBytes))
+    tail.append((await this.#fetch(file, tail.start, keptBytes)).bytes)
+    return tail
   }
 
   #apply(
@@ -236,16 +281,14 @@ export class RemoteLog implements LogFiles {
     this.#current = file && { ...file, modifiedMs: this.#clock.wallMs() - ageMs }
     if (this.#current === null) return
     const position = this.#current.sizeBytes - bytes.length
-    if (isSameFile && before!.sizeBytes === position) this.#current.tail = before!.tail
-    const { tail, sizeBytes } = this.#current
-    // Copy the bytes, so that a short line does not keep a whole network frame or buffer pool in memory.
-    tail.push({ position, bytes: Buffer.from(new Uint8Array(bytes).buffer) })
-    while (sizeBytes - tail.peek()!.position > maxTailBytes || tail.length > maxTailParts) tail.shift()
+    this.#current.tail =
+      isSameFile && before!.sizeBytes === position ? before!.tail : new CachedTail(position)
+    this.#current.tail.append(bytes)
   }
 }
 
 function knownOf({ inode, sizeBytes, head, gapAfter }: FileState): Known {
-  return { inode, sizeBytes, head: Buffer.from(head, 'base64'), gapAfter, tail: new Fifo() }
+  return { inode, sizeBytes, head: Buffer.from(head, 'base64'), gapAfter, tail: new CachedTail(sizeBytes) }
 }
 
 /**
@@ -254,15 +297,7 @@ function knownOf({ inode, sizeBytes, head, gapAfter }: FileState): Known {
  */
 function copyKnown({ head, tail, sizeBytes }: Known, into: Buffer, position: number): number | null {
   if (position >= sizeBytes) return 0
-  if (position < (tail.peek()?.position ?? sizeBytes))
-    return copyHead(head, into.subarray(0, sizeBytes - position), position)
-  let count = 0
-  for (const part of tail) {
-    const skipped = position + count - part.position
-    if (skipped < part.bytes.length) count += part.bytes.copy(into, count, skipped)
-    if (count === into.length) break
-  }
-  return count
+  return tail.read(into, position) ?? copyHead(head, into.subarray(0, sizeBytes - position), position)
 }
 
 function copyHead(head: Buffer, into: Buffer, position: number): number | null {
