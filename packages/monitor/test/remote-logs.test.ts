@@ -177,7 +177,7 @@ for (const place of ['the cached file', 'a newer file'])
     assert.deepEqual(gaps, [])
   })
 
-test('lines that a power loss removes from the spool are read from the cache, even after two restarts', async t => {
+test('the monitor keeps the lines that a server loses in a power loss, even if the server restarts twice', async t => {
   const { path, readerAt, gaps, whileUnreachable } = await setUp(t, spoolFiles)
   writeFileSync(path, lines(1, 20))
   await whileUnreachable(() => {
@@ -191,6 +191,21 @@ test('lines that a power loss removes from the spool are read from the cache, ev
   })
   assert.deepEqual(await readerAt(null).readUpTo(30), range(1, 30))
   assert.deepEqual(gaps, [])
+})
+
+test('a new reader gets the cached lines of a dead server, although a power loss has shortened an earlier file', async t => {
+  const { path, readerAt, whileUnreachable } = await setUp(t, spoolFiles)
+  const position = await whileUnreachable(async () => {
+    writeFileSync(path, lines(1, 20))
+    const peer = readerAt(null, { path, files: spoolFiles })
+    await peer.readUpTo(20)
+    await peer.reader.close()
+    truncateSync(path, lines(1, 12).length)
+    renameSync(path, `${path}.1`)
+    writeFileSync(path, lines(21, 25))
+    return peer.reader.position
+  })
+  assert.deepEqual(await whileUnreachable(() => readerAt(position).readUpTo(25)), range(21, 25))
 })
 
 test('a burst that exceeds one response stays readable after the remote server dies', async t => {

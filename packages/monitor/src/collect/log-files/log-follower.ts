@@ -271,8 +271,10 @@ export class LogFollower {
     if (place === null) return pollLater
     const { current, own, later } = place
     this.isMissing = current === null
-    // An outdated cache is no evidence that the file has vanished or was truncated.
-    if (!isCacheFresh && (own === null || own.sizeBytes < wanted.offset)) return pollLater
+    // An outdated cache is no evidence that the file has vanished or was truncated. However, the cached size
+    // of a rotated spool file is always right, because such a file never grows.
+    const isSizeFinal = files.isSpool && own?.inode !== current?.inode
+    if (!isCacheFresh && (own === null || (own.sizeBytes < wanted.offset && !isSizeFinal))) return pollLater
     if (!this.#isAmongCopies && !files.isSpool && this.#showsTruncation(place)) this.#isAmongCopies = true
     this.#seenCurrent = current
     if (own === null) return this.#skipVanishedFile(place, version)
