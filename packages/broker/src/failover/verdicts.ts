@@ -92,8 +92,8 @@ export function seemsRunning(peer: {
 }
 
 /**
- * Whether a broker may be on the minority side of a network partition, because it cannot reach at least half
- * of the cluster's brokers. One unreachable broker is never enough, because it takes two brokers to declare
+ * Whether a broker may be on the minority side of a network partition, because half or more of the cluster's
+ * brokers are unreachable. One unreachable broker is never enough, because it takes two brokers to declare
  * that another broker has failed.
  */
 export function isInMinority({ peers, silentPeers }: { peers: number; silentPeers: number }): boolean {

@@ -45,15 +45,15 @@ export function hasNewGaps({ log }: Partition, records: Buffer, leaderHighWaterm
 }
 
 /**
- * Detects a damaged log that ends in the middle of the leader's next batch. Returns that batch's base offset,
- * to which the follower must truncate, or null.
+ * Detects that a damaged follower's log end offset lies inside the first batch that it has fetched. Returns
+ * that batch's base offset, to which the follower must truncate, or null.
  *
  * If the last batches of a log are unreadable, recovery takes the log end offset from the checkpoint files. A
- * damaged checkpoint can give an offset inside a batch, and no copy of whole batches can then repair the log.
+ * damaged checkpoint can give an offset inside a batch. The normal repair then fails, because it replaces
+ * only whole batches.
  *
- * The truncation must remove only offsets that are already reported as lost. `truncateDiverging` cuts a
- * segment at its first lost range, so this function returns null while the segment has an earlier lost range.
- * The intact batches between the two ranges may be the last copy.
+ * The result is also null if the segment has unrepaired damage at an earlier offset. `truncateDiverging`
+ * would cut the segment there, and so delete intact batches that no other replica may have.
  */
 export function incompleteBatchOffset({ log }: Partition, records: Buffer): number | null {
   if (!log.isDamaged) return null

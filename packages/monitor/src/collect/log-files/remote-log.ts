@@ -164,8 +164,8 @@ export class RemoteLog implements LogFiles {
   }
 
   /**
-   * Asks for the state of the current file. If a reader suspects during the request that the cache is
-   * outdated, the response may be outdated too. The response is then discarded, and the request is repeated.
+   * Asks the source for the state of the current file. If `#repeatRequest` is called before the response
+   * arrives, this method ignores that response and asks again, to get a newer state.
    */
   async #askForNews(waits: boolean): Promise<News> {
     const interruption = Promise.withResolvers<null>()
