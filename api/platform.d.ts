@@ -216,6 +216,7 @@ export interface LogFiles {
         sizeBytes: number;
         modifiedMs: number;
     } | null;
+    refresh?(): () => boolean;
     watch?(path: string, onChange: () => void): () => void;
     readonly isSpool?: boolean;
     readonly problem?: string | null;
