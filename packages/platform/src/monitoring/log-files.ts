@@ -14,7 +14,6 @@ export interface LogFiles {
   /**
    * Starts to update the cached state of remote files. Returns a function that tells whether the update has
    * finished. Local files have no cache, and do not implement this method.
-   * @internal
    */
   refresh?(): () => boolean
   /** Calls `onChange` when the file may have changed, until the returned function is called. */
