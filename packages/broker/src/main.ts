@@ -19,6 +19,7 @@ import {
 import {
   bypassProxy,
   exitOnError,
+  guardAgainstLostWakeups,
   notifySystemd,
   openAppenders,
   renewCertificates,
@@ -57,6 +58,7 @@ const log = createLog({
 const die = exitOnError(log)
 
 async function main(): Promise<void> {
+  guardAgainstLostWakeups()
   bypassProxy()
   const [configFile, ...rest] = process.argv.slice(2)
   const overrides = rest.filter((_, index) => index % 2 === 1)

@@ -1,5 +1,5 @@
 import { nearest } from '@vivarium/platform'
-import { bypassProxy } from '@vivarium/platform/internal'
+import { bypassProxy, guardAgainstLostWakeups } from '@vivarium/platform/internal'
 import { commands, findCommand } from './commands/index.ts'
 import type { CommandIo } from './io.ts'
 import { version } from './version.ts'
@@ -29,6 +29,7 @@ for (const stream of [process.stdout, process.stderr])
     if (endsWithReader && stream === process.stdout) process.exit(0)
   })
 
+guardAgainstLostWakeups()
 bypassProxy()
 process.exitCode = await main(process.argv.slice(2))
 

@@ -1,6 +1,6 @@
 import { followClientCertificates } from '@vivarium/monitor/internal/settings'
 import { background, createLog, kafkaLayout } from '@vivarium/platform'
-import { bypassProxy, exitOnError } from '@vivarium/platform/internal'
+import { bypassProxy, exitOnError, guardAgainstLostWakeups } from '@vivarium/platform/internal'
 import { fileSink, nodeClock, nodeDisk, nodeNetwork, nodeRandom, stopOnSignal } from '@vivarium/platform/node'
 import { readConfig } from './server/config.ts'
 import { Dashboard } from './server/dashboard.ts'
@@ -20,6 +20,7 @@ const log = createLog({
 const die = exitOnError(log)
 
 async function main(): Promise<void> {
+  guardAgainstLostWakeups()
   bypassProxy()
   const world = { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, random: nodeRandom, log }
   const config = await readConfig(nodeDisk, configFile!)

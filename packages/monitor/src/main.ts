@@ -2,6 +2,7 @@ import { background, ConfigError, createLog, decodeText, kafkaLayout, sleep } fr
 import {
   bypassProxy,
   exitOnError,
+  guardAgainstLostWakeups,
   nodeLogFiles,
   readMonitorSecrets,
   refusalLogger,
@@ -45,6 +46,7 @@ const machine = { clock: nodeClock, disk: nodeDisk, log }
 const die = exitOnError(log)
 
 async function main(): Promise<void> {
+  guardAgainstLostWakeups()
   bypassProxy()
   const config = await readConfig(nodeDisk, configFile!)
   await followClientCertificates(machine, config)

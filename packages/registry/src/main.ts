@@ -1,5 +1,5 @@
 import { background, createLog, kafkaLayout, readJvmFlags } from '@vivarium/platform'
-import { bypassProxy, exitOnError, openAppenders } from '@vivarium/platform/internal'
+import { bypassProxy, exitOnError, guardAgainstLostWakeups, openAppenders } from '@vivarium/platform/internal'
 import {
   contextOptions,
   fileSink,
@@ -28,6 +28,7 @@ const log = createLog({
 const die = exitOnError(log)
 
 async function main(): Promise<void> {
+  guardAgainstLostWakeups()
   bypassProxy()
   const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS', 'SCHEMA_REGISTRY_OPTS'])
   const { settings, warnings } = await readSettings(nodeDisk, configFile!, contextOptions, properties)

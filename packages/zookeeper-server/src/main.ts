@@ -14,6 +14,7 @@ import {
 import {
   auditLayout,
   exitOnError,
+  guardAgainstLostWakeups,
   notifySystemd,
   openAppenders,
   renewCertificates,
@@ -69,6 +70,7 @@ const log = createLog({
 const die = exitOnError(log)
 
 async function main(): Promise<void> {
+  guardAgainstLostWakeups()
   const [configFile, ...rest] = process.argv.slice(2)
   if (configFile === undefined || rest.length > 0) {
     console.error('usage: zookeeper-server-start.sh zoo.cfg')

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { bypassProxy } from '@vivarium/platform/internal'
+import { bypassProxy, guardAgainstLostWakeups } from '@vivarium/platform/internal'
 import { type Container, dataFolder, EnvironmentError } from './environment.ts'
 import { roleOf, roles } from './roles.ts'
 import { followTlsSecret } from './tls-secret.ts'
@@ -93,6 +93,7 @@ async function prepare(): Promise<[main: string, configFile: string]> {
   return [import.meta.resolve(`@vivarium/${name}/main`), plan.configFile]
 }
 
+guardAgainstLostWakeups()
 const [main, configFile] = await prepare().catch((error: NodeJS.ErrnoException) => {
   if (error instanceof EnvironmentError) console.error(error.message)
   else if (error.code === 'EACCES' || error.code === 'EROFS')

@@ -42,6 +42,7 @@ export {
 export { HelperThread } from './helper-thread.ts'
 export { type Appender, appendersVariable, openAppenders } from './log-appenders.ts'
 export { rotatingSink } from './log-sink.ts'
+export { guardAgainstLostWakeups } from './lost-wakeups.ts'
 export { nodeLogFiles } from './monitoring/log-files.ts'
 export { openLogSpool, spoolFiles } from './monitoring/log-spool.ts'
 export { readMonitorSecrets, secretFix, secretNetwork } from './monitoring/secret-network.ts'
