@@ -7,6 +7,7 @@ export type Result =
   | { type: 'end' }
 
 const slowestShown = 10
+const unfinishedShown = 4
 const keptOutput = 10_000
 
 /**
@@ -14,15 +15,15 @@ const keptOutput = 10_000
  * line of totals.
  */
 export class Report {
-  readonly #fileCount: number
+  readonly #files: readonly string[]
   readonly #durations = new Map<string, number>()
   readonly #outputs = new Map<string, string>()
   readonly #failures: { file: string; text: string }[] = []
   readonly #skipped: string[] = []
   #passed = 0
 
-  constructor(fileCount: number) {
-    this.#fileCount = fileCount
+  constructor(files: readonly string[]) {
+    this.#files = files
   }
 
   /** A run in which a filter has left no test is not a success. */
@@ -50,11 +51,19 @@ export class Report {
         return `${result.text.split('\n')[0]}\n`
       case 'file': {
         this.#durations.set(result.file, result.ms)
-        const percent = `${Math.floor((100 * this.#durations.size) / this.#fileCount)} %`.padStart(5)
+        const percent = `${Math.floor((100 * this.#durations.size) / this.#files.length)} %`.padStart(5)
         return `${result.isPassed ? '✔' : '✖'} ${percent} ${seconds(result.ms)}  ${result.file}\n`
       }
     }
     return ''
+  }
+
+  /** Returns a line that names the first unfinished test files, so that the log shows which file hangs. */
+  unfinished(): string {
+    const files = this.#files.filter(file => !this.#durations.has(file))
+    if (files.length === 0) return 'All test files have finished, but a test process has not exited.\n'
+    const more = files.length > unfinishedShown ? ` and ${files.length - unfinishedShown} more` : ''
+    return `Still waiting for ${files.slice(0, unfinishedShown).join(', ')}${more}\n`
   }
 
   summary(): string {

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { relative } from 'node:path'
 import { createInterface } from 'node:readline'
 import { testEnvironment } from './environment.ts'
 import { Report, type Result } from './report.ts'
@@ -15,6 +16,8 @@ export interface Run {
 
 /** Runs with more files than this list files instead of tests. */
 export const maxFilesInDetail = 3
+/** If no test reports a result for this long, the runner lists the unfinished files. */
+const silenceMs = 120_000
 const tickMs = 1_000
 /**
  * A gap this long between two ticks means that the machine was suspended; a busy machine causes shorter ones.
@@ -24,10 +27,15 @@ const suspendedMs = 15_000
 /** Carries out the runs at the same time, prints one report of them all, and returns the exit code. */
 export function runWithSummary(runs: readonly Run[]): Promise<number> {
   return namingSuspension(async () => {
-    const fileCount = runs.flatMap(({ files }) => files).length
-    console.log(`Running ${fileCount} test files …`)
-    const report = new Report(fileCount)
-    await Promise.all(runs.map(run => collect(run, result => process.stdout.write(report.add(result)))))
+    const files = runs.flatMap(run => run.files).map(file => relative('.', file))
+    console.log(`Running ${files.length} test files …`)
+    const report = new Report(files)
+    using silenceTimer = setInterval(() => process.stdout.write(report.unfinished()), silenceMs)
+    const onResult = (result: Result) => {
+      silenceTimer.refresh()
+      process.stdout.write(report.add(result))
+    }
+    await Promise.all(runs.map(run => collect(run, onResult)))
     process.stdout.write(report.summary())
     return report.isSuccess ? 0 : 1
   })
@@ -72,6 +80,7 @@ function start({ flags, files, env }: Run) {
   const args = [
     ...process.execArgv,
     `--import=${import.meta.resolve('./resolver.mjs')}`,
+    `--import=${import.meta.resolve('./guard-thread-pool.mjs')}`,
     '--test',
     ...(isDebugged ? [] : ['--test-timeout=600000']),
     ...flags,

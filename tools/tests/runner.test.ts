@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../packages/test-support/src/embedded-server.ts'
+import { Report } from './report.ts'
 import { testFilesIn } from './tiers.ts'
 
 const passing = {
@@ -45,6 +46,17 @@ test('a failed test, a file that cannot be loaded and a unit test that ends its 
   for (const cause of [/before its last test/, /no kettle/, /c\.test\.ts:2: spills\nError: too hot/])
     assert.match(output, cause)
   assert.deepEqual([code, totals], [1, '1 passed, 3 failed, 0 skipped'])
+})
+
+test('the report can name the test files that have not finished', () => {
+  const report = new Report([...'abcdef'])
+  const unfinishedAfter = (...files: string[]) => {
+    for (const file of files) report.add({ type: 'file', file, ms: 1, isPassed: true })
+    return report.unfinished()
+  }
+  assert.equal(unfinishedAfter('a'), 'Still waiting for b, c, d, e and 1 more\n')
+  assert.equal(unfinishedAfter('c', 'd', 'e', 'f'), 'Still waiting for b\n')
+  assert.match(unfinishedAfter('b'), /a test process has not exited/)
 })
 
 test('unknown flags are passed to Node, and a filter that matches no test is an error', async () => {
