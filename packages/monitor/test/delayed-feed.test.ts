@@ -78,7 +78,7 @@ for (const [cache, cached, appended] of [
   ['the truncated lines', entry(2), entry(3)],
 ] as const)
   for (const listings of [1, 2, 3])
-    test(`no line is repeated if the monitor has cached ${cache}, and a response is delayed until listing ${listings}`, async t => {
+    test(`no line is repeated if a response arrives after the monitor has listed the files ${listings} time(s) (cached: ${cache})`, async t => {
       await using folder = await temporaryFolder()
       const path = join(folder.path, 'zookeeper.log')
       const copyTruncate = (day: number, content: string) => {

@@ -45,15 +45,16 @@ export function hasNewGaps({ log }: Partition, records: Buffer, leaderHighWaterm
 }
 
 /**
- * Detects that a damaged follower's log end offset lies inside the first batch that it has fetched. Returns
- * that batch's base offset, to which the follower must truncate, or null.
+ * If a damaged follower's log end offset lies inside the first fetched batch, returns that batch's base
+ * offset, to which the follower must truncate. Otherwise returns null.
  *
  * If the last batches of a log are unreadable, recovery takes the log end offset from the checkpoint files. A
  * damaged checkpoint can give an offset inside a batch. The normal repair then fails, because it replaces
  * only whole batches.
  *
- * The result is also null if the segment has unrepaired damage at an earlier offset. `truncateDiverging`
- * would cut the segment there, and so delete intact batches that no other replica may have.
+ * If the segment has unrepaired damage at an earlier offset, the follower must not truncate, so the result is
+ * null. `truncateDiverging` would cut the segment at that damage, which could delete the only intact copy of
+ * a later batch.
  */
 export function incompleteBatchOffset({ log }: Partition, records: Buffer): number | null {
   if (!log.isDamaged) return null

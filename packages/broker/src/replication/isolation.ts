@@ -91,7 +91,8 @@ export class Isolation {
    */
   setIsolatedFrom(brokerIds: readonly number[]): void {
     this.#isolatedFrom = brokerIds
-    // Keep the brokers that have become reachable again, because they may still have taken over as leaders.
+    // A broker that is reachable again remains a possible successor, because it may have become a leader
+    // while it was unreachable.
     if (this.isIsolated) this.#possibleSuccessors = [...new Set([...this.#possibleSuccessors, ...brokerIds])]
   }
 

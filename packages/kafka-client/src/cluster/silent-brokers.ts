@@ -22,7 +22,7 @@
  *   fail with a retriable `ConnectionError`. So order, idempotence and transactions rest on the same code as
  *   after a timeout, and never on the evidence being right.
  * - Each witness has at most one question to answer at a time.
- * - Late questions do not cause further questions forever, so an idle client stops polling.
+ * - An idle client eventually stops asking questions, even if the witnesses do not answer.
  */
 import { errorCode, findCoordinator, type MetadataResponse, metadata } from '@vivarium/kafka-protocol'
 import type { Clock, Timer } from '@vivarium/platform'

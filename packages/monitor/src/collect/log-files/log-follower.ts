@@ -271,7 +271,7 @@ export class LogFollower {
     if (place === null) return pollLater
     const { current, own, later } = place
     this.isMissing = current === null
-    // An outdated cache is no evidence that the file has vanished or was truncated. However, the cached size
+    // An outdated cache cannot prove that the file has vanished or was truncated. However, the cached size
     // of a rotated spool file is always right, because such a file never grows.
     const isSizeFinal = files.isSpool && own?.inode !== current?.inode
     if (!isCacheFresh && (own === null || (own.sizeBytes < wanted.offset && !isSizeFinal))) return pollLater
