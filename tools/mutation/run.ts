@@ -89,7 +89,9 @@ function apply({ fileName, location: { start, end }, replacement, mutatorName }:
 
 /** Stops at the first failed test. */
 async function runTests(pattern: string, module: object, timeout: number): Promise<Outcome> {
-  const hooks = ['../tests/resolver.mjs', './apply.ts'].map(path => `--import=${import.meta.resolve(path)}`)
+  const hooks = ['../tests/resolver.mjs', '../tests/guard-thread-pool.mjs', './apply.ts'].map(
+    path => `--import=${import.meta.resolve(path)}`,
+  )
   const args = [...hooks, '--test', '--test-isolation=none', '--test-reporter=tap', ...filesOf(pattern)]
   const options = { env: testEnvironment(process.env), timeout, killSignal: 'SIGKILL' } as const
   const child = spawn(process.execPath, ['--conditions=source', ...args], options)

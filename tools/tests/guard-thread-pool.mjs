@@ -1,4 +1,4 @@
-// Every test process loads this file. Tests overload the machine, which makes lost wake-ups more likely.
+// The test runner preloads this file. Tests overload the machine, which makes lost wake-ups more likely.
 import { isMainThread } from 'node:worker_threads'
 
 if (isMainThread) {

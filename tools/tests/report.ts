@@ -58,7 +58,10 @@ export class Report {
     return ''
   }
 
-  /** Returns a line that names the first unfinished test files, so that the log shows which file hangs. */
+  /**
+   * Returns a line that names the first unfinished test files, so that the log shows where a run hangs. A file
+   * of unit tests counts as unfinished until the next file has reported its first result.
+   */
   unfinished(): string {
     const files = this.#files.filter(file => !this.#durations.has(file))
     if (files.length === 0) return 'All test files have finished, but a test process has not exited.\n'

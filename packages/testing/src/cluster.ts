@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtempSync } from 'node:fs'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
@@ -10,6 +11,7 @@ import {
 } from '@vivarium/broker/protected-cluster'
 import type { Topic } from '@vivarium/kafka-client'
 import { type Property, readJvmFlags, sleep } from '@vivarium/platform'
+import { guardAgainstLostWakeups } from '@vivarium/platform/internal'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { type ClientAccess, readAccess } from '@vivarium/zookeeper-client'
 import { type CoordinatedKind, EmbeddedBroker } from './embedded-broker.ts'
@@ -95,7 +97,7 @@ function brokerDefaults(brokers: number): Settings {
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   // The line that called this function.
   const startedAt = new Error().stack?.split('\n')[2]?.trim() ?? ''
-  const cluster = new TestCluster(await mkdtemp(join(tmpdir(), 'vivarium-')), startedAt)
+  const cluster = new TestCluster(mkdtempSync(join(tmpdir(), 'vivarium-')), startedAt)
   try {
     await cluster.start(options)
     return cluster
@@ -113,6 +115,7 @@ export class TestCluster implements AsyncDisposable {
   readonly servers: EmbeddedServer[] = []
   readonly #surroundings: Surroundings
   readonly #forgottenTimer: NodeJS.Timeout
+  readonly #stopWakeupGuard = guardAgainstLostWakeups()
   #zookeeper = ''
   #flags: ReadonlyMap<string, Property> = new Map()
   #access: ClientAccess = { sasl: null, tls: null }
@@ -460,7 +463,7 @@ export class TestCluster implements AsyncDisposable {
     await Promise.all(this.#members.map(member => member.kill()))
     await wiring.close()
     clock.stop()
-    await rm(folder, { recursive: true, force: true })
+    await rm(folder, { recursive: true, force: true }).finally(this.#stopWakeupGuard)
     if (forgotten.length > 0) process.emitWarning(warningOf(forgotten), 'OpenClientWarning')
   }
 

@@ -22,16 +22,19 @@ const maxPendingOperations = 10
 /**
  * Starts a timer that wakes the thread pool periodically. The timer does not keep the process alive. A
  * process has only one pool, so worker threads need not call this function.
+ *
+ * @returns A function that stops the timer.
  */
-export function guardAgainstLostWakeups(): void {
+export function guardAgainstLostWakeups(): () => void {
   // Every Linux system gets the workaround, because Node reveals glibc's version only in a diagnostic report,
   // which would slow down the start.
-  if (process.platform !== 'linux') return
+  if (process.platform !== 'linux') return () => {}
   let pendingOperations = 0
-  setInterval(() => {
+  const timer = setInterval(() => {
     if (pendingOperations === maxPendingOperations) return
     pendingOperations++
     // Ignore the result, because an operation that fails has woken a thread too.
     access('/', () => pendingOperations--)
   }, intervalMs).unref()
+  return () => clearInterval(timer)
 }
