@@ -33,6 +33,6 @@ export async function runWithLostWakeup(args: readonly string[]): Promise<string
     env,
     timeout: 120_000,
   })
-  assert.ok(!existsSync(trigger), 'the preloaded library has not dropped a wake-up')
+  assert.ok(!existsSync(trigger), 'fault injection failed: the preloaded library dropped no wake-up signal')
   return output.toString()
 }

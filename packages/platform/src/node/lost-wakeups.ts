@@ -6,7 +6,7 @@
  * (https://sourceware.org/bugzilla/show_bug.cgi?id=25847). The operation then stays in the queue until
  * another operation wakes a thread. A program that runs one file operation at a time therefore hangs forever.
  *
- * As a workaround, we queue a trivial operation periodically. The thread that wakes up for this operation
+ * As a workaround, we queue a dummy operation periodically. The thread that wakes up for this operation
  * works through the whole queue.
  */
 const { access } = process.getBuiltinModule('node:fs')
@@ -14,8 +14,9 @@ const { access } = process.getBuiltinModule('node:fs')
 /** Lost wake-ups are rare, so the interval is long enough to cost an idle server almost nothing. */
 const intervalMs = 5_000
 /**
- * The maximum number of unfinished trivial operations. Without a limit, they would pile up while a hung disk
- * blocks all threads. A limit of 1 would be too low, because a trivial operation can lose its wake-up too.
+ * The timer wakes the pool with a dummy file operation. At most this many dummy operations may be pending, so
+ * that they do not pile up while a hung disk blocks all threads. The limit must exceed 1: if a dummy
+ * operation loses its own wake-up, the next dummy operation has to wake the pool.
  */
 const maxPendingOperations = 10
 

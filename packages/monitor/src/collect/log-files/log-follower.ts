@@ -271,8 +271,8 @@ export class LogFollower {
     if (place === null) return pollLater
     const { current, own, later } = place
     this.isMissing = current === null
-    // An outdated cache cannot prove that the file has vanished or was truncated. However, the cached size
-    // of a rotated spool file is always right, because such a file never grows.
+    // The file may look missing or truncated only because the cache is outdated, so wait for the update. A
+    // rotated spool file never grows, so its cached size reveals a truncation without that wait.
     const isSizeFinal = files.isSpool && own?.inode !== current?.inode
     if (!isCacheFresh && (own === null || (own.sizeBytes < wanted.offset && !isSizeFinal))) return pollLater
     if (!this.#isAmongCopies && !files.isSpool && this.#showsTruncation(place)) this.#isAmongCopies = true

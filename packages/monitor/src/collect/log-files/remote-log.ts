@@ -248,7 +248,7 @@ export class RemoteLog implements LogFiles {
         rotated.set(path, before)
         continue
       }
-      if (isKnown) file.gapAfter ??= isShortened ? 'the file has lost its last lines' : before.gapAfter
+      if (isKnown) file.gapAfter ??= isShortened ? 'the log file was truncated' : before.gapAfter
       if (isKept) {
         const isCached = isKnown && before !== this.#current && before.sizeBytes === file.sizeBytes
         file.tail =
