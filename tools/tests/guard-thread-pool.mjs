@@ -1,4 +1,4 @@
-// The test runner preloads this file. Tests overload the machine, which makes lost wake-ups more likely.
+// The test runner preloads this file, so that a lost wake-up in Node's thread pool cannot hang a test.
 import { isMainThread } from 'node:worker_threads'
 
 if (isMainThread) {

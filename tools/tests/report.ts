@@ -60,7 +60,8 @@ export class Report {
 
   /**
    * Returns a line that names the first unfinished test files, so that the log shows where a run hangs. A file
-   * of unit tests counts as unfinished until the next file has reported its first result.
+   * of unit tests counts as unfinished until the next file has reported its first result, because these files
+   * share a process.
    */
   unfinished(): string {
     const files = this.#files.filter(file => !this.#durations.has(file))

@@ -10,8 +10,8 @@ export const withoutGcc: string | false =
 
 /**
  * Runs a Node program in a temporary folder, and makes its thread pool lose the first wake-up signal. Returns
- * the program's output. The program should run many file operations, because the pool needs a signal only if
- * its thread has fallen asleep between two operations.
+ * the program's output. The program should run many file operations, so that there is at least one signal to
+ * lose. Node sends a signal only if a thread has fallen asleep between two operations.
  */
 export async function runWithLostWakeup(args: readonly string[]): Promise<string> {
   await using folder = await temporaryFolder()

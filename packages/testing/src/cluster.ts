@@ -97,6 +97,7 @@ function brokerDefaults(brokers: number): Settings {
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   // The line that called this function.
   const startedAt = new Error().stack?.split('\n')[2]?.trim() ?? ''
+  // Create the folder synchronously, because the cluster's guard against lost wake-ups has not started yet.
   const cluster = new TestCluster(mkdtempSync(join(tmpdir(), 'vivarium-')), startedAt)
   try {
     await cluster.start(options)

@@ -46,15 +46,15 @@ export function hasNewGaps({ log }: Partition, records: Buffer, leaderHighWaterm
 
 /**
  * If a damaged follower's log end offset lies inside the first fetched batch, returns that batch's base
- * offset, to which the follower must truncate. Otherwise returns null.
+ * offset, to which the follower must truncate. Returns null if the log ends elsewhere, or if truncating
+ * would be unsafe.
  *
  * If the last batches of a log are unreadable, recovery takes the log end offset from the checkpoint files. A
  * damaged checkpoint can give an offset inside a batch. The normal repair then fails, because it replaces
  * only whole batches.
  *
- * If the segment has unrepaired damage at an earlier offset, the follower must not truncate, so the result is
- * null. `truncateDiverging` would cut the segment at that damage, which could delete the only intact copy of
- * a later batch.
+ * Truncating is unsafe if the segment has an earlier corrupt batch. `truncateDiverging` would cut the segment
+ * at that batch, which could delete the only intact copy of a later batch.
  */
 export function incompleteBatchOffset({ log }: Partition, records: Buffer): number | null {
   if (!log.isDamaged) return null

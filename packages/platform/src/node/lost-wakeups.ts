@@ -28,7 +28,7 @@ const maxPendingOperations = 10
  */
 export function guardAgainstLostWakeups(): () => void {
   // Every Linux system gets the workaround, because Node reveals glibc's version only in a diagnostic report,
-  // which would slow down the start.
+  // and creating that report would delay the program's start.
   if (process.platform !== 'linux') return () => {}
   let pendingOperations = 0
   const timer = setInterval(() => {

@@ -271,8 +271,9 @@ export class LogFollower {
     if (place === null) return pollLater
     const { current, own, later } = place
     this.isMissing = current === null
-    // The file may look missing or truncated only because the cache is outdated, so wait for the update. A
-    // rotated spool file never grows, so its cached size reveals a truncation without that wait.
+    // An outdated cache can make a new file look missing, or a growing file look truncated, so wait for the
+    // cache to refresh. The exception is a rotated spool file: it never grows, so if its cached size is too
+    // small, the file really was truncated.
     const isSizeFinal = files.isSpool && own?.inode !== current?.inode
     if (!isCacheFresh && (own === null || (own.sizeBytes < wanted.offset && !isSizeFinal))) return pollLater
     if (!this.#isAmongCopies && !files.isSpool && this.#showsTruncation(place)) this.#isAmongCopies = true
