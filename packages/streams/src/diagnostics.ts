@@ -1,6 +1,17 @@
 import { channel } from 'node:diagnostics_channel'
 import type { StartOptions, StreamsEvent } from './runtime/options.ts'
 
+/** How far event time has advanced in all inputs of a task, and the input that holds it back. */
+export interface TaskWatermark {
+  /** The watermark; −1 until every input has one. */
+  readonly timeMs: number
+  /** The topic of the input with the lowest watermark. */
+  readonly topic: string
+  readonly partition: number
+  /** If that input is a repartition topic, the slowest of the tasks that write to it. */
+  readonly upstreamTask: string | null
+}
+
 /** Progress of a task. Counts restart when the task is assigned to an instance. */
 export interface TaskProgress {
   /** Sub-topology and partition, such as `0_3`. */
@@ -12,6 +23,8 @@ export interface TaskProgress {
   lag: number
   /** Stream time: the largest timestamp seen; −1 initially. */
   streamTimeMs: number
+  /** Null if no step depends on the task's event time, or an instance does not support watermarks. */
+  watermark?: TaskWatermark | null
 }
 
 /** Published when an instance has committed offsets, state and output. */

@@ -3,7 +3,8 @@ import type { Calls } from './calls/calls.ts'
 import type { CallLimits } from './calls/limits.ts'
 import type { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
-import type { Node, View } from './topology.ts'
+import type { Handler, Node, View } from './topology.ts'
+import type { StepClock } from './watermarks/step-clock.ts'
 
 /**
  * Metadata of the current record. The same object is reused for all records: copy the fields that you want to
@@ -87,6 +88,14 @@ export interface TaskContext {
    */
   fail(error: unknown): void
   addTimer(timer: Timer): void
+  /** @internal Adds a stream-time timer that follows the clock of a step. */
+  addClockTimer(timer: Timer, clock: StepClock): void
+  /** @internal Returns the clock of a step whose operator declares `time`. */
+  clock(node: Node): StepClock
+  /** @internal Counts a record as late for a number of windows, and gives it to the step's late streams. */
+  dropLate(node: Node, key: unknown, value: unknown, windows?: number): void
+  /** @internal Subscribes to the late records of a step. */
+  onLate(node: Node, handler: Handler): void
   /** Returns a number that belongs to the task and is committed with its offsets; −1 at first. */
   note(name: string): { value: number }
   /** Called before state is written: caches then write their changes to it. */

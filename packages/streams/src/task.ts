@@ -1,7 +1,8 @@
 import type { Header } from '@vivarium/kafka-client'
-import { getOrInsert } from '@vivarium/platform/internal/base'
+import { getOrInsert, pushTo } from '@vivarium/platform/internal/base'
 import { type CallHost, Calls } from './calls/calls.ts'
 import type { CallLimits } from './calls/limits.ts'
+import { Current, type RawRecord } from './current-record.ts'
 import {
   type DropReason,
   droppedNote,
@@ -16,31 +17,19 @@ import type { Engine, Mark } from './state/engine.ts'
 import type { Id } from './state/ids.ts'
 import { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
-import type {
-  KeptRecord,
-  MutableRecordInfo,
-  OriginalRecord,
-  Partitioning,
-  TaskContext,
-  Timer,
-} from './task-context.ts'
+import type { KeptRecord, MutableRecordInfo, Partitioning, TaskContext, Timer } from './task-context.ts'
 import { type Handler, type Node, outdated, type SourceTopics, type View } from './topology.ts'
+import { timeDomainsOf } from './watermarks/domains.ts'
+import type { StepClock } from './watermarks/step-clock.ts'
+import { TaskWatermarks, type TimeInput, type TimeSetup } from './watermarks/task-watermarks.ts'
 
-/** A record as it was fetched: key and value are in `buffer`. A start of −1 means null. */
-export interface RawRecord {
-  readonly buffer: Buffer
-  readonly offset: number
-  readonly timestampMs: number
-  readonly keyStart: number
-  readonly keyEnd: number
-  readonly valueStart: number
-  readonly valueEnd: number
-  readonly headers: readonly Header[]
-}
+export type { RawRecord }
 
 /** Services that a task needs from its host. */
 export interface TaskHost extends CallHost {
   readonly wallClockMs: number
+  /** The real time, if `wallClockMs` is virtual and says nothing about which timestamps are plausible. */
+  readonly realTimeMs?: number
   readonly isStrict: boolean
   /** Size of each store's cache of deserialized entries. */
   readonly maxCacheBytes: number
@@ -71,34 +60,12 @@ interface TopicReader {
    * never dropped, because restoring the table from that topic would bring them back.
    */
   readonly isLimited: boolean
+  /** The inputs whose watermarks this topic's records advance. */
+  readonly timeInputs: readonly TimeInput[]
 }
 
 interface Scheduled extends Timer {
   nextMs: number
-}
-
-/** The current record, as operators see it. Headers are decoded only on request. */
-class Current implements MutableRecordInfo {
-  topic = ''
-  partition = 0
-  offset = -1
-  timestampMs = -1
-  /** Null while a timer runs. */
-  record: RawRecord | OriginalRecord | null = null
-
-  get headers(): readonly Header[] {
-    return this.record?.headers ?? []
-  }
-
-  get origin(): OriginalRecord {
-    const { topic, partition, offset, timestampMs, record } = this
-    if (record === null) return { topic, partition, offset, timestampMs, headers: [], key: null, value: null }
-    if (!('buffer' in record)) return record
-    const { buffer, keyStart, keyEnd, valueStart, valueEnd, headers } = record
-    const key = keyStart < 0 ? null : buffer.subarray(keyStart, keyEnd)
-    const value = valueStart < 0 ? null : buffer.subarray(valueStart, valueEnd)
-    return { topic, partition, offset, timestampMs: record.timestampMs, headers, key, value }
-  }
 }
 
 /**
@@ -112,6 +79,7 @@ export class Task implements TaskContext {
   readonly notes = new Map<string, { value: number }>()
   readonly #committedNotes: Pick<ReadonlyMap<string, number>, 'get'>
   readonly dropped: Record<DropReason, number> = { late: 0, future: 0, 'no-key': 0, 'no-value': 0 }
+  readonly watermarks: TaskWatermarks
   processed = 0
   streamTimeMs = -1
   readUntilMs = Number.POSITIVE_INFINITY
@@ -120,6 +88,14 @@ export class Task implements TaskContext {
   readonly #newest = { topic: '', partition: 0, offset: -1 }
   /** Records up to this time are not from the future, so the clock need not be read for them. */
   #notFutureUntilMs = 0
+  /**
+   * Whether the current record is incomplete or far in the future. Such a record advances the watermark only
+   * if a step uses it, so that a filter can protect windows from it.
+   */
+  #isDoubtful = false
+  readonly #lateHandlers = new Map<Node, Handler[]>()
+  /** The repartition topics through which records reach steps that depend on time. */
+  readonly #timedTopics: ReadonlySet<string | null>
   readonly #warnedAtMs = new Map<string, number>()
   readonly #host: TaskHost
   readonly #engine: Engine
@@ -127,7 +103,7 @@ export class Task implements TaskContext {
   readonly #views = new Map<Node, View>()
   readonly #nodes: ReadonlySet<Node>
   readonly #sources = new Map<string, TopicReader>()
-  readonly #patterns: TopicReader[] = []
+  readonly #patterns = new Map<RegExp, (topic: string) => TopicReader>()
   readonly #timers: Scheduled[] = []
   readonly #flushes: (() => void)[] = []
   readonly #calls: Calls[] = []
@@ -140,6 +116,7 @@ export class Task implements TaskContext {
     engine: Engine,
     host: TaskHost,
     notes: Pick<ReadonlyMap<string, number>, 'get'> = new Map(),
+    time: TimeSetup = { domains: timeDomainsOf(nodes), topics: null },
   ) {
     this.at = this.#at
     this.partition = partition
@@ -147,6 +124,8 @@ export class Task implements TaskContext {
     this.#host = host
     this.#nodes = new Set(nodes)
     this.#committedNotes = notes
+    this.watermarks = new TaskWatermarks(nodes, time, name => this.note(name))
+    this.#timedTopics = new Set(time.domains.flatMap(({ writers }) => writers.map(({ sink }) => sink!.topic)))
     this.#build(nodes)
     // The counters of dropped records are stored as notes in the offset metadata. A commit includes only the
     // notes that have been loaded, so load every counter now.
@@ -177,15 +156,20 @@ export class Task implements TaskContext {
       if (node.source === null) continue
       const isLimited = node.source.internal === null && !node.source.topics.some(topic => tables.has(topic))
       const reader = { source: node.source, handler: handlers.get(node)![0]!, isLimited }
-      if (node.source.pattern !== undefined) this.#patterns.push(reader)
-      else for (const topic of node.source.topics) this.#sources.set(topic, reader)
+      const readerFor = (topic: string) => ({
+        ...reader,
+        timeInputs: this.watermarks.advancedBy(node, topic),
+      })
+      if (node.source.pattern !== undefined) this.#patterns.set(node.source.pattern, readerFor)
+      else for (const topic of node.source.topics) this.#sources.set(topic, readerFor(topic))
     }
   }
 
   #readerOf(topic: string): TopicReader {
     let reader = this.#sources.get(topic)
     if (reader === undefined) {
-      reader = this.#patterns.find(({ source }) => topic.search(source.pattern!) >= 0)!
+      const [, readerFor] = this.#patterns.entries().find(([pattern]) => topic.search(pattern) >= 0)!
+      reader = readerFor(topic)
       this.#sources.set(topic, reader)
     }
     return reader
@@ -193,7 +177,7 @@ export class Task implements TaskContext {
 
   /** Processes a record of one of the task's topics. Throws RecordError. */
   take(topic: string, partition: number, record: RawRecord): void {
-    const { source, handler, isLimited } = this.#readerOf(topic)
+    const { source, handler, isLimited, timeInputs } = this.#readerOf(topic)
     const at = this.#at
     at.topic = topic
     at.partition = partition
@@ -213,9 +197,12 @@ export class Task implements TaskContext {
       throw new RecordError('read', at.origin, error)
     }
     const { timestampMs } = at
+    this.#isDoubtful = value === null
     if (timestampMs > this.#notFutureUntilMs && !this.#admitsTime(isLimited)) return
+    this.watermarks.beginRecord(timeInputs, timestampMs)
     try {
       handler(key, value, null)
+      if (!this.#isDoubtful) this.watermarks.countRecord()
       if (timestampMs > this.streamTimeMs) {
         this.streamTimeMs = timestampMs
         this.#newest.topic = topic
@@ -226,12 +213,29 @@ export class Task implements TaskContext {
     } catch (error) {
       at.record = record
       throw new RecordError('process', at.origin, error)
+    } finally {
+      this.#settle()
     }
+  }
+
+  /** Lets the steps emit the results that the watermarks have made due. */
+  #settle(): void {
+    try {
+      this.watermarks.settle()
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  /** Call it after the host has advanced the watermarks of inputs. */
+  followWatermarks(): void {
+    this.#at.record = null
+    this.#settle()
   }
 
   /** Checks the time of the current record against the clock. */
   #admitsTime(isLimited: boolean): boolean {
-    const { wallClockMs, maxAheadMs } = this.#host
+    const { wallClockMs, maxAheadMs, realTimeMs = wallClockMs } = this.#host
     this.#notFutureUntilMs = wallClockMs + Math.min(maxAheadMs, suspiciousAheadMs)
     const aheadMs = this.#at.timestampMs - wallClockMs
     if (isLimited && aheadMs > maxAheadMs) {
@@ -239,8 +243,9 @@ export class Task implements TaskContext {
       return false
     }
     const isAllowed = isLimited && Number.isFinite(maxAheadMs)
-    if (aheadMs > suspiciousAheadMs && !isAllowed && this.#mayWarn('ahead'))
-      this.#host.warn(futureWarning(this.#at))
+    if (aheadMs <= suspiciousAheadMs || isAllowed) return true
+    if (this.#at.timestampMs > realTimeMs + suspiciousAheadMs) this.#isDoubtful = true
+    if (this.#mayWarn('ahead')) this.#host.warn(futureWarning(this.#at))
     return true
   }
 
@@ -301,6 +306,9 @@ export class Task implements TaskContext {
       })
     } catch (error) {
       throw new RecordError('process', at.origin, error)
+    } finally {
+      this.watermarks.touch()
+      this.#settle()
     }
   }
 
@@ -319,20 +327,25 @@ export class Task implements TaskContext {
   /** Runs the wall-clock timers that are due. Call it regularly. */
   tick(): void {
     this.#runTimers('wall-clock', this.wallClockMs)
+    this.followWatermarks()
   }
 
   #runTimers(by: Timer['by'], nowMs: number): void {
-    for (const timer of this.#timers) {
-      if (timer.by !== by || nowMs < timer.nextMs) continue
-      // Runs a timer once, even if several runs were missed.
-      timer.nextMs += (Math.floor((nowMs - timer.nextMs) / timer.everyMs) + 1) * timer.everyMs
-      this.#at.timestampMs = Math.max(0, by === 'stream-time' ? nowMs : this.streamTimeMs)
-      this.#at.record = null
-      try {
-        timer.run(nowMs)
-      } catch (error) {
-        this.fail(error)
-      }
+    for (const timer of this.#timers) if (timer.by === by) this.#runIfDue(timer, nowMs)
+  }
+
+  #runIfDue(timer: Scheduled, nowMs: number): void {
+    if (nowMs < timer.nextMs) return
+    // Runs a timer once, even if several runs were missed.
+    timer.nextMs += (Math.floor((nowMs - timer.nextMs) / timer.everyMs) + 1) * timer.everyMs
+    // The results of a wall-clock timer must not be behind a watermark, or later steps would drop them.
+    const watermarks = this.watermarks.inputs.map(({ watermarkMs }) => watermarkMs)
+    this.#at.timestampMs = timer.by === 'stream-time' ? nowMs : Math.max(0, this.streamTimeMs, ...watermarks)
+    this.#at.record = null
+    try {
+      timer.run(nowMs)
+    } catch (error) {
+      this.fail(error)
     }
   }
 
@@ -354,30 +367,54 @@ export class Task implements TaskContext {
     timestampMs: number = this.#at.timestampMs,
     headers: readonly Header[] = this.#at.headers,
   ): void {
+    if (this.#isDoubtful && value !== null && this.#timedTopics.has(topic)) this.watermarks.countRecord()
     this.#host.send(topic, partitioning, key, value, timestampMs, headers)
   }
 
   keep(): KeptRecord {
     const { topic, partition, offset, timestampMs, headers, origin } = this.#at
+    if (origin.value !== null) this.watermarks.countRecord()
     return { info: { topic, partition, offset, timestampMs, headers }, origin }
   }
 
   calls(limits: CallLimits, step: string): Calls {
     const calls = new Calls(limits, this.#host, message => this.#host.warn(`at step ${step} ${message}`))
     this.#calls.push(calls)
+    this.watermarks.calls.set(step, calls)
     return calls
   }
 
   drop(reason: DropReason): void {
-    this.dropped[reason]++
+    this.#isDoubtful = true
+    this.#countDrops(reason, 1)
+    this.#warnOfDrop(reason)
+  }
+
+  dropLate(node: Node, key: unknown, value: unknown, windows = 1): void {
+    this.#countDrops('late', windows)
+    const handlers = this.#lateHandlers.get(node)
+    if (handlers === undefined) this.#warnOfDrop('late', this.clock(node).nowMs)
+    else for (const handler of handlers) handler(key, value, null)
+  }
+
+  onLate(node: Node, handler: Handler): void {
+    pushTo(this.#lateHandlers, node, handler)
+  }
+
+  #countDrops(reason: DropReason, count: number): void {
+    this.dropped[reason] += count
     const total = this.note(droppedNote(reason))
-    total.value = Math.max(0, total.value) + 1
+    total.value = Math.max(0, total.value) + count
+  }
+
+  /** `stepTimeMs` is the time of the step that drops the record, if it is known. */
+  #warnOfDrop(reason: DropReason, stepTimeMs?: number): void {
     const { wallClockMs } = this
     const isAhead = reason === 'late' && this.streamTimeMs > wallClockMs + suspiciousAheadMs
     if (!this.#mayWarn(isAhead ? 'late since the future' : reason)) return
     // Steps keep their own stream time, which outlives the task.
     const noted = this.notes.entries().map(([name, { value }]) => (name.endsWith(' time') ? value : -1))
-    const streamTimeMs = Math.max(this.streamTimeMs, ...noted)
+    const streamTimeMs = stepTimeMs ?? Math.max(this.streamTimeMs, ...noted)
     const newest = streamTimeMs === this.streamTimeMs ? this.#newest : null
     this.#host.warn(dropWarning(reason, this.#at, { streamTimeMs, newest, wallClockMs }))
   }
@@ -390,6 +427,15 @@ export class Task implements TaskContext {
   addTimer(timer: Timer): void {
     const firstMs = timer.by === 'wall-clock' ? this.wallClockMs + timer.everyMs : 0
     this.#timers.push({ ...timer, nextMs: firstMs })
+  }
+
+  addClockTimer(timer: Timer, clock: StepClock): void {
+    const scheduled = { ...timer, nextMs: 0 }
+    clock.onAdvance(() => this.#runIfDue(scheduled, clock.nowMs))
+  }
+
+  clock(node: Node): StepClock {
+    return this.watermarks.clockOf(node)
   }
 
   note(name: string): { value: number } {

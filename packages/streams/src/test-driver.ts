@@ -10,6 +10,8 @@ import { changelogKey, idOfChangelogKey } from './state/changelog.ts'
 import { MemoryEngine } from './state/engine.ts'
 import { type RawRecord, Task, type TaskHost } from './task.ts'
 import type { Node } from './topology.ts'
+import type { TimeDomain } from './watermarks/domains.ts'
+import { DomainProgress } from './watermarks/reports.ts'
 
 export interface DrivenRecord<K, V> {
   readonly key: K
@@ -32,6 +34,7 @@ interface Sent {
 export class TestDriver {
   #tasks: { task: Task; nodes: readonly Node[]; engine: MemoryEngine }[]
   readonly #globals: Task
+  readonly #domains: readonly TimeDomain[]
   readonly #taskOf = new Map<string, Task>()
   readonly #patterns = new Map<RegExp, Task>()
   readonly #written = new Map<string, Sent[]>()
@@ -41,13 +44,14 @@ export class TestDriver {
 
   constructor(application: App, options: { startMs?: number } = {}) {
     this.#nowMs = options.startMs ?? 0
-    const { subTopologies, globalNodes } = application.topology
+    const { subTopologies, globalNodes, timeDomains } = application.topology
+    this.#domains = timeDomains
     this.#globals = this.#start(globalNodes, new MemoryEngine()).task
     this.#tasks = subTopologies.map(({ nodes }) => this.#start(nodes, new MemoryEngine()))
   }
 
   #start(nodes: readonly Node[], engine: MemoryEngine, notes?: ReadonlyMap<string, number>) {
-    const task = new Task(nodes, 0, engine, this.#host(), notes)
+    const task = new Task(nodes, 0, engine, this.#host(), notes, { domains: this.#domains, topics: null })
     for (const { source } of nodes) {
       for (const name of source?.topics ?? []) this.#taskOf.set(name, task)
       if (source?.pattern !== undefined) this.#patterns.set(source.pattern, task)
@@ -59,6 +63,7 @@ export class TestDriver {
     const driver = this
     return {
       isStrict: true,
+      realTimeMs: Date.now(),
       maxAheadMs: Number.POSITIVE_INFINITY,
       // Tests read `dropped` instead.
       warn: () => {},
@@ -179,8 +184,10 @@ export class TestDriver {
         return [spec.name, new Map(entries.map(([id, value]) => [reread(id), value]))] as const
       })
       restored.commit({ changes: new Map(changes), expired: new Map(), marks: new Map() })
-      return this.#start(nodes, restored, new Map([...task.notes].map(([name, { value }]) => [name, value])))
+      const notes = Array.from(task.notes, ([name, { value }]) => [name, value] as const)
+      return this.#start(nodes, restored, new Map([...notes, ...task.watermarks.report()]))
     })
+    this.#drain()
   }
 
   /**
@@ -205,14 +212,37 @@ export class TestDriver {
   }
 
   #drain(): void {
+    do this.#deliver()
+    while (this.#exchangeWatermarks())
+    const [failure] = this.#tasks.flatMap(({ task }) => task.failures.splice(0))
+    if (failure !== undefined) throw failure
+  }
+
+  /** Call it when all inputs have caught up. Returns whether a watermark has advanced. */
+  #exchangeWatermarks(): boolean {
+    const reportsOf = (node: Node) =>
+      this.#tasks.flatMap(({ task, nodes }, sub) =>
+        nodes.includes(node) ? [{ task: `${sub}_0`, notes: task.watermarks.report() }] : [],
+      )
+    const progress = new Map(this.#domains.map(domain => [domain, new DomainProgress(domain, reportsOf)]))
+    let hasAdvanced = false
+    for (const { task } of this.#tasks) {
+      for (const input of task.watermarks.inputs) {
+        const { timeMs } = progress.get(input.domain)!.targetOf(input.node)!
+        if (task.watermarks.advance(input, timeMs)) hasAdvanced = true
+      }
+      task.followWatermarks()
+    }
+    return hasAdvanced
+  }
+
+  #deliver(): void {
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       const { topic, sent } = next
       const offset = this.#offsets.get(topic) ?? 0
       this.#offsets.set(topic, offset + 1)
       this.#readerOf(topic)!.take(topic, 0, rawRecord(sent, offset))
     }
-    const [failure] = this.#tasks.flatMap(({ task }) => task.failures.splice(0))
-    if (failure !== undefined) throw failure
   }
 }
 

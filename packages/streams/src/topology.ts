@@ -3,6 +3,7 @@ import type { AnyTimeOf } from './event-time.ts'
 import type { Format } from './formats.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { TaskContext } from './task-context.ts'
+import { type TimeDomain, timeDomainsOf } from './watermarks/domains.ts'
 
 /**
  * Processes one record. For a table, `old` is the value that `value` replaces, and is provided only if a
@@ -35,6 +36,18 @@ export interface Operator {
   readonly keepsHistory?: boolean
   /** Whether it accepts such changes. */
   readonly takesOutdated?: boolean
+  /**
+   * Set if the step has a clock that follows the watermark. `delays` means that the clock also triggers
+   * results.
+   * @internal
+   */
+  readonly time?: 'follows' | 'delays'
+  /** @internal The note that stores the clock, if the step uses the note `NAME time` for something else. */
+  readonly clockNote?: string
+  /** @internal Whether the second input is a table whose updates cause no results. */
+  readonly looksUpTable?: boolean
+  /** @internal Whether a record is forwarded only when its asynchronous call has finished. */
+  readonly awaitsCalls?: boolean
   /** A handler for each input, in their order. Results given to `next` go to all child nodes. */
   build(task: TaskContext, next: Handler, node: Node): readonly Handler[]
   /** Only for tables. */
@@ -87,6 +100,8 @@ export class Topology {
   readonly subTopologies: readonly SubTopology[]
   /** Global tables, which belong to no task. */
   readonly globalNodes: readonly Node[]
+  /** @internal */
+  readonly timeDomains: readonly TimeDomain[]
 
   constructor(applicationId: string, nodes: readonly Node[]) {
     this.applicationId = applicationId
@@ -94,6 +109,7 @@ export class Topology {
     this.globalNodes = nodes.filter(isGlobal)
     checkNames(nodes)
     this.subTopologies = split(nodes.filter(node => !isGlobal(node)))
+    this.timeDomains = timeDomainsOf(nodes)
   }
 
   get stores(): readonly StoreSpec[] {

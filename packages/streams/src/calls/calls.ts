@@ -34,6 +34,8 @@ interface Call {
  * sequence as after a synchronous step.
  */
 export class Calls {
+  /** @internal The number of calls so far, including those that have finished. */
+  begun = 0
   readonly #limits: CallLimits
   readonly #host: CallHost
   readonly #breaker: CircuitBreaker | null
@@ -111,6 +113,7 @@ export class Calls {
   ): void {
     const call: Call = { record, handOn, outcome: null }
     this.#waiting.push(call)
+    this.begun++
     this.#hasNoInput = false
     this.#serialize(key, () => this.#caller.call(signal => ask({ ...record.info, signal }))).then(
       answer => this.#settle(call, { answer }),

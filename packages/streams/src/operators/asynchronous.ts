@@ -13,6 +13,7 @@ export function mapValuesAsync(
   return {
     type: 'mapValuesAsync',
     calls: limits,
+    awaitsCalls: true,
     build: (task, next, node) => {
       const calls = task.calls(limits, node.name)
       return [

@@ -13,6 +13,11 @@ export class CloseQueue<T> {
     return this.#heap.length
   }
 
+  /** The entry that is due first. */
+  get first(): Due<T> | undefined {
+    return this.#heap[0]
+  }
+
   push(atMs: number, name: string, what: T): void {
     const heap = this.#heap
     const due = { atMs, name, what }

@@ -22,11 +22,20 @@ export function tableWithHistory(specs: Specs, type = 'table'): Operator {
     type,
     stores: [specs.latest, specs.earlier],
     keepsHistory: true,
+    time: 'follows',
+    clockNote: `${specs.latest.name} clock`,
     build: (task, next, node) => {
       const versions = sharedVersions(task, specs)
+      const clock = task.clock(node)
+      let newestMs = -1
+      const advance = () => versions.advanceTo(Math.min(newestMs, clock.nowMs))
+      clock.onAdvance(advance)
       return [
         (key, value) => {
           if (key === null) return task.drop('no-key')
+          newestMs = Math.max(newestMs, task.at.timestampMs)
+          clock.observe(task.at.timestampMs)
+          advance()
           const old = versions.put(versions.idOf(key), value, task.at.timestampMs)
           if (old === 'expired') task.drop('late')
           else next(key, value, old === outdated || node.sendsOld ? old : null)
@@ -55,7 +64,7 @@ class Versions {
   readonly #rows: Rows
   readonly #earlier: SeriesStore
   readonly #historyMs: number
-  /** The largest timestamp of all records. */
+  /** The largest timestamp of all records, but no later than the watermark. */
   readonly #time: { value: number }
 
   constructor(task: TaskContext, { latest, earlier }: Specs) {
@@ -65,6 +74,10 @@ class Versions {
     this.#historyMs = earlier.retentionMs
     this.#time = task.note(`${latest.name} time`)
     task.onFlush(() => this.#earlier.flush(this.#time.value))
+  }
+
+  advanceTo(timeMs: number): void {
+    if (timeMs > this.#time.value) this.#time.value = timeMs
   }
 
   /** Returns the row as of `atMs`. */
@@ -83,7 +96,6 @@ class Versions {
    */
   put(id: Id, value: unknown, timestampMs: number): unknown {
     const time = this.#time
-    if (timestampMs > time.value) time.value = timestampMs
     if (timestampMs < time.value - this.#historyMs) return 'expired'
     const bucket = this.#rows.bucket('')
     const row = this.#rows.entry(bucket, id)

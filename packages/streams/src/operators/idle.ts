@@ -1,4 +1,5 @@
 import type { TaskContext } from '../task-context.ts'
+import type { StepClock } from '../watermarks/step-clock.ts'
 
 /**
  * Advances stream time with the wall clock, by calling `advance`, once no input has arrived for `idleMs`. The
@@ -8,7 +9,7 @@ import type { TaskContext } from '../task-context.ts'
 export function advanceWhenIdle(
   task: TaskContext,
   idleMs: number | null,
-  time: { value: number },
+  clock: StepClock,
   advance: () => void,
 ): () => void {
   if (idleMs === null) return () => {}
@@ -20,8 +21,9 @@ export function advanceWhenIdle(
       // Records may be waiting during a pause, a rebalance or an outage, so that time does not count.
       const untilMs = Math.min(nowMs, task.readUntilMs)
       const quietMs = untilMs - lastInputAtMs
-      if (quietMs < idleMs || time.value < 0) return
-      time.value += quietMs
+      if (quietMs < idleMs || clock.newestMs < 0) return
+      clock.newestMs += quietMs
+      clock.advanceTo(clock.newestMs)
       lastInputAtMs = untilMs
       advance()
     },

@@ -5,6 +5,7 @@ import { type Item, SeriesStore } from '../state/series.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { TaskContext } from '../task-context.ts'
 import type { Handler, Node, View } from '../topology.ts'
+import type { StepClock } from '../watermarks/step-clock.ts'
 import type { WindowSpec } from '../windows.ts'
 import { CloseQueue } from './close-queue.ts'
 import { advanceWhenIdle } from './idle.ts'
@@ -49,7 +50,7 @@ export function windowView(spec: StoreSpec, shape: Shape): (task: TaskContext) =
  * the records of its key. Emits either each update of a window or only the window's final result.
  */
 export class KeyedWindows {
-  readonly time: { value: number }
+  readonly clock: StepClock
   /** Windows that ended before this time have been emitted. */
   readonly #closed: { value: number }
   readonly series: SeriesStore
@@ -76,25 +77,28 @@ export class KeyedWindows {
     this.#node = node
     this.#shape = shape
     this.#idOf = idMaker(spec.key)
-    this.time = task.note(`${spec.name} time`)
+    this.clock = task.clock(node)
     this.#closed = task.note(`${spec.name} closed`)
     this.series = sharedSeries(task, spec)
     this.#queue = windows.emit === 'close' ? new CloseQueue() : null
     if (this.#queue === null) return
     const isOpen = (item: Item) => shape.endOf(item) >= this.#closed.value
-    for (const { id, item } of this.series.hold(this.time.value, isOpen))
+    for (const { id, item } of this.series.hold(this.clock.nowMs, isOpen))
       this.#queue.push(shape.endOf(item), timeId(shape.startOf(item)) + id, {
         item,
         key: keyOf(spec.key, id),
       })
-    this.#heard = advanceWhenIdle(task, windows.idleMs, this.time, () =>
-      this.close(this.time.value - windows.graceMs),
-    )
+    const { clock } = this
+    const { type, sizeMs, graceMs, idleMs } = windows
+    const gapMs = type === 'session' ? sizeMs : 0
+    clock.onAdvance(() => this.close(clock.nowMs - graceMs - gapMs))
+    clock.holdOutput(nowMs => nowMs - graceMs - sizeMs)
+    this.#heard = advanceWhenIdle(task, idleMs, clock, () => this.close(clock.newestMs - graceMs))
   }
 
   /** Called first for each record: returns the id of its key and advances the time. */
   begin(key: unknown, timestampMs: number): Id {
-    if (timestampMs > this.time.value) this.time.value = timestampMs
+    this.clock.observe(timestampMs)
     this.#heard()
     return this.#idOf(key)
   }

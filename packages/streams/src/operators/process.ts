@@ -29,11 +29,15 @@ export function process<S extends AnyStores>(
   ) => Results<unknown, unknown>,
   timers: readonly ProcessorTimer<S, unknown, unknown>[],
 ): Operator {
+  const hasTimeTimers = timers.some(({ by }) => by === 'stream-time')
+  const usesTime = hasTimeTimers || specs.values().some(({ kind }) => kind === 'series')
   return {
     type: 'process',
+    ...(usesTime && { time: hasTimeTimers ? 'delays' : 'follows' }),
     stores: [...specs.values()],
-    build: (task, next) => {
-      const stores = Object.fromEntries([...specs].map(([name, spec]) => [name, openStore(task, spec)]))
+    build: (task, next, node) => {
+      const clock = usesTime ? task.clock(node) : null
+      const stores = Object.fromEntries([...specs].map(([name, spec]) => [name, openStore(task, spec, node)]))
       const context: ProcessorContext<S> = {
         stores: stores as OpenStores<S>,
         get streamTimeMs() {
@@ -47,9 +51,17 @@ export function process<S extends AnyStores>(
         if (results === undefined) return
         for (const [key, value] of results) next(key, value, null)
       }
-      for (const { everyMs, by, run } of timers)
-        task.addTimer({ everyMs, by, run: nowMs => emit(run(context, nowMs)) })
-      return [(key, value) => emit(take(value as never, key as never, context, task.at))]
+      for (const { everyMs, by, run } of timers) {
+        const timer = { everyMs, by, run: (nowMs: number) => emit(run(context, nowMs)) }
+        if (by === 'stream-time') task.addClockTimer(timer, clock!)
+        else task.addTimer(timer)
+      }
+      return [
+        (key, value) => {
+          clock?.observe(task.at.timestampMs)
+          emit(take(value as never, key as never, context, task.at))
+        },
+      ]
     },
   }
 }

@@ -4,6 +4,8 @@ import { idMaker, keyOf } from '../state/rows.ts'
 import { firstFrom } from '../state/series.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { TaskContext } from '../task-context.ts'
+import type { Node } from '../topology.ts'
+import type { StepClock } from '../watermarks/step-clock.ts'
 import { sharedSeries } from './keyed-windows.ts'
 import { sharedRows } from './table.ts'
 
@@ -55,8 +57,9 @@ export type OpenStores<S extends AnyStores> = {
 export function openStore(
   task: TaskContext,
   spec: StoreSpec,
+  node: Node,
 ): KeyValueStore<unknown, unknown> | WindowStore<unknown, unknown> {
-  return spec.kind === 'series' ? openWindows(task, spec) : openKeyValues(task, spec)
+  return spec.kind === 'series' ? openWindows(task, spec, task.clock(node)) : openKeyValues(task, spec)
 }
 
 function openKeyValues(task: TaskContext, spec: StoreSpec): KeyValueStore<unknown, unknown> {
@@ -80,10 +83,18 @@ function openKeyValues(task: TaskContext, spec: StoreSpec): KeyValueStore<unknow
   }
 }
 
-function openWindows(task: TaskContext, spec: StoreSpec): WindowStore<unknown, unknown> {
+function openWindows(task: TaskContext, spec: StoreSpec, clock: StepClock): WindowStore<unknown, unknown> {
   const series = sharedSeries(task, spec)
   const idFor = idMaker(spec.key)
   const newest = task.note(`${spec.name} time`)
+  // Values must outlast the records that are still to come, so a value that is put ahead of the watermark
+  // advances `newest` only as the watermark follows.
+  let highestMs = newest.value
+  clock.onAdvance(() => {
+    newest.value = Math.max(newest.value, Math.min(highestMs, clock.nowMs))
+  })
+  // A record that is ahead of the watermark does not see the values that have expired by its own time.
+  const oldestVisibleMs = () => Math.min(highestMs, task.at.timestampMs) - spec.retentionMs + 1
   const itemsOf = (id: Id) => series.of(id, newest.value)
   const itemAt = (id: Id, timeMs: number) => {
     const items = itemsOf(id)
@@ -91,9 +102,11 @@ function openWindows(task: TaskContext, spec: StoreSpec): WindowStore<unknown, u
     return item?.timeMs === timeMs ? item : null
   }
   return {
-    get: (key, timeMs) => itemAt(idFor(key), timeMs)?.value ?? null,
+    get: (key, timeMs) => (timeMs < oldestVisibleMs() ? null : (itemAt(idFor(key), timeMs)?.value ?? null)),
     put(key, timeMs, value) {
-      newest.value = Math.max(newest.value, timeMs)
+      highestMs = Math.max(highestMs, timeMs)
+      const aheadMs = Math.max(0, task.at.timestampMs - clock.nowMs)
+      newest.value = Math.max(newest.value, timeMs - aheadMs)
       if (timeMs <= newest.value - spec.retentionMs) return task.drop('late')
       const id = idFor(key)
       const { timestampMs } = task.at
@@ -111,7 +124,7 @@ function openWindows(task: TaskContext, spec: StoreSpec): WindowStore<unknown, u
     entries(key, fromMs = 0, toMs = Number.POSITIVE_INFINITY) {
       const items = itemsOf(idFor(key))
       return items
-        .slice(firstFrom(items, fromMs), firstFrom(items, toMs))
+        .slice(firstFrom(items, Math.max(fromMs, oldestVisibleMs())), firstFrom(items, toMs))
         .map(({ timeMs, value }) => [timeMs, value] as const)
     },
   }

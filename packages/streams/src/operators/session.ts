@@ -13,6 +13,7 @@ export function aggregateSessions(spec: StoreSpec, windows: WindowSpec, how: Fol
   return {
     type: 'session aggregate',
     stores: [spec],
+    time: windows.emit === 'close' ? 'delays' : 'follows',
     view: windowView(spec, shape),
     build: (task, next, node) => {
       const folding = foldingIn(task, how)
@@ -23,12 +24,12 @@ export function aggregateSessions(spec: StoreSpec, windows: WindowSpec, how: Fol
           if (value === null) return task.drop('no-value')
           const t = task.at.timestampMs
           const id = state.begin(key, t)
-          const closedMs = state.time.value - graceMs - gapMs
-          const all = state.series.of(id, state.time.value)
-          const touching = all.slice(firstFrom(all, t - gapMs)).filter(({ tail }) => tail <= t + gapMs)
+          const closedMs = state.clock.nowMs - graceMs - gapMs
+          const all = state.series.of(id, state.clock.nowMs)
+          const touching = sessionsBetween(all, t - gapMs, t + gapMs)
           const startMs = Math.min(t, ...touching.map(({ tail }) => tail))
           const endMs = Math.max(t, ...touching.map(({ timeMs }) => timeMs))
-          if (endMs < closedMs) return task.drop('late')
+          if (endMs < closedMs) return task.dropLate(node, key, value)
           let result: unknown = null
           for (const { value: part } of touching)
             result = result === null ? part : folding.merge!(result, part, key)
@@ -44,4 +45,12 @@ export function aggregateSessions(spec: StoreSpec, windows: WindowSpec, how: Fol
       ]
     },
   }
+}
+
+/** Returns the sessions that overlap a period, without visiting the many that may follow it in a backlog. */
+function sessionsBetween(all: readonly Item[], fromMs: number, toMs: number): Item[] {
+  const first = firstFrom(all, fromMs)
+  let end = first
+  while (end < all.length && all[end]!.tail <= toMs) end++
+  return all.slice(first, end)
 }

@@ -20,6 +20,7 @@ export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Fold
   return {
     type: 'sliding aggregate',
     stores: [spec],
+    time: windows.emit === 'close' ? 'delays' : 'follows',
     view: windowView(spec, shape),
     build: (task, next, node) => {
       const folding = foldingIn(task, how)
@@ -30,10 +31,10 @@ export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Fold
           if (value === null) return task.drop('no-value')
           const t = task.at.timestampMs
           const id = state.begin(key, t)
-          const closedMs = state.time.value - graceMs
-          if (t + 1 + sizeMs <= closedMs) return task.drop('late')
+          const closedMs = state.clock.nowMs - graceMs
+          if (t + 1 + sizeMs <= closedMs) return task.dropLate(node, key, value)
           const isOpen = (startMs: number) => startMs + sizeMs >= closedMs
-          const all = state.series.of(id, state.time.value)
+          const all = state.series.of(id, state.clock.nowMs)
           const leftMs = Math.max(0, t - sizeMs)
           const first = firstFrom(all, leftMs)
           const containing = all.slice(first, firstFrom(all, t + 1)).reverse()

@@ -4,6 +4,7 @@ import { firstFrom, type Item, SeriesStore } from '../state/series.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { TaskContext } from '../task-context.ts'
 import type { Handler, Operator } from '../topology.ts'
+import type { StepClock } from '../watermarks/step-clock.ts'
 import { CloseQueue } from './close-queue.ts'
 import { forwardAt } from './table.ts'
 
@@ -26,7 +27,9 @@ export interface BufferedRecord {
 
 interface Side {
   readonly series: SeriesStore
+  /** Its records expire by this time: its highest timestamp, but no later than the watermark. */
   readonly time: { value: number }
+  newestMs: number
   /** Whether its unmatched records are emitted. */
   readonly isOuter: boolean
   /** Matching records are at most `beforeMs` earlier than a record and at most `afterMs` later. */
@@ -44,8 +47,9 @@ export function joinStreams(
   return {
     type: `${kind} join`,
     stores: specs,
-    build: (task, next) => {
-      const join = new StreamJoin(task, specs, kind, window, combine, next)
+    time: kind === 'inner' ? 'follows' : 'delays',
+    build: (task, next, node) => {
+      const join = new StreamJoin(task, task.clock(node), specs, kind, window, combine, next)
       return [(key, value) => join.take(0, key, value), (key, value) => join.take(1, key, value)]
     },
   }
@@ -53,9 +57,11 @@ export function joinStreams(
 
 class StreamJoin {
   readonly #task: TaskContext
+  readonly #clock: StepClock
   readonly #next: Handler
   readonly #sides: readonly [Side, Side]
   readonly #graceMs: number
+  readonly #marginMs: number
   readonly #idOf: (key: unknown) => Id
   readonly #combine: (left: unknown, right: unknown, key: unknown) => unknown
   /** Records that are unmatched so far, ordered by the time after which no match can arrive. */
@@ -63,6 +69,7 @@ class StreamJoin {
 
   constructor(
     task: TaskContext,
+    clock: StepClock,
     specs: readonly [StoreSpec, StoreSpec],
     kind: JoinKind,
     { beforeMs, afterMs, graceMs }: JoinWindow,
@@ -70,6 +77,7 @@ class StreamJoin {
     next: Handler,
   ) {
     this.#task = task
+    this.#clock = clock
     this.#next = next
     this.#graceMs = graceMs
     this.#combine = combine
@@ -78,7 +86,7 @@ class StreamJoin {
       const series = new SeriesStore(task.store(spec))
       const time = task.note(`${spec.name} time`)
       task.onFlush(() => series.flush(time.value))
-      return { series, time, isOuter, beforeMs: before, afterMs: after }
+      return { series, time, newestMs: time.value, isOuter, beforeMs: before, afterMs: after }
     }
     this.#sides = [
       side(specs[0], kind !== 'inner', beforeMs, afterMs),
@@ -90,6 +98,17 @@ class StreamJoin {
       for (const { id, item } of series.hold(time.value, ({ value }) => !(value as BufferedRecord).isSettled))
         this.#wait(number, id, keyOf(specs[0].key, id), item)
     }
+    // With a one-sided window, the retention time is one millisecond too short for the oldest partners.
+    this.#marginMs = Math.min(beforeMs, afterMs) === 0 ? 1 : 0
+    clock.onAdvance(() => this.#advance())
+    clock.holdOutput(nowMs => nowMs - graceMs - Math.max(afterMs, kind === 'outer' ? beforeMs : 0))
+  }
+
+  #advance(): void {
+    const { nowMs } = this.#clock
+    for (const { time, newestMs } of this.#sides)
+      time.value = Math.max(time.value, Math.min(newestMs, nowMs) - this.#marginMs)
+    this.#emitUnmatched(nowMs)
   }
 
   take(number: 0 | 1, key: unknown, value: unknown): void {
@@ -100,14 +119,14 @@ class StreamJoin {
     if (key === null)
       return own.isOuter ? this.#emit(number, key, value, null, timestampMs) : this.#task.drop('no-key')
     const id = this.#idOf(key)
-    if (timestampMs > own.time.value) own.time.value = timestampMs
-    const streamMs = Math.max(this.#sides[0].time.value, this.#sides[1].time.value)
-    if (timestampMs === streamMs) this.#emitUnmatched(streamMs)
+    if (timestampMs > own.newestMs) own.newestMs = timestampMs
+    const streamMs = this.#clock.observe(timestampMs)
+    this.#advance()
 
     const item = this.#remember(own, id, value, timestampMs)
     const isMatched = this.#match(number, id, key, item)
     if (isMatched || !own.isOuter) return
-    if (timestampMs + own.afterMs >= streamMs) return this.#wait(number, id, key, item)
+    if (timestampMs + own.afterMs + this.#graceMs >= streamMs) return this.#wait(number, id, key, item)
     this.#settle(number, id, item)
     this.#emit(number, key, value, null, timestampMs)
   }

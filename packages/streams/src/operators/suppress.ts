@@ -26,13 +26,19 @@ export function suppress(spec: StoreSpec, { limitMs, maxRows, idleMs }: Limits):
   return {
     type: 'suppress',
     stores: [spec],
+    time: 'delays',
     build: (task, next, node) => {
       const rows = sharedRows(task, spec)
       const idOf = idMaker(spec.key)
-      const time = task.note(`${spec.name} time`)
+      const clock = task.clock(node)
       const queue = new CloseQueue<{ id: Id; key: unknown }>()
-      for (const { id, value } of rows.range('', '\u{ffff}'))
-        queue.push((value as Held).sinceMs, id, { id, key: keyOf(spec.key, id) })
+      // The timestamps of buffered updates that are older than their row's `sinceMs`, each with that time.
+      const backdated = new CloseQueue<number>()
+      for (const { id, value, timestampMs } of rows.range('', '\u{ffff}')) {
+        const { sinceMs } = value as Held
+        queue.push(sinceMs, id, { id, key: keyOf(spec.key, id) })
+        if (timestampMs < sinceMs) backdated.push(timestampMs, id, sinceMs)
+      }
       const emitDue = (beforeMs: number) => {
         const due = queue.take(beforeMs)
         if (due === undefined) return false
@@ -45,13 +51,19 @@ export function suppress(spec: StoreSpec, { limitMs, maxRows, idleMs }: Limits):
         return true
       }
       const emitAll = () => {
-        while (emitDue(time.value - limitMs + 1));
+        while (emitDue(clock.nowMs - limitMs + 1));
       }
-      const heard = advanceWhenIdle(task, idleMs, time, emitAll)
+      clock.onAdvance(() => {
+        emitAll()
+        while (backdated.first !== undefined && backdated.first.what <= clock.nowMs - limitMs)
+          backdated.take(Number.POSITIVE_INFINITY)
+      })
+      clock.holdOutput(nowMs => Math.min(nowMs - limitMs, backdated.first?.atMs ?? nowMs))
+      const heard = advanceWhenIdle(task, idleMs, clock, emitAll)
       return [
         (key, value, old) => {
           const { timestampMs } = task.at
-          if (timestampMs > time.value) time.value = timestampMs
+          clock.observe(timestampMs)
           heard()
           const id = idOf(key)
           const bucket = rows.bucket('')
@@ -59,6 +71,7 @@ export function suppress(spec: StoreSpec, { limitMs, maxRows, idleMs }: Limits):
           const held = entry.value as Held | null
           if (held === null) queue.push(timestampMs, id, { id, key })
           const first = held ?? { old, sinceMs: timestampMs }
+          if (timestampMs < first.sinceMs) backdated.push(timestampMs, id, first.sinceMs)
           rows.set(bucket, id, entry, { value, old: first.old, sinceMs: first.sinceMs }, timestampMs)
           emitAll()
           if (queue.size > maxRows) emitDue(Number.POSITIVE_INFINITY)

@@ -13,6 +13,7 @@ type Combine = (left: unknown, right: unknown, key: unknown) => unknown
 export function joinTable(kind: 'inner' | 'left', combine: Combine): Operator {
   return {
     type: `${kind} join with table`,
+    looksUpTable: true,
     build: (task, next, node) => {
       const rows = task.view(node.inputs[1]!)
       return [lookUp(kind, rows, combine, next, key => key, task), () => {}]
@@ -28,6 +29,7 @@ export function joinGlobalTable(
 ): Operator {
   return {
     type: `${kind} join with global table`,
+    looksUpTable: true,
     build: (task, next, node) => {
       const rows = task.view(node.inputs[1]!)
       return [lookUp(kind, rows, combine, next, (key, value) => select(value, key), task), () => {}]

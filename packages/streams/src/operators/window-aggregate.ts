@@ -4,6 +4,7 @@ import { idMaker, keyOf, type Rows } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { TaskContext } from '../task-context.ts'
 import type { Handler, Operator } from '../topology.ts'
+import type { StepClock } from '../watermarks/step-clock.ts'
 import type { WindowSpec } from '../windows.ts'
 import { type Folding, foldingIn } from './aggregate.ts'
 import { advanceWhenIdle } from './idle.ts'
@@ -15,6 +16,7 @@ export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Fold
   return {
     type: `${windows.type} aggregate`,
     stores: [spec],
+    time: windows.emit === 'close' ? 'delays' : 'follows',
     view: task => {
       const rows = sharedRows(task, spec)
       const idOf = idMaker(spec.key)
@@ -28,10 +30,10 @@ export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Fold
       const folding = foldingIn(task, how)
       const rows = sharedRows(task, spec)
       const idOf = idMaker(spec.key)
-      const time = task.note(`${spec.name} time`)
-      const closing = emit === 'close' ? new Closing(task, spec, windows, rows, next) : null
+      const clock = task.clock(node)
+      const closing = emit === 'close' ? new Closing(task, spec, windows, clock, next) : null
       task.onFlush(() => {
-        const expiredMs = time.value - windows.retentionMs
+        const expiredMs = clock.nowMs - windows.retentionMs
         if (expiredMs > 0) rows.expireBefore(Math.floor(expiredMs / advanceMs) * advanceMs)
       })
       return [
@@ -39,13 +41,13 @@ export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Fold
           if (key === null) return task.drop('no-key')
           if (value === null) return task.drop('no-value')
           const { timestampMs } = task.at
-          if (timestampMs > time.value) time.value = timestampMs
-          const closedMs = time.value - graceMs
+          const closedMs = clock.observe(timestampMs) - graceMs
+          let missed = 0
           const id = idOf(key)
           const firstMs = Math.floor(Math.max(0, timestampMs - sizeMs + advanceMs) / advanceMs) * advanceMs
           for (let start = firstMs; start <= timestampMs; start += advanceMs) {
             if (start + sizeMs <= closedMs) {
-              task.drop('late')
+              missed++
               continue
             }
             const bucket = rows.bucket(timeId(start))
@@ -59,7 +61,8 @@ export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Fold
               forwardAt(task, next, newestMs, window, result, node.sendsOld ? old : null)
             }
           }
-          closing?.advance(closedMs)
+          closing?.heard()
+          if (missed > 0) task.dropLate(node, key, value, missed)
         },
       ]
     },
@@ -75,28 +78,31 @@ class Closing {
   readonly #next: Handler
   /** Windows that start before this time have been emitted. */
   readonly #closed: { value: number }
-  readonly #heard: () => void
+  /** Call it for each record. */
+  readonly heard: () => void
 
-  constructor(task: TaskContext, spec: StoreSpec, windows: WindowSpec, rows: Rows, next: Handler) {
+  constructor(task: TaskContext, spec: StoreSpec, windows: WindowSpec, clock: StepClock, next: Handler) {
     this.#task = task
     this.#spec = spec
     this.#windows = windows
-    this.#rows = rows
+    this.#rows = sharedRows(task, spec)
     this.#next = next
     this.#closed = task.note(`${spec.name} closed`)
-    const time = task.note(`${spec.name} time`)
-    this.#heard = advanceWhenIdle(task, windows.idleMs, time, () => this.#close(time.value - windows.graceMs))
+    const close = () => this.#close(this.#firstOpenAt(clock.nowMs))
+    clock.onAdvance(close)
+    clock.holdOutput(nowMs => this.#firstOpenAt(nowMs))
+    this.heard = advanceWhenIdle(task, windows.idleMs, clock, close)
   }
 
-  /** Closes windows that end at `closedMs` or before. */
-  advance(closedMs: number): void {
-    this.#heard()
-    this.#close(closedMs)
+  /** Returns the start of the earliest window that is open at a time. */
+  #firstOpenAt(nowMs: number): number {
+    const { sizeMs, advanceMs, graceMs } = this.#windows
+    return Math.floor((nowMs - graceMs - sizeMs) / advanceMs) * advanceMs + advanceMs
   }
 
-  #close(closedMs: number): void {
-    const { sizeMs, advanceMs } = this.#windows
-    const beforeMs = Math.floor((closedMs - sizeMs) / advanceMs) * advanceMs + advanceMs
+  /** Closes the windows that start before `beforeMs`. */
+  #close(beforeMs: number): void {
+    const { sizeMs } = this.#windows
     if (beforeMs <= Math.max(0, this.#closed.value)) return
     const fromMs = Math.max(0, this.#closed.value)
     this.#closed.value = beforeMs

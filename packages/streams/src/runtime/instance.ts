@@ -15,7 +15,7 @@ import { Admin, Cluster, KafkaError, type Membership } from '@vivarium/kafka-cli
 import { GroupMember, type GroupRole, PartitionReader, TopicWatch } from '@vivarium/kafka-client/internal'
 import { type Clock, sleep } from '@vivarium/platform'
 import { maxDrainMs } from '../calls/limits.ts'
-import { diagnostics, report, type TaskProgress } from '../diagnostics.ts'
+import { diagnostics, report } from '../diagnostics.ts'
 import { toMs } from '../duration.ts'
 import { matching, type Topology } from '../topology.ts'
 import { fence } from './fencing.ts'
@@ -39,17 +39,20 @@ import {
 import { clusterOptionsOf, type StartOptions, type StreamsEvent } from './options.ts'
 import { Output } from './output.ts'
 import { catchRecoverable, retryDelayMs } from './record-errors.ts'
-import type { RunningTask } from './running-task.ts'
+import { progressOf, type RunningTask } from './running-task.ts'
 import type { StateFolders } from './state-folders.ts'
 import { StateReader } from './state-reader.ts'
 import { taskServices } from './task-services.ts'
 import { TaskSet } from './task-set.ts'
+import { exchangeEveryMs, WatermarkExchange } from './watermark-exchange.ts'
 
 /** Maximum number of records that a task processes before the clock is checked and the next task runs. */
 const maxBatchSize = 32
 /** Maximum time for which a busy task may block the event loop. */
 const maxTurnMs = 10
 const purgeEveryMs = 30_000
+/** With exactly-once, only a commit reports watermarks. Other tasks wait at most this long for that commit. */
+const maxReportDelayMs = 1_000
 /**
  * The time after which brokers abort an open transaction, as in Kafka Streams. After an instance crashes,
  * its open transaction keeps the new owners of its tasks from reading the committed offsets. The new owners
@@ -93,6 +96,7 @@ export class Instance {
   #membership: Membership | null = null
   #lock: Promise<unknown> = Promise.resolve()
   #committedAtMs = 0
+  #reportedAtMs = 0
   #purgedAtMs = 0
   #isClosing = false
   #closing: Promise<void> | null = null
@@ -192,6 +196,15 @@ export class Instance {
     }
     this.#member.run().catch((error: Error) => this.#fail(error))
     this.#run().catch((error: Error) => this.#fail(error))
+    new WatermarkExchange({
+      cluster: this.cluster,
+      topology: this.topology,
+      running: this.tasks.running,
+      work: () => this.work,
+      wake: () => this.#wake(),
+      onRetry: error => this.#emit({ type: 'retrying', error }),
+      onError: error => this.#fail(error),
+    }).start()
   }
 
   /** Returns the body of `/status`. */
@@ -289,6 +302,8 @@ export class Instance {
 
   /** Processes records until no work is left, or until the next commit. */
   async #process(): Promise<void> {
+    for (const { task } of this.tasks.running.values())
+      task.watermarks.isEnabled = this.work.hasWatermarks === true
     if (!this.isPaused) this.#runTasks()
     for (const { queues } of this.tasks.running.values())
       for (const queue of queues) {
@@ -302,6 +317,18 @@ export class Instance {
       .some(runningTask => runningTask.isOverdue && !runningTask.task.isWaiting)
     if (hasCaughtUp || this.#clock.monotonicMs() - this.#committedAtMs >= this.#commitEveryMs)
       await this.#commit()
+    else await this.#reportWatermarks()
+  }
+
+  /** Tells other tasks about new watermarks, so that their windows need not wait for `commitEvery`. */
+  async #reportWatermarks(): Promise<void> {
+    const nowMs = this.#clock.monotonicMs()
+    const everyMs = this.#isExactlyOnce ? maxReportDelayMs : exchangeEveryMs
+    if (nowMs - Math.max(this.#reportedAtMs, this.#committedAtMs) < everyMs) return
+    const tasks = [...this.tasks.running.values()].filter(({ time }) => time.hasNews)
+    if (tasks.length === 0 || this.#membership === null) return
+    await (this.#isExactlyOnce ? this.#commit() : this.#output.report(tasks, this.#membership))
+    this.#reportedAtMs = this.#clock.monotonicMs()
   }
 
   #runTasks(): void {
@@ -399,6 +426,7 @@ export class Instance {
           rack: this.#options.rackId ?? null,
           transactionalId: this.#transactionalId,
           producers: this.#producers,
+          hasWatermarks: true,
         })
       },
       assign: async members => {
@@ -408,6 +436,7 @@ export class Instance {
       },
       assigned: (assignment, membership) =>
         this.#exclusively(async () => {
+          const isFirst = this.work === noWork
           this.work = decodeWork(assignment)
           this.#producers = this.work.producers ?? []
           this.#saveIdentity()
@@ -418,6 +447,9 @@ export class Instance {
           this.#membership = membership
           this.#rebalanceForReadyTasks()
           this.#checkOwners()
+          // A restarted member may get the assignment of its predecessor, which ran an earlier release.
+          if (isFirst && !this.work.hasWatermarks && this.topology.timeDomains.length > 0)
+            this.#member.rejoin()
           this.#emit({ type: 'assigned', active: this.work.active, standby: this.work.standby })
         }),
       revoked: () =>
@@ -495,17 +527,6 @@ export class Instance {
     const { active, owners } = this.work
     const hasOwnAddress = (task: string) => owners[task] === this.address && !active.includes(task)
     return this.address !== null && Object.keys(owners).some(hasOwnAddress)
-  }
-}
-
-function progressOf({ id, task, queues }: RunningTask): TaskProgress {
-  const { processed, dropped, streamTimeMs } = task
-  return {
-    task: id,
-    processed,
-    dropped: Object.values(dropped).reduce((sum, count) => sum + count, 0),
-    lag: queues.reduce((sum, { endOffset, position }) => sum + Math.max(0, endOffset - position), 0),
-    streamTimeMs,
   }
 }
 

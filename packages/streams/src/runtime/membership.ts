@@ -26,6 +26,8 @@ export interface MemberMetadata {
   readonly transactionalId?: string | null
   /** Transactional ids of all members in the last assignment that it knows. */
   readonly producers?: readonly string[]
+  /** Whether its tasks report watermarks. Missing for members of earlier releases. */
+  readonly hasWatermarks?: boolean
 }
 
 /** A sub-topology, as sent to other instances. */
@@ -58,6 +60,8 @@ export interface Work {
    * made by a member that runs an earlier release.
    */
   readonly inputs?: readonly (readonly string[])[]
+  /** Whether all members report watermarks. Missing if a member of an earlier release made the assignment. */
+  readonly hasWatermarks?: boolean
 }
 
 export const noWork: Work = { active: [], standby: [], warmup: [], shape: [], owners: {} }
@@ -97,6 +101,7 @@ export function assignToMembers(
   const producers = producersOf([...facts.values()])
   const shape = shapeOf(topology)
   const agreeing = [...facts].filter(([, fact]) => isDeepStrictEqual(fact.shape, shape))
+  const hasWatermarks = agreeing.every(([, fact]) => fact.hasWatermarks)
   const workers: Worker[] = agreeing.map(([memberId, fact]) => ({ memberId, ...fact }))
   const isStateful = (task: string) =>
     topology.subTopologies[subOf(task)]!.stores.some(spec => !spec.isSourceTopic)
@@ -116,6 +121,7 @@ export function assignToMembers(
         shape,
         owners,
         producers,
+        hasWatermarks,
         matches: patternsOf(topology).map(({ topics }) => topics),
         inputs: topology.subTopologies.map(({ sources }) => sources.flatMap(({ source }) => source!.topics)),
       }

@@ -137,6 +137,15 @@ export class Output {
     await commitOffsets(this.#cluster, offsetsToCommit(tasks), member)
   }
 
+  /** Reports the watermarks of tasks between commits. Only for results that are written without transactions. */
+  async report(tasks: readonly RunningTask[], member: Membership): Promise<void> {
+    const offsets = tasks.map(task => task.reportOffsets())
+    await this.settle()
+    await this.#producer.flush()
+    await commitOffsets(this.#cluster, offsets.flat(), member)
+    for (const [i, task] of tasks.entries()) task.stored(offsets[i]!)
+  }
+
   /** Discards uncommitted results. */
   async rollBack(): Promise<void> {
     this.#unpartitioned = []

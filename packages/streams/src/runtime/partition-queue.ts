@@ -13,6 +13,8 @@ export class PartitionQueue {
   endOffset: number
   /** Number of records that the task has taken. */
   taken = 0
+  /** Whether the task must take no records, because the partition is too far ahead in event time. */
+  isHeldBack = false
   #chunks: RecordCursor[] = []
   #position: number
   /** The latest end offset that the brokers have reported. */

@@ -1,17 +1,20 @@
 import type { PartitionOffset, Producer } from '@vivarium/kafka-client'
 import type { Fetched } from '@vivarium/kafka-client/internal'
+import type { TaskProgress } from '../diagnostics.ts'
 import { RecordError } from '../record-error.ts'
 import { type Engine, type Mark, StorageError } from '../state/engine.ts'
 import { bytesOf } from '../state/ids.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { Task, type TaskHost } from '../task.ts'
 import type { SubTopology } from '../topology.ts'
+import type { TimeDomain } from '../watermarks/domains.ts'
 import { type ChangeKind, ChangelogWriter } from './changelog-writer.ts'
 import { epochNote, nextEpoch } from './epochs.ts'
 import { type Notes, notesText, readNotes } from './notes.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 import { isRecoverable } from './record-errors.ts'
 import type { Restored } from './state-reader.ts'
+import { TaskTime } from './task-time.ts'
 
 export type Send = TaskHost['send']
 
@@ -40,12 +43,19 @@ export interface TaskServices {
  */
 const sampledKeys = 256
 
+/** The position in each queue of a task, and the task's notes at these positions. */
+interface Checkpoint {
+  readonly positions: readonly number[]
+  readonly notes: ReadonlyMap<string, number>
+}
+
 /** A task with its buffered records and its committed offsets. */
 export class RunningTask {
   readonly id: string
   readonly sub: SubTopology
   readonly partition: number
   readonly task: Task
+  readonly time: TaskTime
   readonly engine: Engine
   readonly queues: readonly PartitionQueue[]
   /**
@@ -64,6 +74,8 @@ export class RunningTask {
   readonly #changelogs = new Map<string, ChangelogWriter>()
   /** By topic: the last committed offset, with its metadata. */
   readonly #committed = new Map<string, string>()
+  /** The point from which the task would continue after a crash. */
+  #lastCommit: Checkpoint
 
   constructor(
     options: {
@@ -75,6 +87,7 @@ export class RunningTask {
       /** By store, for those with their own changelog. */
       restored: ReadonlyMap<string, Restored>
       isExactlyOnce: boolean
+      domains: readonly TimeDomain[]
     },
     committed: readonly PartitionOffset[],
     services: TaskServices,
@@ -87,11 +100,16 @@ export class RunningTask {
     this.queues = options.queues
     this.#host = host
     this.#services = services
-    this.task = new Task(options.sub.nodes, options.partition, options.engine, host, notesOf(committed))
+    this.task = new Task(options.sub.nodes, options.partition, options.engine, host, notesOf(committed), {
+      domains: options.domains,
+      topics: this.queues.map(({ topic }) => topic),
+    })
+    this.time = new TaskTime(this.task, this.sub, this.queues, host)
     this.#noteProgress()
-    for (const entry of committed) this.#committed.set(entry.topic, offsetText(entry))
+    this.stored(committed)
     const { restored, isExactlyOnce } = options
     const epoch = isExactlyOnce || restored.size === 0 ? null : this.#takeEpoch([...restored.values()])
+    this.#lastCommit = this.#checkpoint()
     for (const spec of this.sub.stores) {
       if (spec.isSourceTopic) this.#sampleTable(spec)
       const state = restored.get(spec.name)
@@ -152,9 +170,10 @@ export class RunningTask {
     return maxRecords
   }
 
-  /** Runs the wall-clock timers that are due. */
+  /** Advances the watermarks, and runs the wall-clock timers that are due. */
   tick(): void {
     if (this.isOverdue) return
+    this.time.advance()
     if (!this.task.isWaiting) this.#noteProgress()
     this.#attempt(() => this.task.tick())
   }
@@ -195,10 +214,14 @@ export class RunningTask {
   }
 
   #next(): PartitionQueue | null {
-    if (this.queues.length === 1) return this.queues[0]!.head === null ? null : this.queues[0]!
+    if (this.queues.length === 1) {
+      const only = this.queues[0]!
+      return only.head === null || only.isHeldBack ? null : only
+    }
     let oldest: PartitionQueue | null = null
     let oldestMs = Number.POSITIVE_INFINITY
     for (const queue of this.queues) {
+      if (queue.isHeldBack) continue
       if (queue.isBehind) return null
       if (queue.head === null) continue
       const timeMs = this.task.timeOf(queue.topic, queue.head)
@@ -212,6 +235,7 @@ export class RunningTask {
   /** Empties the caches and the outbox, before a commit. */
   flush(): void {
     this.task.flush()
+    this.time.report()
     this.#services.outbox?.release()
   }
 
@@ -226,26 +250,51 @@ export class RunningTask {
    * survive a restart) are stored in the metadata of the first partition's offset.
    */
   uncommittedOffsets(): PartitionOffset[] {
-    const notes = notesText(Array.from(this.task.notes, ([name, { value }]) => [name, value]))
+    return this.#changedOffsets(this.#checkpoint())
+  }
+
+  /**
+   * Returns the offsets of the last commit, with the current watermarks in their metadata. A restarted task
+   * does not advance its steps by these notes, so they may be ahead of the offsets.
+   */
+  reportOffsets(): PartitionOffset[] {
+    const { positions, notes } = this.#lastCommit
+    return this.#changedOffsets({ positions, notes: new Map([...notes, ...this.time.report()]) })
+  }
+
+  #checkpoint(): Checkpoint {
+    return {
+      positions: this.queues.map(({ position }) => position),
+      notes: new Map(Array.from(this.task.notes, ([name, { value }]) => [name, value])),
+    }
+  }
+
+  #changedOffsets({ positions, notes }: Checkpoint): PartitionOffset[] {
     return this.queues
-      .map(({ topic, partition, position }, i) => ({
+      .map(({ topic, partition }, i) => ({
         topic,
         partition,
-        offset: position,
-        metadata: i === 0 ? notes : '',
+        offset: positions[i]!,
+        metadata: i === 0 ? notesText(notes) : '',
       }))
       .filter(entry => this.#committed.get(entry.topic) !== offsetText(entry))
   }
 
+  /** Call it once the brokers have stored offsets of this task. */
+  stored(offsets: readonly PartitionOffset[]): void {
+    for (const entry of offsets) this.#committed.set(entry.topic, offsetText(entry))
+  }
+
   /** Call it once the claim is committed. */
   claimed(): void {
-    for (const entry of this.claim) this.#committed.set(entry.topic, offsetText(entry))
+    this.stored(this.claim)
     this.claim = []
   }
 
   /** Applies the changes to the local state. Call it once offsets and changelogs are committed. */
   committed(producer: Producer): void {
-    for (const entry of this.uncommittedOffsets()) this.#committed.set(entry.topic, offsetText(entry))
+    this.stored(this.uncommittedOffsets())
+    this.#lastCommit = this.#checkpoint()
     const atMs = this.#host.wallClockMs
     const marks = new Map<string, Mark>()
     for (const [name, changelog] of this.#changelogs) {
@@ -278,4 +327,16 @@ function offsetText({ offset, metadata }: PartitionOffset): string {
 /** The notes that a task committed with its offsets. */
 function notesOf(offsets: readonly PartitionOffset[]): Notes {
   return readNotes(offsets.find(({ metadata }) => metadata)?.metadata)
+}
+
+export function progressOf({ id, task, queues, time }: RunningTask): TaskProgress {
+  const { processed, dropped, streamTimeMs } = task
+  return {
+    task: id,
+    processed,
+    dropped: Object.values(dropped).reduce((sum, count) => sum + count, 0),
+    lag: queues.reduce((sum, { endOffset, position }) => sum + Math.max(0, endOffset - position), 0),
+    streamTimeMs,
+    watermark: time.watermark,
+  }
 }

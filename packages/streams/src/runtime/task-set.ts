@@ -141,7 +141,16 @@ export class TaskSet {
       records += added
       if (lease.isOver || lease.isStale) continue
       const task = new RunningTask(
-        { id, sub, partition, engine, queues, restored, isExactlyOnce },
+        {
+          id,
+          sub,
+          partition,
+          engine,
+          queues,
+          restored,
+          isExactlyOnce,
+          domains: this.#context.topology.timeDomains,
+        },
         committed,
         servicesFor(id),
       )

@@ -1,0 +1,121 @@
+/**
+ * Watermarks tell a step how far event time has advanced in all partitions that feed it.
+ *
+ * Partitions are read at different speeds, so the highest timestamp that a step has seen says nothing about
+ * the records that are still to come. Instead, each input partition of a task has a watermark, and a step
+ * follows the lowest watermark of its inputs (Akidau et al., "Watermarks in Stream Processing Systems", 2021).
+ *
+ * - The watermark of a source partition is its highest timestamp so far. A partition that has caught up also
+ *   adopts the highest timestamp of the other sources, so that it holds no window open.
+ * - The watermark of a repartition topic is the lowest watermark that the writing tasks have reported.
+ * - A step that delays results, such as a window that emits on close, passes on a lower watermark.
+ *
+ * Tasks report in the metadata of their committed offsets, so topics contain nothing but data. No clocks of
+ * different machines are compared. A task learns a time first, then asks for the end offset of its input, and
+ * adopts the time when it has processed the input up to that offset.
+ *
+ *     writer    records ... acknowledged ... reports 12:00
+ *     reader                                     learns 12:00 ... end is 731 ... reaches 731: watermark 12:00
+ *
+ * Invariants:
+ * - A task reports a watermark only after the brokers have all results that precede it.
+ * - A step passes a watermark on only after it has emitted the results that are due by then.
+ * - The time of a step never goes back, and is committed with its state.
+ *
+ * This file decides which sources affect which steps. `task-watermarks.ts` computes watermarks within a task,
+ * `reports.ts` combines those of several tasks, and `runtime/watermark-exchange.ts` talks to the brokers.
+ */
+import type { Node } from '../topology.ts'
+
+/**
+ * Steps that follow the same sources. Each domain has its own watermarks, so that a topic which is ahead
+ * cannot close the windows of a step that it does not feed.
+ */
+export interface TimeDomain {
+  /** The name of its first step. */
+  readonly name: string
+  /** The steps that depend on event time, each with the nodes whose watermarks it follows. */
+  readonly steps: ReadonlyMap<Node, readonly Node[]>
+  /** The steps, and all nodes through which time reaches them. */
+  readonly nodes: ReadonlySet<Node>
+  /** The nodes that read the user's topics. */
+  readonly origins: readonly Node[]
+  /** The nodes that write repartition topics. Without any, each task is independent of the others. */
+  readonly writers: readonly Node[]
+}
+
+/** Returns the inputs whose records can cause results of a node. */
+export function timeInputsOf({ inputs, operator }: Node): readonly Node[] {
+  return operator.looksUpTable ? inputs.slice(0, 1) : inputs
+}
+
+/** Groups the steps of a topology that depend on event time. */
+export function timeDomainsOf(all: readonly Node[]): TimeDomain[] {
+  let domains: TimeDomain[] = []
+  for (const step of all.filter(({ operator }) => operator.time !== undefined)) {
+    const own = domainOf([step], all)
+    // A step that delays results must advance with the later steps, or it would hold their windows open.
+    const feeding = domains.filter(({ steps }) =>
+      steps.keys().some(node => delays(node) && own.nodes.has(node)),
+    )
+    const steps = [...feeding.flatMap(({ steps }) => [...steps.keys()]), step]
+    domains = [...domains.filter(domain => !feeding.includes(domain)), domainOf(steps, all)]
+  }
+  // Domains with the same sources have the same watermarks, which are reported only once.
+  const alike = Map.groupBy(
+    domains,
+    ({ origins, writers }) => `${origins.map(({ id }) => id)} ${writers.length > 0}`,
+  )
+  return Array.from(alike.values(), group =>
+    domainOf(
+      group.flatMap(({ steps }) => [...steps.keys()]),
+      all,
+    ),
+  )
+}
+
+function domainOf(members: readonly Node[], all: readonly Node[]): TimeDomain {
+  const steps = new Map(members.map(step => [step, [...timeInputsOf(step), ...stateUsersOf(step, all)]]))
+  const nodes = withUpstream([...members, ...steps.values()].flat(), all)
+  const ordered = all.filter(node => nodes.has(node))
+  return {
+    name: members[0]!.name,
+    steps,
+    nodes,
+    origins: ordered.filter(({ source }) => source?.internal === null),
+    writers: ordered.filter(({ sink }) => sink !== null),
+  }
+}
+
+/** Returns the nodes whose records use the state of `step` in other steps. The state must wait for them. */
+function stateUsersOf(step: Node, all: readonly Node[]): Node[] {
+  const { stores = [], keepsHistory } = step.operator
+  if (keepsHistory) {
+    const joins = all.filter(
+      ({ operator, inputs }) => operator.looksUpTable && withUpstream([inputs[1]!]).has(step),
+    )
+    // The table must not share a domain with the stream's windows, because its timestamps would close them.
+    return joins.flatMap(timeInputsOf).filter(stream => !withUpstream([stream], all).values().some(delays))
+  }
+  const sharing = all.filter(
+    node => node !== step && node.operator.stores?.some(spec => stores.includes(spec)),
+  )
+  return [...withUpstream(sharing)].filter(({ source }) => source !== null)
+}
+
+/** Adds the nodes that feed `nodes`. Follows a repartition topic if its writer is among `writers`. */
+function withUpstream(nodes: readonly Node[], writers: readonly Node[] = []): Set<Node> {
+  const found = new Set(nodes)
+  for (const node of found) {
+    const { source } = node
+    const feeding = source?.internal
+      ? writers.filter(({ sink }) => sink?.topic === source.topics[0])
+      : timeInputsOf(node)
+    for (const input of feeding) found.add(input)
+  }
+  return found
+}
+
+function delays({ operator }: Node): boolean {
+  return operator.time === 'delays'
+}
