@@ -27,6 +27,7 @@ export {
   PartitionReader,
 } from './consumer/partition-reader.ts'
 export type { KnownEnd } from './consumer/reading.ts'
+export { hasValidator } from './formats/formats.ts'
 export { decodeIndexes } from './formats/message-indexes.ts'
 export type { TimeOf, TopicOptions, WritableTopic } from './formats/topic.ts'
 export { partitionOf } from './producer/partitioner.ts'

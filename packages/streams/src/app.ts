@@ -1,3 +1,4 @@
+import { hasValidator } from '@vivarium/kafka-client/internal'
 import { simulatedProcess } from '@vivarium/platform/internal'
 import { checkArguments } from './dsl/arguments.ts'
 import { Builder, type Flow, sourceFormats } from './dsl/builder.ts'
@@ -101,7 +102,7 @@ export class App {
 
   /** The validated topology of the steps described so far. */
   get topology(): Topology {
-    return new Topology(this.id, this.#builder.nodes)
+    return new Topology(this.id, this.#builder.nodes, this.#builder.formats)
   }
 
   /**
@@ -142,6 +143,7 @@ export class App {
 
   #read<K, V>(formats: Pick<Topic<K, V>, 'key' | 'value'>, reading: SourceReading, isGlobal = false): Flow {
     const { key, value } = sourceFormats(formats, this.id)
+    this.#builder.formats.addSource(value)
     const node = this.#builder.add(source, [], {
       source: { ...reading, key, value, internal: null, isGlobal },
     })
@@ -158,9 +160,12 @@ export class App {
       changelog: topic.name,
       isSourceTopic: true,
       timeOf: topic.timeOf,
+      // The store is restored from the topic, so it holds its values as the topic does.
+      value: origin.value!,
+      convertingKey: hasValidator(origin.key!) ? origin.key! : undefined,
     })
     const node = builder.add(tableStore(spec), [origin.node], { name: topic.name })
-    return { flow: { ...origin, node }, spec }
+    return { flow: { ...origin, node, key: spec.key }, spec }
   }
 }
 

@@ -62,6 +62,18 @@ export type {
 } from './runtime/options.ts'
 export type { Reading } from './start/reading.ts'
 export type { Running, TaskStatus } from './start/running.ts'
+export {
+  count,
+  distinctCount,
+  max,
+  mean,
+  min,
+  percentiles,
+  type Statistic,
+  sum,
+  summary,
+  top,
+} from './statistics/statistics.ts'
 export type { OriginalRecord, RecordInfo } from './task-context.ts'
 export { type DrivenRecord, type TestDriver, testDriver } from './test-driver.ts'
 export type { Node, SubTopology, Topology } from './topology.ts'

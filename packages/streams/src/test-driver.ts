@@ -180,7 +180,8 @@ export class TestDriver {
       const restored = new MemoryEngine()
       const changes = [...task.stores.values()].map(({ spec }) => {
         const entries = [...engine.range(spec.name, '', '\u{ffff}')]
-        const reread = (id: string) => idOfChangelogKey(spec, changelogKey(spec, id))
+        const reread = (id: string) =>
+          spec.isSourceTopic ? id : idOfChangelogKey(spec, changelogKey(spec, id))
         return [spec.name, new Map(entries.map(([id, value]) => [reread(id), value]))] as const
       })
       restored.commit({ changes: new Map(changes), expired: new Map(), marks: new Map() })

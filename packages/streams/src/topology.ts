@@ -1,6 +1,7 @@
 import type { CallLimits } from './calls/limits.ts'
 import type { AnyTimeOf } from './event-time.ts'
 import type { Format } from './formats.ts'
+import type { InternalFormats } from './serdes/internal-formats.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { TaskContext } from './task-context.ts'
 import { type TimeDomain, timeDomainsOf } from './watermarks/domains.ts'
@@ -102,8 +103,11 @@ export class Topology {
   readonly globalNodes: readonly Node[]
   /** @internal */
   readonly timeDomains: readonly TimeDomain[]
+  /** @internal */
+  readonly formats: Pick<InternalFormats, 'warn'> | undefined
 
-  constructor(applicationId: string, nodes: readonly Node[]) {
+  constructor(applicationId: string, nodes: readonly Node[], formats?: { warn(message: string): void }) {
+    this.formats = formats
     this.applicationId = applicationId
     this.nodes = nodes
     this.globalNodes = nodes.filter(isGlobal)

@@ -124,6 +124,7 @@ export interface Schema<T> {
 export function json<T>(schema?: Schema<T>): Format<T> {
   const parse = (buffer: Buffer, start: number, end: number) =>
     JSON.parse(buffer.toString('utf8', start, end))
+  const parseAndValidate: typeof parse = (buffer, start, end) => validated(schema!, parse(buffer, start, end))
   return {
     name: 'json',
     serialize: value => {
@@ -135,9 +136,19 @@ export function json<T>(schema?: Schema<T>): Format<T> {
       if (written.includes('{}')) JSON.stringify(value, refuseHidden)
       return Buffer.from(written, 'utf8')
     },
-    deserialize:
-      schema === undefined ? parse : (buffer, start, end) => validated(schema, parse(buffer, start, end)),
+    deserialize: schema === undefined ? parse : Object.assign(parseAndValidate, { [validates]: true }),
   }
+}
+
+/**
+ * Marks the `deserialize` function rather than the format, because a user's format may copy the fields of
+ * `json(schema)` and read in its own way.
+ */
+const validates = Symbol.for('vivarium.json.validates')
+
+/** Whether a format is `json(schema)`, whose schema may convert the values that it reads. */
+export function hasValidator({ deserialize }: Format<unknown>): boolean {
+  return typeof deserialize === 'function' && validates in deserialize
 }
 
 function validated<T>(schema: Schema<T>, value: unknown): T {

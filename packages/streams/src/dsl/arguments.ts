@@ -24,6 +24,7 @@ const objects = {
   grouped: having('a grouped stream', 'flow', 'cogroup'),
   within: having("a join window such as within('5m')", 'beforeMs'),
   windows: having("a window such as tumbling('5m')", 'sizeMs'),
+  statistic: having('a statistic such as sum(…)', 'stateOf', 'combine', 'resultOf'),
   topic: having('a topic from topic()', 'name', 'value'),
 }
 const aFunction: Kind = { words: 'a function', fits: value => typeof value === 'function' }

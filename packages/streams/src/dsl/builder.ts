@@ -1,5 +1,6 @@
 import type { Format, Topic } from '../formats.ts'
 import { json, text } from '../formats.ts'
+import { InternalFormats } from '../serdes/internal-formats.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, Operator, SourceTopics } from '../topology.ts'
 import type { Grouped } from './grouped.ts'
@@ -23,6 +24,8 @@ export class Builder {
   readonly applicationId: string
   /** @internal */
   readonly create: Constructors
+  /** @internal */
+  readonly formats = new InternalFormats()
   readonly nodes: Node[] = []
   /** Stores that several processors may use. */
   readonly sharedStores = new Set<StoreSpec>()
@@ -79,8 +82,8 @@ export class Builder {
     return {
       name,
       kind,
-      key,
-      value,
+      key: this.formats.forKeys(key, name),
+      value: this.formats.forValues(value, name),
       retentionMs: Number.POSITIVE_INFINITY,
       changelog: `${this.applicationId}-${name}-changelog`,
       isSourceTopic: false,
@@ -113,9 +116,9 @@ export const plainJson = json<unknown>()
 /** Keys of unknown format must be strings; others are rejected when they are written. */
 export const plainText = text as Format<unknown>
 
-/** Values of unknown format are kept as JSON. */
-export function valueFormat({ value }: Flow): Format<unknown> {
-  return value ?? plainJson
+/** The format in which `step` keeps the values of a flow. Values of unknown format are kept as JSON. */
+export function valueFormat({ builder, value }: Flow, step: string): Format<unknown> {
+  return builder.formats.forValues(value ?? plainJson, step)
 }
 
 /**

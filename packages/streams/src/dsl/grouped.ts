@@ -2,8 +2,10 @@ import { type Format, int64, sessionKey, type Windowed, windowed } from '../form
 import { aggregate, aggregateTable, type Folding } from '../operators/aggregate.ts'
 import { aggregateSessions } from '../operators/session.ts'
 import { aggregateSliding } from '../operators/sliding.ts'
+import { tableMap } from '../operators/table.ts'
 import { aggregateWindows } from '../operators/window-aggregate.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
+import type { Statistic } from '../statistics/statistics.ts'
 import type { Operator } from '../topology.ts'
 import type { FixedWindowSpec, SessionSpec, WindowSpec } from '../windows.ts'
 import { checkArguments } from './arguments.ts'
@@ -59,17 +61,19 @@ export class Grouped<K, V> {
    */
   reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<K, V, never> {
     checkArguments('reduce', { name, combine })
-    return this.#aggregate(name, reducing(combine), valueFormat(this.flow) as Format<V>)
+    return this.#aggregate(name, reducing(combine), valueFormat(this.flow, name) as Format<V>)
   }
 
   /**
    * Folds the records of each key into an aggregate, which may have a different type than the records.
+   * `sum`, `mean`, `min`, `max`, `top`, `distinctCount` and `percentiles` are ready-made aggregations.
    *
    * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
    * @example
    * orders.groupByKey().aggregate('totals', { start: () => 0, add: (sum, order) => sum + order.amount })
    */
-  aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<K, R, never> {
+  aggregate<R>(name: string, aggregation: Aggregation<K, V, R> | Statistic<V, R>): Table<K, R, never> {
+    if (isStatistic(aggregation)) return this.#aggregate(name, computing(name, aggregation), undefined)
     checkArguments('aggregate', { name }, requiredOf(aggregation))
     return this.#aggregate(name, folding(aggregation), aggregation.value)
   }
@@ -102,7 +106,7 @@ export class Grouped<K, V> {
   }
 
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<K, R, never> {
-    return aggregated(this.flow, name, value, spec => aggregate(spec, how))
+    return aggregated(this.flow, name, value, how, aggregate)
   }
 }
 
@@ -125,11 +129,15 @@ export class WindowGrouped<K, V> {
   /** Like `Grouped.reduce`, but with a separate result for each window. */
   reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V, never> {
     checkArguments('reduce', { name, combine })
-    return this.#aggregate(name, reducing(combine), valueFormat(this.#flow) as Format<V>)
+    return this.#aggregate(name, reducing(combine), valueFormat(this.#flow, name) as Format<V>)
   }
 
   /** Like `Grouped.aggregate`, but with a separate aggregate for each window. */
-  aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<Windowed<K>, R, never> {
+  aggregate<R>(
+    name: string,
+    aggregation: Aggregation<K, V, R> | Statistic<V, R>,
+  ): Table<Windowed<K>, R, never> {
+    if (isStatistic(aggregation)) return this.#aggregate(name, computing(name, aggregation), undefined)
     checkArguments('aggregate', { name }, requiredOf(aggregation))
     return this.#aggregate(name, folding(aggregation), aggregation.value)
   }
@@ -159,7 +167,7 @@ export class SessionGrouped<K, V> {
   reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V> {
     checkArguments('reduce', { name, combine })
     const how = reducing(combine)
-    return this.#aggregate(name, { ...how, merge: how.add }, valueFormat(this.#flow) as Format<V>)
+    return this.#aggregate(name, { ...how, merge: how.add }, valueFormat(this.#flow, name) as Format<V>)
   }
 
   /**
@@ -174,7 +182,11 @@ export class SessionGrouped<K, V> {
    *   merge: (a, b) => a + b,
    * })
    */
-  aggregate<R>(name: string, aggregation: SessionAggregation<K, V, R>): Table<Windowed<K>, R> {
+  aggregate<R>(
+    name: string,
+    aggregation: SessionAggregation<K, V, R> | Statistic<V, R>,
+  ): Table<Windowed<K>, R> {
+    if (isStatistic(aggregation)) return this.#aggregate(name, computing(name, aggregation), undefined)
     checkArguments('aggregate', { name }, { ...requiredOf(aggregation), merge: aggregation?.merge })
     const merge = aggregation.merge as Folding['merge'] & {}
     return this.#aggregate(name, { ...folding(aggregation), merge }, aggregation.value)
@@ -232,11 +244,15 @@ export class GroupedTable<K, V> {
   ): Table<K, V, never> {
     checkArguments('reduce', { name }, { add: combine?.add, subtract: combine?.subtract })
     const subtract = combine.subtract as Folding['subtract'] & {}
-    return this.#aggregate(name, { ...reducing(combine.add), subtract }, valueFormat(this.#flow) as Format<V>)
+    return this.#aggregate(
+      name,
+      { ...reducing(combine.add), subtract },
+      valueFormat(this.#flow, name) as Format<V>,
+    )
   }
 
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<K, R, never> {
-    return aggregated(this.#flow, name, value, spec => aggregateTable(spec, how), { isChange: true })
+    return aggregated(this.#flow, name, value, how, aggregateTable, { isChange: true })
   }
 }
 
@@ -244,14 +260,25 @@ function aggregated<K, R>(
   from: Flow,
   name: string,
   value: Format<R> | undefined,
-  operator: (spec: StoreSpec) => Operator,
+  how: Folding,
+  operator: (spec: StoreSpec, how: Folding) => Operator,
   options?: { isChange: boolean },
 ): Table<K, R, never> {
   const { builder } = from
   const flow = repartitionIfNeeded(from, builder.claim(name), options)
-  const spec = builder.store(name, 'key-value', flow.key!, (value ?? plainJson) as Format<unknown>)
-  const node = builder.add(operator(spec), [flow.node], { name })
-  return builder.create.table({ ...flow, node, value: spec.value }, spec)
+  const spec = builder.store(name, 'key-value', flow.key!, (value ?? plainJson) as Format<unknown>, {
+    resultOf: how.resultOf,
+  })
+  const node = builder.add(operator(spec, how), [flow.node], { name })
+  return tableOfResults({ ...flow, node }, spec)
+}
+
+/** The table of an aggregation. For a statistic, later steps see its results instead of its state. */
+function tableOfResults<K, R, Deleted extends null>(flow: Flow, spec: StoreSpec): Table<K, R, Deleted> {
+  const { builder, node } = flow
+  if (spec.resultOf === undefined) return builder.create.table({ ...flow, value: spec.value }, spec)
+  const results = builder.add(tableMap(spec.resultOf), [node], { name: `${spec.name}-results` })
+  return builder.create.table({ ...flow, node: results, value: null }, spec)
 }
 
 const windowOperators = { window: aggregateWindows, series: aggregateSliding, session: aggregateSessions }
@@ -272,10 +299,11 @@ function aggregatedByWindow<K, R, Deleted extends null>(
     retentionMs: kind === 'window' ? retentionMs : retentionMs + 2 * sizeMs + 2,
     sizeMs,
     advanceMs,
+    resultOf: how.resultOf,
   })
   const node = builder.add(windowOperators[kind](spec, windows, how), [flow.node], { name })
   const key = (kind === 'session' ? sessionKey(flow.key!) : windowed(flow.key!, sizeMs)) as Format<unknown>
-  return builder.create.table({ ...flow, node, key, value: spec.value }, spec)
+  return tableOfResults({ ...flow, node, key }, spec)
 }
 
 /**
@@ -283,6 +311,10 @@ function aggregatedByWindow<K, R, Deleted extends null>(
  * caller has omitted it.
  */
 function requiredOf(aggregation: { start: unknown; add: unknown } | undefined) {
+  if (aggregation !== undefined && isStatistic(aggregation))
+    throw new TypeError(
+      'a statistic such as sum() aggregates one stream; for a table or a cogroup, give { start, add }',
+    )
   return { start: aggregation?.start, add: aggregation?.add }
 }
 
@@ -292,6 +324,20 @@ function folding<K, V, R>({ start, add }: Aggregation<K, V, R>): Folding {
   return {
     first: (value, key) => add(start(), value as V, key as K),
     add: (result, value, key) => add(result as R, value as V, key as K),
+  }
+}
+
+function isStatistic<V, R>(aggregation: object | Statistic<V, R>): aggregation is Statistic<V, R> {
+  return typeof aggregation === 'object' && aggregation !== null && 'stateOf' in aggregation
+}
+
+function computing<V, R>(name: string, statistic: Statistic<V, R>): Folding {
+  checkArguments('aggregate', { name, statistic })
+  return {
+    first: value => statistic.stateOf(value as V),
+    add: (state, value) => statistic.combine(state, statistic.stateOf(value as V)),
+    merge: (a, b) => statistic.combine(a, b),
+    resultOf: state => statistic.resultOf(state),
   }
 }
 

@@ -12,11 +12,11 @@ export function repartitionIfNeeded(
   options: { isChange?: boolean; partitions?: number | null; isForced?: boolean } = {},
 ): Flow {
   const { isChange, partitions = null, isForced } = options
-  const key = flow.key ?? plainText
-  if (!flow.isScattered && !isForced) return { ...flow, key }
   const { builder } = flow
+  const key = builder.formats.forKeys(flow.key ?? plainText, name)
+  if (!flow.isScattered && !isForced) return { ...flow, key }
   const topic = builder.internalTopic(name)
-  const value = valueFormat(flow)
+  const value = valueFormat(flow, name)
   const write = isChange ? writeChanges(topic, key, value) : sink(topic, key, value, {}, 'repartition')
   builder.add(write, [flow.node], { name: `${name}-repartition`, sink: topic })
   const read = internalSource(topic, key, isChange ? changeFormat(value) : value, partitions)

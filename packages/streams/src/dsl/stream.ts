@@ -173,11 +173,12 @@ export class Stream<K, V> {
       flows.map(({ node: input }) => input),
     )
     const isScattered = flows.some(flow => flow.isScattered)
+    const formats = new Set(flows.map(flow => flow.value && builder.formats.originalOf(flow.value)))
     return new Stream({
       ...this.flow,
       node,
       isScattered,
-      value: flows.every(flow => flow.value === value) ? value : null,
+      value: formats.size === 1 ? value : null,
     })
   }
 
@@ -246,7 +247,7 @@ export class Stream<K, V> {
     const { builder } = this.flow
     builder.claim(name)
     const flow = repartitionIfNeeded(this.flow, name)
-    const spec = builder.store(name, 'key-value', flow.key!, valueFormat(flow))
+    const spec = builder.store(name, 'key-value', flow.key!, valueFormat(flow, name))
     const operator =
       history === undefined
         ? tableStore(spec, 'toTable')
@@ -401,7 +402,7 @@ export class Stream<K, V> {
       builder.store(`${name}-${side}`, 'series', key!, json(), {
         // Unmatched records are still needed just after their window has closed.
         retentionMs: window.beforeMs + window.afterMs + window.graceMs + (kind === 'inner' ? 0 : 1),
-        ...(value === null ? {} : { value: bufferedFormat(value) }),
+        ...(value === null ? {} : { value: bufferedFormat(builder.formats.forValues(value, name)) }),
       })
     const stores = [store('this-join', left), store('other-join', right)] as const
     return joined(left, right, joinStreams(stores, kind, window, second))

@@ -16,7 +16,14 @@ import { joinTables } from '../operators/table-join.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, Operator } from '../topology.ts'
 import { checkArguments } from './arguments.ts'
-import { type Builder, enableSendingOldValues, type Flow, plainText, valueFormat } from './builder.ts'
+import {
+  type Builder,
+  enableSendingOldValues,
+  type Flow,
+  plainJson,
+  plainText,
+  valueFormat,
+} from './builder.ts'
 import { GroupedTable } from './grouped.ts'
 import type { Stream } from './stream.ts'
 
@@ -108,7 +115,7 @@ export class Table<K, V, Deleted extends null = null> {
     const { builder, node, key } = this.flow
     enableSendingOldValues(node)
     builder.claim(name)
-    const value = heldFormat(valueFormat(this.flow)) as Format<unknown>
+    const value = heldFormat(valueFormat(this.flow, name)) as Format<unknown>
     const spec = builder.store(name, 'key-value', key ?? plainText, value)
     const limits = { limitMs: toMs(limit), maxRows, idleMs: idle === undefined ? null : toMs(idle) }
     return new Table({ ...this.flow, node: builder.add(suppress(spec, limits), [node], { name }) }, null)
@@ -235,9 +242,10 @@ export class Table<K, V, Deleted extends null = null> {
     const join: ForeignJoin = {
       kind,
       leftKey: this.flow.key ?? plainText,
-      leftValue: valueFormat(this.flow),
+      // Stored subscriptions hold a digest of these bytes, so they must be the same in every release.
+      leftValue: builder.formats.originalOf(valueFormat(this.flow, name)),
       rightKey: right.key ?? plainText,
-      rightValue: valueFormat(right),
+      rightValue: valueFormat(right, name),
       requests,
       answers,
       subscriptions: builder.store(`${name}-subscription-store`, 'key-value', raw, raw),
@@ -249,7 +257,7 @@ export class Table<K, V, Deleted extends null = null> {
     builder.add(respondToSubscribers(join), [asked, right.node], { name: `${name}-lookup`, sink: answers })
     const answered = builder.add(source, [], { source: internalSource(answers, join.leftKey, raw, null) })
     const result = builder.add(handleResponses(join), [answered, node], { name: `${name}-answers` })
-    const spec = builder.store(name, 'key-value', join.leftKey, valueFormat({ ...this.flow, value: null }))
+    const spec = builder.store(name, 'key-value', join.leftKey, plainJson)
     const table = builder.add(tableStore(spec, 'foreign-key join'), [result], { name })
     return new Table({ ...this.flow, key: join.leftKey, value: spec.value, node: table }, spec)
   }

@@ -13,6 +13,8 @@ export interface Folding {
   subtract?(result: unknown, value: unknown, key: unknown): unknown
   /** Merges the results of two sessions. */
   merge?(a: unknown, b: unknown, key: unknown): unknown
+  /** Computes the result from the aggregate, if the two differ. */
+  resultOf?: (aggregate: unknown) => unknown
 }
 
 /**
@@ -34,7 +36,7 @@ function freeze(value: unknown): unknown {
   if (value === undefined) throw new TypeError('an aggregate must return its new result')
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || Object.isFrozen(value))
     return value
-  for (const part of Object.values(value)) freeze(part)
+  for (const part of Object.values(value)) if (part !== undefined) freeze(part)
   return Object.freeze(value)
 }
 

@@ -1,3 +1,4 @@
+import { hasValidator } from '@vivarium/kafka-client/internal'
 import { idMaker, Rows } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { TaskContext } from '../task-context.ts'
@@ -79,6 +80,8 @@ export function tableStore(spec: StoreSpec, type = 'table'): Operator {
     build: (task, next, node) => {
       const rows = sharedRows(task, spec)
       const idOf = idMaker(spec.key)
+      // The store's format converts what it reads, so it must get the record's own bytes.
+      const keepsBytes = spec.isSourceTopic && hasValidator(spec.value)
       return [
         (key, value) => {
           if (key === null) return task.drop('no-key')
@@ -86,7 +89,9 @@ export function tableStore(spec: StoreSpec, type = 'table'): Operator {
           const id = idOf(key)
           const entry = rows.entry(bucket, id)
           const old = node.sendsOld ? entry.value : null
-          rows.set(bucket, id, entry, value, task.at.timestampMs)
+          const { timestampMs } = task.at
+          if (keepsBytes) rows.setSerialized(bucket, id, entry, value, task.keep().origin.value, timestampMs)
+          else rows.set(bucket, id, entry, value, timestampMs)
           next(key, value, old)
         },
       ]

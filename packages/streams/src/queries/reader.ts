@@ -92,7 +92,7 @@ export interface TableReader<K, V> {
 export function openReader<K, V>(task: Task, spec: StoreSpec): TableReader<K, V> {
   const entries = (key?: PlainKey<K>, range?: ReadRange) =>
     readEntries(task, spec, key === undefined ? undefined : idOf(spec.key.serialize(key)), range)
-  const decode = ({ value }: StoredEntry) => spec.value.deserialize(value, 0, value.length) as V
+  const decode = ({ value }: StoredEntry) => decodeValue(spec, value) as V
   return {
     get: (key, { atMs } = {}) => {
       const found = entries(key, atMs === undefined ? {} : { fromMs: atMs, toMs: atMs })
@@ -109,8 +109,13 @@ export function decodeEntry<K, V>(
 ) {
   const plain = keyOf(spec.key, key)
   const full = window === null ? plain : ({ key: plain, ...window } satisfies Windowed<unknown>)
-  const decoded = value === null ? null : spec.value.deserialize(value, 0, value.length)
+  const decoded = value === null ? null : decodeValue(spec, value)
   return { key: full as K, value: decoded as V, timestampMs }
+}
+
+function decodeValue({ value: format, resultOf }: StoreSpec, bytes: Buffer): unknown {
+  const stored = format.deserialize(bytes, 0, bytes.length)
+  return resultOf === undefined ? stored : resultOf(stored)
 }
 
 export const notMaterialized =

@@ -42,6 +42,7 @@ export async function start(topology: Topology, options: StartOptions): Promise<
   let server: QueryServer | null = null
   try {
     const instance = new Instance(topology, options, folders)
+    if (topology.formats !== undefined) topology.formats.warn = message => instance.warn(message)
     const queries = new Queries(instance.cluster, topology, async () => {
       if (instance.isAddressAmbiguous) throw new KafkaError(sameAddressProblem(instance.address!))
       return { owners: instance.work.owners, access: options.queries ?? {} }

@@ -1,4 +1,4 @@
-import { int64 } from '../formats.ts'
+import { type Format, int64 } from '../formats.ts'
 import { bytesOf, type Id, idOf, timeId, timeOf } from './ids.ts'
 import { bucketSizeMs } from './series.ts'
 import type { StoreSpec } from './store-spec.ts'
@@ -26,7 +26,7 @@ export function idOfChangelogKey(spec: StoreSpec, key: Buffer): Id {
   const id = idOf(key)
   switch (spec.kind) {
     case 'key-value':
-      return id
+      return spec.convertingKey === undefined ? id : convertedId(spec.convertingKey, key)
     case 'window':
       return id.slice(-12, -4) + id.slice(0, -12)
     case 'series':
@@ -37,6 +37,16 @@ export function idOfChangelogKey(spec: StoreSpec, key: Buffer): Id {
       )
     case 'session':
       return bucketId(spec, timeOf(id, id.length - 16)) + id
+  }
+}
+
+/** A table that is read from a topic keeps each row under the key that its source has forwarded. */
+function convertedId(format: Format<unknown>, key: Buffer): Id {
+  try {
+    return idOf(format.serialize(format.deserialize(key, 0, key.length)))
+  } catch {
+    // The source has already reported this record, so it must not stop the restore.
+    return idOf(key)
   }
 }
 

@@ -85,6 +85,20 @@ export class Rows {
     this.#dirty.push({ id: bucket.prefix + id, entry })
   }
 
+  /** Like `set`, for a value whose bytes are known. A store must not use both methods. */
+  setSerialized(
+    bucket: Bucket,
+    id: Id,
+    entry: Entry,
+    value: unknown,
+    bytes: Uint8Array | null,
+    timestampMs: number,
+  ): void {
+    entry.value = value
+    entry.timestampMs = timestampMs
+    this.#store.put(bucket.prefix + id, value === null ? null : timestamped(bytes!, timestampMs))
+  }
+
   /** Writes changed rows to the state, and evicts rows from the cache if it is large. */
   flush(): void {
     for (const { id, entry } of this.#dirty) {

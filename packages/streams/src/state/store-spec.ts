@@ -21,4 +21,16 @@ export interface StoreSpec {
   readonly isSourceTopic: boolean
   /** The timestamp extractor for a source topic's records. */
   readonly timeOf?: AnyTimeOf | undefined
+  /**
+   * The format of a source topic's keys, if it may convert them.
+   *
+   * @internal
+   */
+  readonly convertingKey?: Format<unknown> | undefined
+  /**
+   * Turns a stored value into the result that queries return, if the two differ.
+   *
+   * @internal
+   */
+  readonly resultOf?: ((stored: unknown) => unknown) | undefined
 }
