@@ -14,6 +14,18 @@ export type {
   WindowGrouped,
 } from './dsl/grouped.ts'
 export { type ProcessorOptions, store, windowStore } from './dsl/processor.ts'
+export {
+  count,
+  distinctCount,
+  max,
+  mean,
+  min,
+  percentiles,
+  type Statistic,
+  sum,
+  summary,
+  top,
+} from './dsl/statistics.ts'
 export { type Stream, type Within, within } from './dsl/stream.ts'
 export type { GlobalTable, Table, TableOptions } from './dsl/table.ts'
 export type { Duration } from './duration.ts'
@@ -43,14 +55,16 @@ export type {
   WindowStoreFormats,
 } from './operators/processor-stores.ts'
 export type { SinkOptions } from './operators/stateless.ts'
+export type { Entry } from './queries/entries.ts'
 export {
   type ApplicationDetails,
   type ApplicationTask,
   inspectApplication,
 } from './queries/inspect.ts'
 export { type ApplicationInstance, type ApplicationState, describeApplication } from './queries/owners.ts'
+export type { Page, PageOptions } from './queries/pages.ts'
 export type { ReadRange, TableReader } from './queries/reader.ts'
-export type { Entry, RemoteTable } from './queries/remote.ts'
+export type { RemoteTable, StaleOptions } from './queries/remote.ts'
 export { RecordError } from './record-error.ts'
 export type {
   ConnectOptions,
@@ -60,20 +74,9 @@ export type {
   StartOptions,
   StreamsEvent,
 } from './runtime/options.ts'
+export type { Staleness } from './runtime/state-reader.ts'
 export type { Reading } from './start/reading.ts'
 export type { Running, TaskStatus } from './start/running.ts'
-export {
-  count,
-  distinctCount,
-  max,
-  mean,
-  min,
-  percentiles,
-  type Statistic,
-  sum,
-  summary,
-  top,
-} from './statistics/statistics.ts'
 export type { OriginalRecord, RecordInfo } from './task-context.ts'
 export { type DrivenRecord, type TestDriver, testDriver } from './test-driver.ts'
 export type { Node, SubTopology, Topology } from './topology.ts'

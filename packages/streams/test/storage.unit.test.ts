@@ -146,7 +146,7 @@ test('a query with a limit reads no more of a table than that, and sees uncommit
   task.store(spec).put('1000', null)
   for (const key of ['1002', '10025']) task.store(spec).put(...row(key, 'new'))
   assert.deepEqual(
-    readEntries(task, spec, undefined, { limit: 4 }).map(({ key, value }) => `${key} ${value}`),
+    readEntries(task.store(spec), undefined, { limit: 4 }).map(({ key, value }) => `${key} ${value}`),
     ['1001 old', '1002 new', '10025 new', '1003 old'],
   )
   assert.equal(read, 4)

@@ -12,7 +12,7 @@ export async function queryServer(
   path: string,
   { token, tls }: QueryClientOptions,
   { timeoutMs, maxBytes = Number.POSITIVE_INFINITY }: { timeoutMs: number; maxBytes?: number },
-): Promise<{ status: number; body: string }> {
+): Promise<{ status: number; headers: IncomingMessage['headers']; body: string }> {
   const options = {
     signal: AbortSignal.timeout(timeoutMs),
     headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
@@ -31,7 +31,7 @@ export async function queryServer(
     if (size > maxBytes) throw new RangeError(`the response is larger than ${maxBytes} bytes`)
     chunks.push(chunk)
   }
-  return { status: response.statusCode!, body: Buffer.concat(chunks).toString() }
+  return { status: response.statusCode!, headers: response.headers, body: Buffer.concat(chunks).toString() }
 }
 
 /** Uses TLS if the options ask for it, or if the instances serve it. */

@@ -36,12 +36,16 @@ export async function describeApplication(cluster: Cluster, id: string): Promise
 
 /**
  * Like `describeApplication`, but also returns the input topics of each sub-topology, including topics
- * matched by a pattern.
+ * matched by a pattern, and the addresses of the standby replicas.
  */
 export async function describeGroupOf(
   cluster: Cluster,
   id: string,
-): Promise<{ state: ApplicationState; inputs: readonly (readonly string[])[] } | null> {
+): Promise<{
+  state: ApplicationState
+  inputs: readonly (readonly string[])[]
+  standbys: Work['standbys']
+} | null> {
   const [group] = await new Admin(cluster).describeConsumerGroups([id])
   const { state, protocol, members } = group!
   if (protocol !== assignorName) return null
@@ -51,6 +55,6 @@ export async function describeGroupOf(
     const { address, usesTls = false } = facts
     return { clientId, host, address, usesTls, active: works[i]!.active, standby: works[i]!.standby }
   })
-  const { owners, shape: parts, inputs = parts.map(({ reads }) => reads) } = works[0] ?? noWork
-  return { state: { id, state, instances, owners, parts }, inputs }
+  const { owners, standbys, shape: parts, inputs = parts.map(({ reads }) => reads) } = works[0] ?? noWork
+  return { state: { id, state, instances, owners, parts }, inputs, standbys }
 }

@@ -1,28 +1,19 @@
-import { type Cluster, KafkaError, readTopics } from '@vivarium/kafka-client'
-import { partitionOf } from '@vivarium/kafka-client/internal'
-import { backoff, sleep } from '@vivarium/platform'
-import { isLoopback } from '@vivarium/platform/internal/base'
+import { type Cluster, readTopics } from '@vivarium/kafka-client'
 import type { Table } from '../dsl/table.ts'
-import { advertisingFix } from '../runtime/membership.ts'
-import type { QueryClientOptions } from '../runtime/options.ts'
+import type { Staleness } from '../runtime/state-reader.ts'
 import { idOfChangelogKey } from '../state/changelog.ts'
-import { bytesOf, type Id, idOf } from '../state/ids.ts'
+import { decodeId, encodeId, type Id } from '../state/ids.ts'
+import { idMaker } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Topology } from '../topology.ts'
-import { queryServer } from './http-client.ts'
-import {
-  decodeEntry,
-  notMaterialized,
-  type PlainKey,
-  type ReadRange,
-  type StoredEntry,
-  windowOf,
-} from './reader.ts'
+import { decodeEntry, decodeValue, type Entry, type PlainKey, type StoredEntry, splitId } from './entries.ts'
+import { type Page, type PageOptions, type PageQuery, pageOf, pageQueryOf } from './pages.ts'
+import { notMaterialized, type ReadRange } from './reader.ts'
+import { type Answer, Router, type Routes } from './routing.ts'
 
-export interface Entry<K, V> {
-  readonly key: K
-  readonly value: V
-  readonly timestampMs: number
+export interface StaleOptions {
+  /** Lets a standby replica answer while a task's owner cannot. Off by default. */
+  allowStale?: boolean
 }
 
 /** Reads a table of a running application from all its instances. */
@@ -35,6 +26,25 @@ export interface RemoteTable<K, V> {
    * @example const total = await running.table(totals).get('anna')
    */
   get(key: PlainKey<K>, options?: { atMs?: number }): Promise<V | null>
+  /**
+   * Like `get`, but can also read from a standby replica. `stale` is null if the key's owner has answered.
+   *
+   * @throws {KafkaError} If no instance that may answer is available.
+   * @example const { value, stale } = await running.table(totals).lookup('anna', { allowStale: true })
+   */
+  lookup(
+    key: PlainKey<K>,
+    options?: { atMs?: number } & StaleOptions,
+  ): Promise<{ value: V | null; stale: Staleness | null }>
+  /**
+   * Returns one page of the entries in a range of keys, or with a prefix, in the byte order of the keys. The
+   * windows of a key are ordered by time. `stale` is null unless a standby replica has contributed.
+   *
+   * @throws {RangeError} If `limit` or `after` is invalid.
+   * @throws {KafkaError} If no instance that may answer for a task is available.
+   * @example const { entries, next } = await running.table(totals).page({ prefix: 'an', limit: 50 })
+   */
+  page(options?: PageOptions<K> & StaleOptions): Promise<Page<K, V> & { stale: Staleness | null }>
   /**
    * Returns the entries of one key, or of all keys. In a windowed table, a key has one entry per window.
    *
@@ -59,66 +69,74 @@ export interface SentEntry {
   readonly timestampMs: number
 }
 
-/** The address of the instance that has each task, and the options for connecting to it. */
-export interface Routes {
-  readonly owners: Readonly<Record<string, string | null>>
-  readonly access: QueryClientOptions
-}
-
-const timeoutMs = 10_000
-const retryBackoff = { initialMs: 50, maxMs: 500 }
-
-/** Routes each query to the instance that owns the task. Waits for tasks that are migrating. */
+/** Answers queries from the stores of all instances. */
 export class Queries {
   readonly #cluster: Cluster
-  readonly #topology: Topology
-  readonly #routes: () => Promise<Routes>
+  readonly #router: Router
 
   constructor(cluster: Cluster, topology: Topology, routes: () => Promise<Routes>) {
     this.#cluster = cluster
-    this.#topology = topology
-    this.#routes = routes
+    this.#router = new Router(cluster, topology, routes)
   }
 
   table<K, V>({ store }: Table<K, V>): RemoteTable<K, V> {
     if (store === null) throw new TypeError(notMaterialized)
-    const entries = (key?: PlainKey<K>, range?: ReadRange) =>
-      this.ask(store, key === undefined ? undefined : idOf(store.key.serialize(key)), range)
-    const decoded = (entry: StoredEntry) => decodeEntry<K, V>(store, entry)
+    const idOfKey = idMaker(store.key)
+    const lookup: RemoteTable<K, V>['lookup'] = async (key, { atMs, allowStale } = {}) => {
+      const period = atMs === undefined ? {} : { fromMs: atMs, toMs: atMs }
+      const { items, stale } = await this.entries(store, idOfKey(key), period, allowStale)
+      return { value: items.length === 0 ? null : (decodeValue(store, items.at(-1)!.value) as V), stale }
+    }
     return {
-      get: async (key, { atMs } = {}) => {
-        const found = await entries(key, atMs === undefined ? {} : { fromMs: atMs, toMs: atMs })
-        return found.length === 0 ? null : decoded(found.at(-1)!).value
+      get: async (key, options) => (await lookup(key, options)).value,
+      lookup,
+      page: async (options = {}) => this.page(store, pageQueryOf(options, idOfKey), options.allowStale),
+      entries: async (key, range = {}) => {
+        const { items } = await this.entries(store, key === undefined ? undefined : idOfKey(key), range)
+        return items.map(entry => decodeEntry<K, V>(store, entry))
       },
-      entries: async (key, range) => (await entries(key, range)).map(decoded),
       changes: signal => this.#follow<K, V>(store, signal),
     }
   }
 
   /** Entries of one key, from the instance that owns it, or the entries of all instances. */
-  async ask(spec: StoreSpec, key: Id | undefined, range: ReadRange = {}): Promise<StoredEntry[]> {
-    const sub = this.#topology.subTopologies.find(({ stores }) =>
-      stores.some(({ name }) => name === spec.name),
-    )
-    if (sub === undefined) throw new TypeError(`the application has no table '${spec.name}'`)
-    const deadlineMs = performance.now() + timeoutMs
-    for (let retries = 0; ; retries++) {
-      const routes = await this.#routes()
-      const owners = Object.entries(routes.owners).filter(([task]) => task.startsWith(`${sub.id}_`))
-      const wanted =
-        key === undefined ? owners : owners.filter(([task]) => task === taskOf(sub.id, key, owners.length))
-      try {
-        if (wanted.length === 0)
-          throw new KafkaError(`no instance currently hosts the table '${spec.name}'`, { isRetriable: true })
-        const answers = await Promise.all(
-          wanted.map(([task, address]) => queryInstance(address, routes.access, task, spec.name, key, range)),
-        )
-        return answers.flat().slice(0, range.limit)
-      } catch (error) {
-        if (!(error instanceof KafkaError && error.isRetriable) || performance.now() > deadlineMs) throw error
-      }
-      await sleep(this.#cluster.clock, backoff(retryBackoff, retries))
-    }
+  async entries(
+    spec: StoreSpec,
+    key: Id | undefined,
+    range: ReadRange,
+    allowStale = false,
+  ): Promise<Answer<StoredEntry>> {
+    const parameters = parametersOf(range, { key })
+    const { items, stale } = await this.#router.ask<SentEntry>({
+      route: 'tasks',
+      store: spec.name,
+      key,
+      parameters,
+      allowStale,
+    })
+    const received = (sent: SentEntry) => ({
+      ...sent,
+      key: decodeId(sent.key),
+      value: Buffer.from(sent.value, 'base64url'),
+    })
+    return { items: items.slice(0, range.limit).map(received), stale }
+  }
+
+  async page<K, V>(
+    spec: StoreSpec,
+    query: PageQuery,
+    allowStale = false,
+  ): Promise<Page<K, V> & { stale: Staleness | null }> {
+    const { prefix, from, to, after } = query
+    const parameters = parametersOf(query, { prefix, from, to, after })
+    const { items, stale } = await this.#router.ask<[string, string]>({
+      route: 'task-pages',
+      store: spec.name,
+      parameters,
+      allowStale,
+    })
+    const rows = items.map(([id, stored]) => [decodeId(id), Buffer.from(stored, 'base64url')] as const)
+    return { ...pageOf<K, V>(spec, rows, query), stale }
   }
 
   /** Reads the changelog, which contains every change, so this needs no instance. */
@@ -127,52 +145,23 @@ export class Queries {
     for await (const records of readTopics(this.#cluster, [{ topic: spec.changelog }], options))
       for (const { key, value, timestampMs } of records) {
         if (key === null) continue
-        const id = idOfChangelogKey(spec, key)
-        const plain = spec.kind === 'key-value' ? id : id.slice(8, spec.kind === 'window' ? undefined : -16)
-        const window = spec.kind === 'key-value' ? null : windowOf(spec, id)
-        yield decodeEntry<K, V | null>(spec, { key: plain, window, value, timestampMs })
+        yield decodeEntry<K, V | null>(spec, {
+          ...splitId(spec, idOfChangelogKey(spec, key)),
+          value,
+          timestampMs,
+        })
       }
   }
 }
 
-function taskOf(sub: number, key: Id, taskCount: number): string {
-  return `${sub}_${partitionOf(bytesOf(key), taskCount)}`
-}
-
-async function queryInstance(
-  address: string | null,
-  access: QueryClientOptions,
-  task: string,
-  store: string,
-  key: Id | undefined,
-  range: ReadRange,
-): Promise<StoredEntry[]> {
-  if (address === null)
-    throw new KafkaError(`the instance that owns task ${task} has no query server; start it with 'queries'`)
-  const query = new URLSearchParams(Object.entries(range).map(([name, value]) => [name, `${value}`]))
-  if (key !== undefined) query.set('key', bytesOf(key).toString('base64url'))
-  const path = `/tasks/${task}/${store}?${query}`
-  const { status, body } = await queryServer(address, path, access, { timeoutMs }).catch((cause: Error) => {
-    const isTlsError = /CERT|SSL|TLS|EPROTO|UNABLE_TO/.test(`${(cause as NodeJS.ErrnoException).code}`)
-    const fix = isTlsError ? '. Check queries.tls' : loopbackHint(address)
-    throw new KafkaError(`cannot query ${address}: ${cause.message}${fix}`, {
-      isRetriable: !isTlsError,
-      cause,
-    })
-  })
-  // The task has moved, or its state is being restored.
-  if (status === 503)
-    throw new KafkaError(`${address}: ${body}${loopbackHint(address)}`, { isRetriable: true })
-  if (status !== 200) throw new KafkaError(`${address}: ${body}`)
-  const entries = JSON.parse(body) as SentEntry[]
-  return entries.map(({ key: sentKey, value, window, timestampMs }) => ({
-    key: Buffer.from(sentKey, 'base64url').toString('latin1'),
-    value: Buffer.from(value, 'base64url'),
-    window,
-    timestampMs,
-  }))
-}
-
-function loopbackHint(address: string): string {
-  return isLoopback(address) ? `. ${advertisingFix}` : ''
+/** The parameters of a request between instances. */
+function parametersOf(
+  { fromMs, toMs, limit }: ReadRange,
+  ids: Record<string, Id | null | undefined>,
+): Record<string, string> {
+  const parameters: Record<string, string> = {}
+  for (const [name, value] of Object.entries({ fromMs, toMs, limit }))
+    if (value !== undefined) parameters[name] = `${value}`
+  for (const [name, id] of Object.entries(ids)) if (typeof id === 'string') parameters[name] = encodeId(id)
+  return parameters
 }

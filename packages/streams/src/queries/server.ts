@@ -7,20 +7,23 @@ import { isLoopback } from '@vivarium/platform/internal/base'
 import { describe } from '../describe.ts'
 import type { Instance } from '../runtime/instance.ts'
 import type { QueryOptions } from '../runtime/options.ts'
-import { bytesOf, idOf } from '../state/ids.ts'
+import type { Staleness } from '../runtime/state-reader.ts'
+import { decodeId, encodeId, type Id, idOf } from '../state/ids.ts'
+import type { StateStore } from '../state/state-store.ts'
+import type { StoreSpec } from '../state/store-spec.ts'
 import { Access } from './access.ts'
 import { addressOf, ownAddress } from './addresses.ts'
+import { decodeEntry, type StoredEntry } from './entries.ts'
 import { instanceMetrics } from './metrics.ts'
-import { decodeEntry, type ReadRange, readEntries, type StoredEntry } from './reader.ts'
+import { maxPageEntries, type PageQuery, pageQueryOf, readPage } from './pages.ts'
+import { currentStore, type ReadRange, readEntries } from './reader.ts'
 import type { Queries, SentEntry } from './remote.ts'
-
-/** Maximum number of entries in a response under `/tables`. Queries between instances are not limited. */
-const maxEntries = 10_000
+import { staleHeader } from './routing.ts'
 
 /**
- * Serves interactive queries over HTTP. Users and other programs request `/tables/NAME` or `/tables/NAME/KEY`
- * and get JSON, no matter which instance has the key. Instances request `/tasks/TASK/NAME` from each other.
- * The server also provides `/status`, `/topology` and `/metrics`.
+ * Serves interactive queries over HTTP. Users and other programs request `/tables/NAME`, `/tables/NAME/KEY`
+ * or `/pages/NAME` and get JSON, no matter which instance has the key. Instances request `/tasks/TASK/NAME`
+ * and `/task-pages/TASK/NAME` from each other. The server also provides `/status`, `/topology` and `/metrics`.
  */
 export class QueryServer {
   readonly #instance: Instance
@@ -71,7 +74,6 @@ export class QueryServer {
     if (method !== 'GET') return send(response, 405, 'only GET is supported')
     const { pathname, searchParams } = new URL(url, 'http://localhost')
     const [kind, first = '', second] = pathname.split('/').slice(1).map(decodeURIComponent)
-    const range = rangeOf(searchParams, kind === 'tasks' ? Number.POSITIVE_INFINITY : maxEntries)
     switch (kind) {
       case 'status':
         return sendJson(response, this.#instance.status())
@@ -85,49 +87,121 @@ export class QueryServer {
           'text/plain; version=0.0.4',
         )
       case 'tables':
-        return this.#table(response, first, second, range)
+      case 'pages': {
+        const spec = this.#instance.topology.stores.find(({ name }) => name === first)
+        if (spec === undefined) return send(response, 404, `there is no table '${first}'`)
+        return kind === 'pages'
+          ? this.#page(response, spec, searchParams)
+          : this.#table(response, spec, second, searchParams)
+      }
       case 'tasks':
-        return this.#task(response, first, second ?? '', searchParams.get('key'), range)
+      case 'task-pages': {
+        const local = this.#storeOf(first, second ?? '', allowsStale(searchParams))
+        if (local === null)
+          return send(response, 503, `task ${first} is not on this instance, or its state is being restored`)
+        const read = kind === 'tasks' ? entriesOfTask : pageOfTask
+        return sendJson(response, read(local.store, searchParams), local.stale)
+      }
       default:
         return send(
           response,
           404,
-          'not found; the routes are /tables/NAME, /tables/NAME/KEY, /status, /topology and /metrics',
+          'not found; the routes are /tables/NAME, /tables/NAME/KEY, /pages/NAME, /status, /topology and /metrics',
         )
     }
   }
 
   async #table(
     response: ServerResponse,
-    name: string,
+    spec: StoreSpec,
     key: string | undefined,
-    range: ReadRange,
+    query: URLSearchParams,
   ): Promise<void> {
-    const spec = this.#instance.topology.stores.find(store => store.name === name)
-    if (spec === undefined) return send(response, 404, `there is no table '${name}'`)
-    const id = key === undefined ? undefined : idOf(Buffer.from(key, 'utf8'))
-    const entries = await this.#queries.ask(spec, id, range)
-    return sendJson(
+    if (['prefix', 'from', 'to', 'after'].some(name => query.has(name)))
+      return send(response, 400, `ranges of keys are at /pages/${spec.name}`)
+    const id = key === undefined ? undefined : idOfText(key)
+    const { items, stale } = await this.#queries.entries(
+      spec,
+      id,
+      rangeOf(query, maxPageEntries),
+      allowsStale(query),
+    )
+    sendJson(
       response,
-      entries.map(entry => decodeEntry(spec, entry)),
+      items.map(entry => decodeEntry(spec, entry)),
+      stale,
     )
   }
 
-  #task(response: ServerResponse, id: string, name: string, key: string | null, range: ReadRange): void {
-    const running = this.#instance.tasks.running.get(id)
-    const spec = running?.sub.stores.find(store => store.name === name)
-    if (running === undefined || spec === undefined)
-      return send(response, 503, `task ${id} is not on this instance, or its state is being restored`)
-    const wanted = key === null ? undefined : idOf(Buffer.from(key, 'base64url'))
-    return sendJson(response, readEntries(running.task, spec, wanted, range).map(sentEntry))
+  async #page(response: ServerResponse, spec: StoreSpec, query: URLSearchParams): Promise<void> {
+    const { prefix, from, to, after, limit } = Object.fromEntries(query)
+    const options = {
+      ...rangeOf(query, maxPageEntries),
+      prefix,
+      from,
+      to,
+      after,
+      limit: limit === undefined ? undefined : Number(limit),
+    }
+    let wanted: PageQuery
+    try {
+      wanted = pageQueryOf<string>(options, idOfText)
+    } catch (error) {
+      return send(response, 400, (error as Error).message)
+    }
+    const page = await this.#queries.page(spec, wanted, allowsStale(query))
+    sendJson(response, page, page.stale)
+  }
+
+  /** The store of a running task or, if that is allowed, of a task's replica on this instance. */
+  #storeOf(
+    id: string,
+    name: string,
+    allowStale: boolean,
+  ): { store: StateStore; stale: Staleness | null } | null {
+    const { tasks } = this.#instance
+    const running = tasks.running.get(id)
+    if (running === undefined) return allowStale ? tasks.replicaOf(id, name) : null
+    const spec = running.sub.stores.find(store => store.name === name)
+    return spec === undefined ? null : { store: currentStore(running.task, spec), stale: null }
   }
 }
 
-function sentEntry({ key, value, window, timestampMs }: StoredEntry): SentEntry {
-  return { key: bytesOf(key).toString('base64url'), value: value.toString('base64url'), window, timestampMs }
+/** Unlike the responses to users, this one is not limited. */
+function entriesOfTask(store: StateStore, query: URLSearchParams): SentEntry[] {
+  return readEntries(store, idIn(query, 'key') ?? undefined, rangeOf(query, Number.POSITIVE_INFINITY)).map(
+    sentEntry,
+  )
 }
 
-function rangeOf(query: URLSearchParams, max: number): ReadRange {
+function pageOfTask(store: StateStore, query: URLSearchParams): [id: string, stored: string][] {
+  const rows = readPage(store, {
+    ...rangeOf(query, maxPageEntries),
+    prefix: idIn(query, 'prefix') ?? '',
+    from: idIn(query, 'from') ?? '',
+    to: idIn(query, 'to'),
+    after: idIn(query, 'after'),
+  })
+  return rows.map(([id, stored]) => [encodeId(id), stored.toString('base64url')])
+}
+
+function sentEntry({ key, value, window, timestampMs }: StoredEntry): SentEntry {
+  return { key: encodeId(key), value: value.toString('base64url'), window, timestampMs }
+}
+
+function idIn(query: URLSearchParams, name: string): Id | null {
+  return query.has(name) ? decodeId(query.get(name)!) : null
+}
+
+function idOfText(key: string): Id {
+  return idOf(Buffer.from(key, 'utf8'))
+}
+
+function allowsStale(query: URLSearchParams): boolean {
+  return query.get('allowStale') === 'true'
+}
+
+function rangeOf(query: URLSearchParams, max: number): Required<ReadRange> {
   const number = (name: string, otherwise: number) => {
     const value = Number(query.get(name) ?? otherwise)
     return Number.isFinite(value) ? value : otherwise
@@ -139,7 +213,11 @@ function rangeOf(query: URLSearchParams, max: number): ReadRange {
   }
 }
 
-function sendJson(response: ServerResponse, body: unknown): void {
+function sendJson(response: ServerResponse, body: unknown, stale: Staleness | null = null): void {
+  if (stale !== null)
+    response
+      .setHeader(staleHeader, JSON.stringify(stale))
+      .setHeader('access-control-expose-headers', staleHeader)
   send(response, 200, JSON.stringify(body), 'application/json')
 }
 

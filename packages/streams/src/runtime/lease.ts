@@ -1,3 +1,5 @@
+import type { Engine } from '../state/engine.ts'
+
 /** An instance processes a task, or keeps a standby replica of its state. */
 export type Role = 'active' | 'standby'
 
@@ -14,6 +16,8 @@ export class Lease {
    * previous lease of the same task. State that has caught up once lags only a little afterwards.
    */
   hasCaughtUp: boolean
+  /** The task's state and the wall-clock time at which it was opened; null before that. */
+  opened: { readonly engine: Engine; readonly atMs: number } | null = null
   isOver = false
   readonly #end = Promise.withResolvers<void>()
   readonly ended = this.#end.promise

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { TopicPartition } from '@vivarium/kafka-client'
 import type { Assignment, Subscription } from '@vivarium/kafka-client/internal'
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { SourceTopics, Topology } from '../topology.ts'
 import { assignTasks, type Worker } from './assignment.ts'
 import { TopologyError } from './partitions.ts'
@@ -48,6 +49,8 @@ export interface Work {
   readonly shape: readonly Part[]
   /** The address of the instance that owns each task. */
   readonly owners: Readonly<Record<string, string | null>>
+  /** The query addresses of each task's standby replicas. Release 0.2 does not send them. */
+  readonly standbys?: Readonly<Record<string, readonly string[]>>
   /** Transactional ids of all members. */
   readonly producers?: readonly string[]
   /**
@@ -104,13 +107,18 @@ export function assignToMembers(
   const hasWatermarks = agreeing.every(([, fact]) => fact.hasWatermarks)
   const workers: Worker[] = agreeing.map(([memberId, fact]) => ({ memberId, ...fact }))
   const isStateful = (task: string) =>
-    topology.subTopologies[subOf(task)]!.stores.some(spec => !spec.isSourceTopic)
+    topology.subTopologies[subOf(task)]!.stores.some(spec => standbys > 0 || !spec.isSourceTopic)
   const assigned = assignTasks(tasks, workers, standbys, isStateful)
   const owners = Object.fromEntries(
     [...assigned].flatMap(([memberId, { active }]) =>
       active.map(task => [task, facts.get(memberId)!.address]),
     ),
   )
+  const replicas = new Map<string, string[]>()
+  for (const [memberId, { standby, warmup }] of assigned) {
+    const { address } = facts.get(memberId)!
+    if (address !== null) for (const task of [...standby, ...warmup]) pushTo(replicas, task, address)
+  }
   return new Map(
     [...facts.keys()].map(memberId => {
       const { active, standby, warmup } = assigned.get(memberId) ?? noWork
@@ -120,6 +128,7 @@ export function assignToMembers(
         warmup,
         shape,
         owners,
+        standbys: Object.fromEntries(replicas),
         producers,
         hasWatermarks,
         matches: patternsOf(topology).map(({ topics }) => topics),

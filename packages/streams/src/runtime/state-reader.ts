@@ -1,5 +1,6 @@
 import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
 import { type Fetched, offsetsOf, PartitionReader, type RecordCursor } from '@vivarium/kafka-client/internal'
+import { sleep } from '@vivarium/platform'
 import { rawEventTime } from '../event-time.ts'
 import { idOfChangelogKey } from '../state/changelog.ts'
 import { type Changes, commitOf, type Engine, type Mark } from '../state/engine.ts'
@@ -15,6 +16,14 @@ export interface RestoreProgress {
   readonly partition: number
   readonly position: number
   readonly end: number
+}
+
+/** How far a replica's answer may be behind. It never includes what the task's owner has not committed. */
+export interface Staleness {
+  /** The number of changelog records that the replica knows of, but has not applied. */
+  readonly lag: number
+  /** The time since the replica last received a change. It also grows while the table does not change. */
+  readonly ageMs: number
 }
 
 /** A store that is up to date with its changelog. */
@@ -34,8 +43,9 @@ interface Reading extends TopicPartition {
   epoch: number
   /** Entries whose last record was skipped, with the offset of that record. */
   readonly outdated: Map<Id, number>
-  /** Offset at which reading ends; null for a standby replica. */
+  /** Offset at which reading ends; null if a standby replica follows the whole changelog. */
   end: number | null
+  readonly isStandby: boolean
   readonly caughtUp: PromiseWithResolvers<void>
   isCaughtUp: boolean
   /** Number of records that have been applied. */
@@ -49,6 +59,8 @@ interface Reading extends TopicPartition {
 const acceptableLag = 10_000
 /** Compaction removes tombstones after this time, unless `delete.retention.ms` says otherwise. */
 const tombstoneRetentionMs = 86_400_000
+/** How often a standby replica asks how far its task's owner has read the topics of its tables. */
+const tablePollMs = 1_000
 
 /**
  * Restores state from changelogs while other tasks keep processing. This covers standby replicas, and the
@@ -82,9 +94,16 @@ export class StateReader {
   }
 
   get progress(): RestoreProgress[] {
-    return [...this.#readings.values()].flatMap(({ spec, partition, position, end }) =>
-      end === null ? [] : [{ store: spec.name, partition, position, end }],
+    return [...this.#readings.values()].flatMap(({ spec, partition, position, end, isStandby }) =>
+      isStandby || end === null ? [] : [{ store: spec.name, partition, position, end }],
     )
+  }
+
+  /** The number of records that a store is known to lack. */
+  lagOf({ changelog }: StoreSpec, partition: number): number {
+    const reading = this.#readings.get(`${changelog} ${partition}`)
+    if (reading === undefined) return 0
+    return Math.max(0, (reading.end ?? this.#reader.knownEndOf(reading)?.offset ?? 0) - reading.position)
   }
 
   /**
@@ -120,16 +139,20 @@ export class StateReader {
 
   /**
    * Keeps a standby replica up to date until the lease ends. Calls `onCaughtUp` as soon as the replica is
-   * recent enough to take over as the active task.
+   * recent enough to take over as the active task. A table that is read directly from an input topic must not
+   * get ahead of its task, so it follows the task's committed offsets, which `committed` returns.
    */
   async follow(
     stores: readonly StoreSpec[],
     partition: number,
     engine: Engine,
     lease: Lease,
+    committed: () => Promise<ReadonlyMap<string, number>>,
     onCaughtUp: () => void,
   ): Promise<void> {
-    const ends = await this.#prepare(stores, partition, engine, new Map())
+    const tables = stores.filter(spec => spec.isSourceTopic)
+    const inputs = tables.length === 0 ? new Map() : await committed()
+    const ends = await this.#prepare(stores, partition, engine, inputs)
     if (lease.isOver) return
     const near = stores.map(spec => {
       if (spec.isSourceTopic) return undefined
@@ -138,10 +161,28 @@ export class StateReader {
       const caughtUp = this.#begin(reading)
       return reading.isCaughtUp ? undefined : caughtUp
     })
-    await Promise.race([Promise.all(near), lease.ended])
-    if (!lease.isOver) onCaughtUp()
-    await lease.ended
-    this.#stop(stores, partition)
+    const readTablesUpTo = (offsets: ReadonlyMap<string, number>) =>
+      tables
+        .map(spec => ({
+          ...newReading(spec, partition, engine, offsets.get(spec.changelog) ?? 0),
+          isStandby: true,
+        }))
+        .filter(({ position, end }) => !lease.isOver && position < end!)
+        .map(reading => this.#begin(reading))
+    const keepUp = async () => {
+      await Promise.all([...near, ...readTablesUpTo(inputs)])
+      if (!lease.isOver) onCaughtUp()
+      while (tables.length > 0 && !lease.isOver && !this.#cluster.isClosed) {
+        await Promise.all(readTablesUpTo(await committed()))
+        await sleep(this.#cluster.clock, tablePollMs, this.#cluster.closing)
+      }
+      await lease.ended
+    }
+    try {
+      await Promise.race([keepUp(), lease.ended])
+    } finally {
+      this.#stop(stores, partition)
+    }
   }
 
   /**
@@ -211,7 +252,7 @@ export class StateReader {
    * Standby replicas are exempt from this limit.
    */
   #scheduleRestores(): void {
-    const restoring = [...this.#readings.values()].filter(({ end }) => end !== null)
+    const restoring = [...this.#readings.values()].filter(({ isStandby }) => !isStandby)
     for (const [i, reading] of restoring.entries()) this.#reader.pause(reading, i > 0)
   }
 
@@ -295,6 +336,7 @@ function newReading(spec: StoreSpec, partition: number, engine: Engine, end: num
     position,
     epoch,
     end,
+    isStandby: end === null,
     outdated: new Map(),
     caughtUp: Promise.withResolvers(),
     isCaughtUp: false,

@@ -2,6 +2,7 @@ import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { sleep } from '@vivarium/platform'
 import type { Engine } from '../state/engine.ts'
+import { StateStore } from '../state/state-store.ts'
 import type { SubTopology, Topology } from '../topology.ts'
 import { Lease, type Role } from './lease.ts'
 import { partitionOfTask, subOf } from './membership.ts'
@@ -10,7 +11,7 @@ import { PartitionQueue } from './partition-queue.ts'
 import { catchRecoverable, retryDelayMs } from './record-errors.ts'
 import { RunningTask, type TaskServices } from './running-task.ts'
 import type { StateFolders } from './state-folders.ts'
-import type { StateReader } from './state-reader.ts'
+import type { Staleness, StateReader } from './state-reader.ts'
 
 /** Dependencies for opening a task. */
 export interface TaskSetContext {
@@ -60,6 +61,19 @@ export class TaskSet {
    */
   get ready(): string[] {
     return [...this.#leases].flatMap(([id, { hasCaughtUp }]) => (hasCaughtUp ? [id] : []))
+  }
+
+  /** The committed state of a task that is not running here. Null unless that state has caught up once. */
+  replicaOf(id: string, storeName: string): { store: StateStore; stale: Staleness } | null {
+    const lease = this.#leases.get(id)
+    if (!lease?.hasCaughtUp || lease.opened === null) return null
+    const spec = this.#subOf(id).stores.find(({ name }) => name === storeName)
+    if (spec === undefined) return null
+    const { cluster, states } = this.#context
+    const { engine, atMs } = lease.opened
+    const ageMs = Math.max(0, cluster.clock.wallMs() - (engine.markOf(spec.changelog).atMs || atMs))
+    const stale = { lag: states.lagOf(spec, partitionOfTask(id)), ageMs }
+    return { store: new StateStore(spec, engine, { maxCacheBytes: 0 }), stale }
   }
 
   #idsOf(wanted: Role): string[] {
@@ -114,6 +128,7 @@ export class TaskSet {
     if (lease.isOver) return
     const { cluster, folders, onEvent } = this.#context
     const engine = await folders.open(id, message => onEvent({ type: 'warning', message }))
+    lease.opened = { engine, atMs: cluster.clock.wallMs() }
     try {
       while (!lease.isOver) {
         const error = await catchRecoverable(() =>
@@ -124,6 +139,7 @@ export class TaskSet {
         await sleep(cluster.clock, retryDelayMs, cluster.closing)
       }
     } finally {
+      lease.opened = null
       await engine.close()
     }
   }
@@ -164,8 +180,15 @@ export class TaskSet {
   }
 
   #follow(id: string, engine: Engine, lease: Lease): Promise<void> {
-    const { states, onCaughtUp } = this.#context
-    return states.follow(this.#subOf(id).stores, partitionOfTask(id), engine, lease, () => {
+    const { cluster, topology, states, onCaughtUp } = this.#context
+    const committed = async () => {
+      const offsets = await new Admin(cluster).listConsumerGroupOffsets(
+        topology.applicationId,
+        await this.#inputsOf(id),
+      )
+      return new Map(offsets.map(({ topic, offset }) => [topic, offset]))
+    }
+    return states.follow(this.#subOf(id).stores, partitionOfTask(id), engine, lease, committed, () => {
       lease.hasCaughtUp = true
       onCaughtUp()
     })

@@ -1,8 +1,9 @@
 import { Cluster } from '@vivarium/kafka-client'
 import type { Table } from '../dsl/table.ts'
 import { accessTo } from '../queries/http-client.ts'
-import { describeApplication } from '../queries/owners.ts'
+import { describeGroupOf } from '../queries/owners.ts'
 import { Queries, type RemoteTable } from '../queries/remote.ts'
+import type { Routes } from '../queries/routing.ts'
 import type { ConnectOptions } from '../runtime/options.ts'
 import type { Topology } from '../topology.ts'
 
@@ -14,10 +15,17 @@ export class Reading implements AsyncDisposable {
   /** @internal */
   constructor(topology: Topology, { queries = {}, ...options }: ConnectOptions) {
     this.#cluster = new Cluster(options)
+    let routes: Routes = { owners: {}, access: queries }
     this.#queries = new Queries(this.#cluster, topology, async () => {
-      const { owners = {}, instances = [] } =
-        (await describeApplication(this.#cluster, topology.applicationId)) ?? {}
-      return { owners, access: accessTo(instances, queries) }
+      const group = await describeGroupOf(this.#cluster, topology.applicationId)
+      // Brokers show no assignment during a rebalance, while most tasks stay where they were.
+      if (group !== null && Object.keys(group.state.owners).length > 0)
+        routes = {
+          owners: group.state.owners,
+          standbys: group.standbys,
+          access: accessTo(group.state.instances, queries),
+        }
+      return routes
     })
   }
 

@@ -45,7 +45,8 @@ export async function start(topology: Topology, options: StartOptions): Promise<
     if (topology.formats !== undefined) topology.formats.warn = message => instance.warn(message)
     const queries = new Queries(instance.cluster, topology, async () => {
       if (instance.isAddressAmbiguous) throw new KafkaError(sameAddressProblem(instance.address!))
-      return { owners: instance.work.owners, access: options.queries ?? {} }
+      const { owners, standbys } = instance.work
+      return { owners, standbys, access: options.queries ?? {} }
     })
     if (options.queries !== undefined) {
       server = new QueryServer(instance, queries, options.queries)

@@ -9,6 +9,15 @@ export function bytesOf(id: Id): Buffer {
   return Buffer.from(id, 'latin1')
 }
 
+/** An id as text for URLs and JSON. */
+export function encodeId(id: Id): string {
+  return bytesOf(id).toString('base64url')
+}
+
+export function decodeId(encoded: string): Id {
+  return idOf(Buffer.from(encoded, 'base64url'))
+}
+
 const scratch = Buffer.alloc(8)
 let lastMs = -1
 let lastId = ''

@@ -1,10 +1,10 @@
 // The ready-made aggregations. Each turns a record into a state, and combines two states. Combining is
 // commutative and associative, so the aggregations work in every kind of window and in any order of records.
 import { inspect } from 'node:util'
-import { checkArguments } from '../dsl/arguments.ts'
-import { setOf, sizeOf, union } from './distinct-sketch.ts'
-import { mergeSketches, percentileOf, sketchOf } from './quantile-sketch.ts'
-import { mergeRankings, type Ranking } from './ranking.ts'
+import { setOf, sizeOf, union } from '../sketches/distinct-sketch.ts'
+import { mergeSketches, percentileOf, sketchOf } from '../sketches/quantile-sketch.ts'
+import { mergeRankings, type Ranking } from '../sketches/ranking.ts'
+import { checkArguments } from './arguments.ts'
 
 /**
  * An aggregation of values of type `V` into a result of type `R`, for `aggregate`. Its state, of type `S`, is
@@ -173,7 +173,7 @@ function statistic<V, R, S>(functions: Statistic<V, R, S>): Statistic<V, R> {
   return functions
 }
 
-/** Fails a record without a usable number, because a single NaN would spoil its key's result for ever. */
+/** Fails a record without a usable number, because a single NaN would spoil its key's result forever. */
 function numberOf<V>(operation: string, select: (value: V) => number): (value: V) => number {
   checkArguments(operation, { select })
   return value => {
