@@ -62,14 +62,16 @@ export class App {
    * changelog.
    *
    * With `history`, the table is versioned and has its own changelog. It keeps old rows for that duration,
-   * and a stream record joins with the row that was current at the record's timestamp.
+   * and a stream record joins with the row that was current at the record's timestamp. With
+   * `expireAfter`, the table also has its own changelog, and deletes rows that have not changed for that long.
    *
-   * @throws {TypeError} If the topic has `startAt: 'latest'` and `history` is not set.
+   * @throws {TypeError} If the topic has `startAt: 'latest'` and the table has no changelog of its own.
    * @example const customers = shop.table(topic('customers', { value: json<Customer>() }))
    */
-  table<K, V>(topic: Topic<K, V>, { history }: TableOptions = {}): Table<K, V> {
+  table<K, V>(topic: Topic<K, V>, options: TableOptions = {}): Table<K, V> {
     checkArguments('table', { topic })
-    if (history !== undefined) return this.stream(topic).toTable(topic.name, { history }) as Table<K, V>
+    if ((options.history ?? options.expireAfter ?? options.idle) !== undefined)
+      return this.stream(topic).toTable(topic.name, options) as Table<K, V>
     const { flow, spec } = this.#readTable(topic, false)
     return new Table(flow, spec)
   }

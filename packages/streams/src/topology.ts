@@ -47,6 +47,8 @@ export interface Operator {
   readonly clockNote?: string
   /** @internal Whether the second input is a table whose updates cause no results. */
   readonly looksUpTable?: boolean
+  /** @internal Whether the clock deletes rows, and must therefore wait for the streams that look them up. */
+  readonly expiresRows?: boolean
   /** @internal Whether a record is forwarded only when its asynchronous call has finished. */
   readonly awaitsCalls?: boolean
   /** A handler for each input, in their order. Results given to `next` go to all child nodes. */

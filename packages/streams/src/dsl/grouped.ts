@@ -10,6 +10,7 @@ import type { FixedWindowSpec, SessionSpec, WindowSpec } from '../windows.ts'
 import { checkArguments } from './arguments.ts'
 import { type Flow, plainJson, valueFormat } from './builder.ts'
 import { Cogrouped } from './cogrouped.ts'
+import { type ExpiryOptions, expiring } from './expiry.ts'
 import { repartitionIfNeeded } from './repartition.ts'
 import type { Statistic } from './statistics.ts'
 import type { Table } from './table.ts'
@@ -32,7 +33,7 @@ export interface TableAggregation<K, V, R> extends Aggregation<K, V, R> {
   subtract: (result: R, value: V, key: K) => R
 }
 
-/** Records of a stream, grouped by key. */
+/** Records of a stream, grouped by key. Each aggregation can expire the rows of keys that are no longer used. */
 export class Grouped<K, V> {
   /** For use by downstream steps. */
   readonly flow: Flow
@@ -48,9 +49,11 @@ export class Grouped<K, V> {
    * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
    * @example orders.groupByKey().count('order-counts')
    */
-  count(name: string): Table<K, number, never> {
+  count(name: string, expiry: ExpiryOptions): Table<K, number>
+  count(name: string): Table<K, number, never>
+  count(name: string, expiry?: ExpiryOptions): Table<K, number> {
     checkArguments('count', { name })
-    return this.#aggregate(name, counting, int64)
+    return this.#aggregate(name, counting, int64, expiry)
   }
 
   /**
@@ -59,9 +62,11 @@ export class Grouped<K, V> {
    * @throws {TypeError} If `name` is already in use, or is not valid as part of a topic name.
    * @example orders.groupByKey().reduce('largest', (a, b) => (b.amount > a.amount ? b : a))
    */
-  reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<K, V, never> {
+  reduce(name: string, combine: (result: V, value: V, key: K) => V, expiry: ExpiryOptions): Table<K, V>
+  reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<K, V, never>
+  reduce(name: string, combine: (result: V, value: V, key: K) => V, expiry?: ExpiryOptions): Table<K, V> {
     checkArguments('reduce', { name, combine })
-    return this.#aggregate(name, reducing(combine), valueFormat(this.flow, name) as Format<V>)
+    return this.#aggregate(name, reducing(combine), valueFormat(this.flow, name) as Format<V>, expiry)
   }
 
   /**
@@ -72,10 +77,21 @@ export class Grouped<K, V> {
    * @example
    * orders.groupByKey().aggregate('totals', { start: () => 0, add: (sum, order) => sum + order.amount })
    */
-  aggregate<R>(name: string, aggregation: Aggregation<K, V, R> | Statistic<V, R>): Table<K, R, never> {
-    if (isStatistic(aggregation)) return this.#aggregate(name, computing(name, aggregation), undefined)
+  aggregate<R>(
+    name: string,
+    aggregation: Aggregation<K, V, R> | Statistic<V, R>,
+    expiry: ExpiryOptions,
+  ): Table<K, R>
+  aggregate<R>(name: string, aggregation: Aggregation<K, V, R> | Statistic<V, R>): Table<K, R, never>
+  aggregate<R>(
+    name: string,
+    aggregation: Aggregation<K, V, R> | Statistic<V, R>,
+    expiry?: ExpiryOptions,
+  ): Table<K, R> {
+    if (isStatistic(aggregation))
+      return this.#aggregate(name, computing(name, aggregation), undefined, expiry)
     checkArguments('aggregate', { name }, requiredOf(aggregation))
-    return this.#aggregate(name, folding(aggregation), aggregation.value)
+    return this.#aggregate(name, folding(aggregation), aggregation.value, expiry)
   }
 
   /**
@@ -105,8 +121,14 @@ export class Grouped<K, V> {
     return spec.type === 'session' ? new SessionGrouped(this.flow, spec) : new WindowGrouped(this.flow, spec)
   }
 
-  #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<K, R, never> {
-    return aggregated(this.flow, name, value, how, aggregate)
+  #aggregate<R>(
+    name: string,
+    how: Folding,
+    value: Format<R> | undefined,
+    expiry: ExpiryOptions | undefined,
+  ): Table<K, R> {
+    const operator = (spec: StoreSpec) => expiring(this.flow.builder, name, aggregate(spec, how), expiry)
+    return aggregated(this.flow, name, value, how, operator)
   }
 }
 

@@ -9,10 +9,12 @@ import * as steps from '../operators/stateless.ts'
 import { type JoinKind, joinStreams } from '../operators/stream-join.ts'
 import { tableStore } from '../operators/table.ts'
 import { joinGlobalTable, joinTable } from '../operators/table-join.ts'
+import { withTimestamp } from '../operators/timestamp.ts'
 import type { RecordInfo } from '../task-context.ts'
 import type { Operator } from '../topology.ts'
 import { checkArguments } from './arguments.ts'
 import { type Flow, plainText, valueFormat } from './builder.ts'
+import { expiring } from './expiry.ts'
 import { Grouped } from './grouped.ts'
 import { addProcessor, type ProcessorOptions } from './processor.ts'
 import { repartitionIfNeeded } from './repartition.ts'
@@ -148,6 +150,17 @@ export class Stream<K, V> {
   }
 
   /**
+   * Moves each record to a later event time, such as its deadline or the end of its window, so that the next
+   * window groups by that time. A record fails if `select` returns an earlier time.
+   *
+   * @example orders.withTimestamp((_order, _key, { timestampMs }) => timestampMs + 3_600_000)
+   */
+  withTimestamp(select: (value: V, key: K, record: RecordInfo) => number): Stream<K, V> {
+    checkArguments('withTimestamp', { select })
+    return this.#then(withTimestamp(select))
+  }
+
+  /**
    * Calls `action` for each record, possibly more than once after a failure. If `action` returns a promise,
    * later steps continue immediately, but the commit waits for the promise. The record counts as failed if
    * the promise takes more than a minute.
@@ -238,11 +251,11 @@ export class Stream<K, V> {
 
   /**
    * Turns the stream into a table, in which each record replaces the value of its key. The `history` option
-   * makes the table versioned, as in `App.table`.
+   * makes the table versioned, as in `App.table`, and `expireAfter` deletes old rows.
    *
    * @example const latestOrders = orders.toTable('latest-orders')
    */
-  toTable(name: string, { history }: TableOptions = {}): Table<K, Exclude<V, null>> {
+  toTable(name: string, { history, ...expiry }: TableOptions = {}): Table<K, Exclude<V, null>> {
     checkArguments('toTable', { name })
     const { builder } = this.flow
     builder.claim(name)
@@ -252,7 +265,7 @@ export class Stream<K, V> {
       history === undefined
         ? tableStore(spec, 'toTable')
         : tableWithHistory({ latest: spec, earlier: historyStore(builder, spec, history) }, 'toTable')
-    const node = builder.add(operator, [flow.node], { name })
+    const node = builder.add(expiring(builder, name, operator, expiry), [flow.node], { name })
     return new Table({ ...flow, node, value: spec.value }, spec)
   }
 

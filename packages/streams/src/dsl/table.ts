@@ -24,10 +24,11 @@ import {
   plainText,
   valueFormat,
 } from './builder.ts'
+import type { ExpiryOptions } from './expiry.ts'
 import { GroupedTable } from './grouped.ts'
 import type { Stream } from './stream.ts'
 
-export interface TableOptions {
+export interface TableOptions extends Partial<ExpiryOptions> {
   /** How long the table keeps earlier versions of its rows. By default, it keeps only the latest. */
   history?: Duration
 }

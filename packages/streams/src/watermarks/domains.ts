@@ -89,8 +89,8 @@ function domainOf(members: readonly Node[], all: readonly Node[]): TimeDomain {
 
 /** Returns the nodes whose records use the state of `step` in other steps. The state must wait for them. */
 function stateUsersOf(step: Node, all: readonly Node[]): Node[] {
-  const { stores = [], keepsHistory } = step.operator
-  if (keepsHistory) {
+  const { stores = [], keepsHistory, expiresRows } = step.operator
+  if (keepsHistory || expiresRows) {
     const joins = all.filter(
       ({ operator, inputs }) => operator.looksUpTable && withUpstream([inputs[1]!]).has(step),
     )

@@ -1,0 +1,145 @@
+/**
+ * Deletes the rows of a table that have not changed for some time.
+ *
+ * A table can be larger than memory, so a second store orders its keys by time. An entry there is only a
+ * reminder to look at a row: if the row has changed since, it gets a later reminder instead of being deleted.
+ * An update rounds its time down to a whole period, so that a busy row keeps writing the same reminder.
+ *
+ * Invariant: every row has a reminder whose time is not after the row's timestamp. Each update establishes
+ * that again, so it also holds when at-least-once replays records after a partial commit.
+ */
+import { type Id, timeId, timeOf } from '../state/ids.ts'
+import { idMaker, keyOf, readTime, timestamped } from '../state/rows.ts'
+import type { StateStore } from '../state/state-store.ts'
+import type { StoreSpec } from '../state/store-spec.ts'
+import type { Operator } from '../topology.ts'
+import { CloseQueue } from './close-queue.ts'
+import { advanceWhenIdle } from './idle.ts'
+import { forwardDue, sharedRows } from './table.ts'
+
+export interface Expiry {
+  readonly afterMs: number
+  readonly idleMs: number | null
+  readonly reminders: StoreSpec
+}
+
+/** Adds expiry to an operator that keeps a table in a single key-value store. */
+export function withExpiry(
+  operator: Operator,
+  { afterMs, idleMs, reminders: reminderSpec }: Expiry,
+): Operator {
+  const spec = operator.stores![0]!
+  return {
+    ...operator,
+    stores: [spec, reminderSpec],
+    time: 'delays',
+    expiresRows: true,
+    // A stream's record can be ahead of the watermark, and must not find a row that has expired by its time.
+    view: (task, node) => {
+      const current = operator.view!(task, node)
+      return (key, atMs = 0) => {
+        const row = current(key)
+        return row !== null && atMs < row.timestampMs + afterMs ? row : null
+      }
+    },
+    build: (task, next, node) => {
+      const update = operator.build(task, next, node)[0]!
+      const rows = sharedRows(task, spec)
+      const idOf = idMaker(spec.key)
+      const clock = task.clock(node)
+      const reminders = new Reminders(task.store(reminderSpec))
+      // The table may have rows from before it had an expiry.
+      if (task.store(reminderSpec).isEmpty())
+        for (const [id, stored] of task.store(spec).scan('', afterAll))
+          reminders.add(Math.max(0, readTime(stored)), id)
+      let previousMs = clock.nowMs
+      const expire = () => {
+        for (const { timeMs, id } of reminders.takeUntil(clock.nowMs - afterMs)) {
+          const bucket = rows.bucket('')
+          const entry = rows.entry(bucket, id)
+          const { value, timestampMs } = entry
+          if (value === null) continue
+          if (timestampMs > timeMs) {
+            reminders.add(timestampMs, id)
+            continue
+          }
+          // A row can arrive after its time, but its deletion must not be late for later steps.
+          const expiredMs = Math.max(previousMs, timestampMs + afterMs)
+          rows.set(bucket, id, entry, null, -1)
+          forwardDue(task, next, expiredMs, keyOf(spec.key, id), null, node.sendsOld ? value : null)
+        }
+        previousMs = clock.nowMs
+      }
+      clock.onAdvance(expire)
+      const heard = advanceWhenIdle(task, idleMs, clock, expire)
+      return [
+        (key, value, old) => {
+          const { timestampMs } = task.at
+          clock.observe(timestampMs)
+          heard()
+          // An aggregate that has expired by now must start again, instead of taking this record.
+          expire()
+          if (key !== null && value !== null) reminders.add(timestampMs - (timestampMs % afterMs), idOf(key))
+          update(key, value, old)
+        },
+      ]
+    },
+  }
+}
+
+const afterAll = '\u{ffff}'
+const noValue = new Uint8Array()
+/** Reading a range of a store is expensive, so this many reminders are read at once. */
+const batchSize = 10_000
+
+/** A queue of row ids by time. It is kept in a store, and only its head is in memory. */
+class Reminders {
+  readonly #store: StateStore
+  readonly #head = new CloseQueue<Id>()
+  readonly #inHead = new Set<Id>()
+  /** The head has all reminders before this id. */
+  #headEnd: Id = ''
+  /** No reminder outside the head is earlier than this time. */
+  #restFromMs = 0
+
+  constructor(store: StateStore) {
+    this.#store = store
+  }
+
+  add(timeMs: number, id: Id): void {
+    const reminder = timeId(timeMs) + id
+    this.#store.put(reminder, timestamped(noValue, timeMs))
+    if (reminder < this.#headEnd) this.#addToHead(reminder)
+    else this.#restFromMs = Math.min(this.#restFromMs, timeMs)
+  }
+
+  /** Removes and yields the reminders up to a time, including those that are added meanwhile. */
+  *takeUntil(lastMs: number): Generator<{ timeMs: number; id: Id }> {
+    for (;;) {
+      if (this.#head.size === 0 && this.#restFromMs <= lastMs) this.#refill()
+      const reminder = this.#head.take(lastMs + 1)
+      if (reminder === undefined) return
+      this.#inHead.delete(reminder)
+      this.#store.put(reminder, null)
+      yield { timeMs: timeOf(reminder, 0), id: reminder.slice(8) }
+    }
+  }
+
+  #refill(): void {
+    this.#restFromMs = Number.POSITIVE_INFINITY
+    for (const [reminder] of this.#store.scan(this.#headEnd, afterAll)) {
+      if (this.#head.size === batchSize) {
+        this.#restFromMs = timeOf(reminder, 0)
+        return
+      }
+      this.#addToHead(reminder)
+      this.#headEnd = `${reminder}\0`
+    }
+  }
+
+  #addToHead(reminder: Id): void {
+    if (this.#inHead.has(reminder)) return
+    this.#inHead.add(reminder)
+    this.#head.push(timeOf(reminder, 0), reminder, reminder)
+  }
+}
