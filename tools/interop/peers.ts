@@ -76,6 +76,19 @@ const sources = {
         'org.slf4j:slf4j-nop:1.7.36',
       ]),
   },
+  nexmark: {
+    what: "Apache Beam's generator of Nexmark events",
+    fetch: (into: string) =>
+      fetchJars(
+        into,
+        [
+          'org.apache.beam:beam-sdks-java-core:2.76.0',
+          'com.fasterxml.jackson.datatype:jackson-datatype-joda:2.15.4',
+          'org.slf4j:slf4j-nop:2.0.16',
+        ],
+        ['org.apache.beam:beam-sdks-java-nexmark:2.76.0'],
+      ),
+  },
   'kafka-2.8': {
     what: 'Apache Kafka 2.8.2',
     fetch: (into: string) =>
@@ -524,12 +537,19 @@ function isCurrent(name: PeerName): boolean {
   return existsSync(stampOf(name)) && readFileSync(stampOf(name), 'utf8') === fingerprint(name)
 }
 
-async function fetchJars(into: string, artifacts: readonly string[]): Promise<void> {
+/** Downloads `artifacts` with their dependencies, and the `bare` artifacts without. */
+async function fetchJars(
+  into: string,
+  artifacts: readonly string[],
+  bare: readonly string[] = [],
+): Promise<void> {
   await need('java')
   await need('mvn')
-  const dependencies = artifacts.map(artifact => {
+  const exclusions =
+    '<exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>'
+  const dependencies = [...artifacts, ...bare].map(artifact => {
     const [group, id, version, type = 'jar'] = artifact.split(':')
-    return `<dependency><groupId>${group}</groupId><artifactId>${id}</artifactId><version>${version}</version><type>${type}</type></dependency>`
+    return `<dependency><groupId>${group}</groupId><artifactId>${id}</artifactId><version>${version}</version><type>${type}</type>${bare.includes(artifact) ? exclusions : ''}</dependency>`
   })
   mkdirSync(into, { recursive: true })
   const pom = join(into, 'pom.xml')

@@ -80,6 +80,10 @@ export class Worker implements AsyncDisposable {
     this.#exit = new Promise(resolve => this.#child.once('exit', resolve))
   }
 
+  get pid(): number {
+    return this.#child.pid!
+  }
+
   get hasEnded(): boolean {
     return this.#child.exitCode !== null || this.#child.signalCode !== null
   }
