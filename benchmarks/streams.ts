@@ -11,7 +11,7 @@ import type { Options } from './options.ts'
 import { type Figure, less, more, type Row } from './results.ts'
 import { inRounds, turnsOf } from './rounds.ts'
 import { Servers } from './servers.ts'
-import { ours, type Side } from './sides.ts'
+import { ours, type Side, withoutKraft } from './sides.ts'
 
 const execute = promisify(execFile)
 const partitions = 2
@@ -48,17 +48,19 @@ interface Workload {
  * core, the application the other. All records are written beforehand.
  */
 export async function* measure(options: Options): AsyncGenerator<Row> {
-  const sides = options.sides.filter(({ name }) => name === 'ours' || name === 'apache')
+  const sides = withoutKraft(options.sides)
   const workloads = [...rateWorkloads(), ...options.stateMb.flatMap(stateWorkloads)]
   for (const workload of workloads.filter(({ title }) => options.isWanted(title))) {
     await using stack = new AsyncDisposableStack()
     // Both sides share a round's broker. The next round needs a new one, without their offsets and state.
-    let broker: { round: number; servers: Servers; bootstrap: string } | undefined
+    // So does the baseline, which has our application id.
+    let broker: { users: string; servers: Servers; bootstrap: string } | undefined
     const turns = turnsOf(sides, async (side, round) => {
-      if (broker?.round !== round) {
+      const users = `${side.name === 'baseline' ? 'baseline' : 'others'} in round ${round}`
+      if (broker?.users !== users) {
         await broker?.servers[Symbol.asyncDispose]()
         const servers = stack.use(new Servers(ours))
-        broker = { round, servers, bootstrap: await prepareBroker(servers, workload) }
+        broker = { users, servers, bootstrap: await prepareBroker(servers, workload) }
       }
       return workload.figuresOf(await run(side, workload.id, broker.bootstrap))
     })
@@ -157,8 +159,8 @@ async function run(side: Side, workload: string, bootstrap: string): Promise<num
   const folder = mkdtempSync(join(tmpdir(), 'bench-streams-'))
   const file = (name: string) => fileURLToPath(new URL(name, import.meta.url))
   const program =
-    side.name === 'ours'
-      ? [process.execPath, '--conditions=source', file('streams-load.ts')]
+    'root' in side
+      ? [process.execPath, '--conditions=source', join(side.root, 'benchmarks', 'streams-load.ts')]
       : ['java', '-Xmx1g', '-cp', classpath('kafka-streams'), file('StreamsLoad.java')]
   // Workloads with state get a further millisecond for each row.
   const timeout = longestRunMs + Number(workload.split('-')[1] ?? 0)

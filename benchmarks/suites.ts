@@ -10,6 +10,7 @@ import * as queues from './queues.ts'
 import * as recovery from './recovery.ts'
 import * as scale from './scale.ts'
 import type { Peer } from './sides.ts'
+import * as nexmark from './nexmark.ts'
 import * as streams from './streams.ts'
 import * as transfers from './transfers.ts'
 import * as zookeeper from './zookeeper.ts'
@@ -33,6 +34,7 @@ export const suites: Readonly<Record<string, Suite>> = {
   Compaction: { parts: [compaction.measure], downloads: apache, method: compaction.method },
   Queues: { parts: [queues.measure], downloads: kraft, method: queues.method },
   Streams: { parts: [streams.measure], downloads: { apache: 'kafka-streams' } },
+  Nexmark: { parts: [nexmark.measure], downloads: { apache: 'kafka-streams' }, method: nexmark.method },
   Clients: { parts: [clients.measure], method: clients.method },
   Pages: { parts: [pages.measure], method: pages.method },
   Transfers: { parts: [transfers.measure], downloads: apache, method: transfers.method },
