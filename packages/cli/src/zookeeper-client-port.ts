@@ -18,7 +18,11 @@ export function clientPortOf(
   const setting = (key: string) => settings.get(key)?.value.trim()
   const dynamicFile = setting('dynamicConfigFile')
   const members = dynamicFile === undefined ? settings : parseProperties(read(dynamicFile) ?? '', dynamicFile)
-  const [, ownHost, ownPort] = /;(?:(.*):)?(\d+)\s*$/.exec(members.get(`server.${id}`)?.value ?? '') ?? []
+  const lines = [...members.keys()].filter(key => /^server\.\d+$/.test(key))
+  // A standalone server without another client port uses its only server line, even without a myid.
+  const isOnlyChoice = lines.length === 1 && !settings.has('clientPort') && !settings.has('secureClientPort')
+  const ownLine = members.get(isOnlyChoice ? lines[0]! : `server.${id}`)
+  const [, ownHost, ownPort] = /;(?:(.*):)?(\d+)\s*$/.exec(ownLine?.value ?? '') ?? []
   const port = setting('clientPort') ?? ownPort
   if (port !== undefined)
     return { host: localHost(setting('clientPortAddress') ?? ownHost), port: Number(port), isSecure: false }

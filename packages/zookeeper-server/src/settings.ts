@@ -167,7 +167,8 @@ async function checkSettings(
     })
   }
   const quorum = isEnsemble ? await readQuorum(disk, { path, name: file }, dataDir, members, values) : null
-  const own = quorum === null ? null : ownPeer(quorum)
+  const own =
+    quorum === null ? await standalonePeer(disk, dataDir, members, values, warnings) : ownPeer(quorum)
   const loginFile = await LoginFile.read(disk, properties)
   const hasClientTls = values.secureClientPort !== null || values['client.portUnification']
   if (values.portUnification)
@@ -289,6 +290,36 @@ export function ownPeer({ sid, members, lastSeen }: NonNullable<ServerSettings['
   const own = peerOf(members, sid) ?? peerOf(lastSeen, sid)
   assert(own !== null, 'the settings were checked')
   return own
+}
+
+/**
+ * Returns the server line from which a standalone server takes its client address, or null. As in Apache
+ * ZooKeeper, the line counts if `myid` names it. It also counts if the server would have no client port
+ * otherwise.
+ */
+async function standalonePeer(
+  disk: Disk,
+  dataDir: string,
+  { peers }: Configuration,
+  values: ConfigValues<typeof keys>,
+  warnings: string[],
+): Promise<Peer | null> {
+  if (peers.every(({ client }) => client === null)) return null
+  const myidFile = join(dataDir, 'myid')
+  const myid =
+    (await disk.stat(myidFile)) === null ? null : decodeText(await readBytes(disk, myidFile)).trim()
+  const isOnlyChoice = peers.length === 1 && values.clientPort === null && values.secureClientPort === null
+  const own = peers.find(({ sid }) => isOnlyChoice || `${sid}` === myid)
+  if (own?.client == null) return null
+  if (values.clientPort !== null && values.clientPort !== own.client.port) {
+    warnings.push(
+      `The client port in server.${own.sid} has no effect, because clientPort is ${values.clientPort}`,
+    )
+    return null
+  }
+  // The TLS port takes precedence, so that it never becomes a plaintext port.
+  if (own.client.port === values.secureClientPort) return null
+  return { ...own, client: { ...own.client, host: values.clientPortAddress ?? own.client.host } }
 }
 
 function clientAddress(

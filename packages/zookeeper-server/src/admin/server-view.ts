@@ -31,7 +31,9 @@ export class ServerView implements AdminView {
 
   /** Reasons why this server is not ready for clients. Empty if it is. */
   notReadyBecause(): string[] {
-    const { peer } = this.#parts
+    const { peer, settings } = this.#parts
+    if (settings.client === null && settings.secureClient === null)
+      return [`The server has no client port. Fix: add clientPort=2181 to ${settings.file}`]
     if (peer === null) return this.isServing() ? [] : ['The server is loading its database.']
     if (!this.isServing() && peer.refusal !== null) return [peer.refusal]
     if (this.isServing() || peer.isChangingLeader) {

@@ -135,6 +135,8 @@ async function start(instance: Instance, out: Output, io: CommandIo): Promise<nu
     const isUp = elapsedMs >= minStartMs && (clientPort === null || (await isListening(clientPort)))
     if (isUp || elapsedMs >= maxStartMs) {
       out.result({ started: true, pid: child.pid, log: logFiles.console }, 'Starting zookeeper ... STARTED\n')
+      if (clientPort === null)
+        io.stderr.write(`WARNING: The server has no client port. Fix: add clientPort=2181 to ${configFile}\n`)
       if (!isUp) io.stderr.write(`The server does not listen for clients yet. Its log: ${logFiles.console}\n`)
       return 0
     }
