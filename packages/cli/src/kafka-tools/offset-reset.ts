@@ -3,6 +3,7 @@ import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { splitLines } from '@vivarium/platform'
 import { pushTo } from '@vivarium/platform/internal/base'
 import { UsageError } from '../tool/options.ts'
+import { parseTime } from '../tool/quantities.ts'
 import { earliest, latest, offsetsAt } from './offsets.ts'
 
 /** The new offsets of a group. */
@@ -47,7 +48,7 @@ export async function resetOffsets(
       case 'latest':
         return end
       case 'current':
-        return bounded(current ?? end)
+        return current ?? end
       case 'offset':
         return bounded(target.offset)
       case 'given':
@@ -67,20 +68,19 @@ export async function resetOffsets(
   return partitions.map(partition => ({ ...partition, offset: newOffset(partitionName(partition)) }))
 }
 
-/** Parses `YYYY-MM-DDTHH:mm:SS.sss`, optionally with a time zone. Throws a UsageError. */
+/** Parses `YYYY-MM-DDTHH:mm:SS.sss`, which is in UTC unless it names a time zone. Throws a UsageError. */
 export function parseDateTime(text: string): number {
-  const time = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}(Z|[+-]\d\d(:?\d\d)?)?$/.test(text)
-    ? Date.parse(text.replace(/([+-]\d\d)(\d\d)?$/, (_, hours, minutes) => `${hours}:${minutes ?? '00'}`))
-    : Number.NaN
-  if (Number.isNaN(time)) throw new UsageError(`${text} is not of the form YYYY-MM-DDTHH:mm:SS.sss`)
+  const form = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3})(?:Z|([+-]\d\d)(?::?(\d\d))?)?$/
+  const [, clock, hours = '+00', minutes = '00'] = form.exec(text) ?? []
+  const time = clock === undefined ? null : parseTime(`${clock}${hours}:${minutes}`, 0)
+  if (time === null) throw new UsageError(`${text} is not of the form YYYY-MM-DDTHH:mm:SS.sss`)
   return time
 }
 
 /** Converts a duration such as `P1DT2H30M` to milliseconds. Throws a UsageError. */
 export function parseDuration(text: string): number {
-  const parts = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/.exec(text)
-  if (parts === null || text.endsWith('P') || text.endsWith('T'))
-    throw new UsageError(`${text} is not of the form PnDTnHnMnS`)
+  const parts = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/i.exec(text)
+  if (parts === null || /[PT]$/i.test(text)) throw new UsageError(`${text} is not of the form PnDTnHnMnS`)
   const [, days, hours, minutes, seconds] = parts.map(part => Number(part ?? 0))
   return ((days! * 24 + hours!) * 60 + minutes!) * 60_000 + seconds! * 1000
 }

@@ -1,4 +1,5 @@
 import type { Options } from '../tool/options.ts'
+import { parseTime, readQuantity } from '../tool/quantities.ts'
 import { parseDateTime, parseDuration, type ResetTarget } from './offset-reset.ts'
 
 /** Options that select the new offsets of a group. */
@@ -13,7 +14,8 @@ export const resetOptions = {
   },
   'to-datetime': {
     argument: '<YYYY-MM-DDTHH:mm:SS.sss>',
-    about: 'Reset to the first record at or after this time.',
+    about:
+      'Reset to the first record at or after this time. Without a zone: UTC for Apache’s scripts, local time for the short commands.',
   },
   'by-duration': {
     argument: '<PnDTnHnMnS>',
@@ -32,8 +34,11 @@ export const resetScenarios = [
   'to-current',
 ] as const
 
-/** Reads the one option that was given. */
-export function resetTargetOf(options: Options): ResetTarget {
+/**
+ * Reads the one option that was given. Under its short name, a tool also takes the local times and the
+ * durations of Vivarium's other commands.
+ */
+export function resetTargetOf(options: Options, isShortName = false): ResetTarget {
   const [scenario] = options.among(resetScenarios)
   const number = { max: Number.MAX_SAFE_INTEGER, min: Number.MIN_SAFE_INTEGER }
   switch (scenario) {
@@ -48,10 +53,27 @@ export function resetTargetOf(options: Options): ResetTarget {
     case 'shift-by':
       return { to: 'shift', by: options.integer('shift-by', number)! }
     case 'to-datetime':
-      return { to: 'time', timestampMs: parseDateTime(options.required('to-datetime')) }
+      return { to: 'time', timestampMs: sinceEpoch(timeOf(options.required('to-datetime'), isShortName)) }
     case 'by-duration':
-      return { to: 'time', timestampMs: Date.now() - parseDuration(options.required('by-duration')) }
+      return {
+        to: 'time',
+        timestampMs: sinceEpoch(Date.now() - durationOf(options.required('by-duration'), isShortName)),
+      }
     default:
       return { to: 'earliest' }
   }
+}
+
+function timeOf(text: string, isShortName: boolean): number {
+  return (isShortName ? parseTime(text, Date.now()) : null) ?? parseDateTime(text)
+}
+
+function durationOf(text: string, isShortName: boolean): number {
+  if (!isShortName || /^P/i.test(text)) return parseDuration(text)
+  return readQuantity('by-duration', { kind: 'duration', bareUnit: null }, text, 0)
+}
+
+/** Brokers take negative timestamps as special values, such as −1 for the log end offset. */
+function sinceEpoch(timestampMs: number): number {
+  return Math.max(0, Math.round(timestampMs))
 }

@@ -202,7 +202,8 @@ const handlers: Record<
       const committed = await committedOffsets(cluster, group)
       const given = fromFile?.get(group) ?? []
       const partitions = fromFile === null ? await scopeOf(cluster, options, committed) : given
-      const target: ResetTarget = fromFile === null ? resetTargetOf(options) : { to: 'given', offsets: given }
+      const target: ResetTarget =
+        fromFile === null ? resetTargetOf(options, io.isShortName) : { to: 'given', offsets: given }
       const topicPartitions = partitions.map(({ topic, partition }) => ({ topic, partition }))
       const offsets = await resetOffsets(cluster, topicPartitions, committed, target, message =>
         io.stderr.write(`${message}\n`),

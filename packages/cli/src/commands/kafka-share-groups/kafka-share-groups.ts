@@ -157,8 +157,12 @@ const handlers: Record<
       ? await namedPartitions(cluster, options.values('topic'))
       : await new Admin(cluster).listShareGroupOffsets(id)
     const topicPartitions = partitions.map(({ topic, partition }) => ({ topic, partition }))
-    const offsets = await resetOffsets(cluster, topicPartitions, [], resetTargetOf(options), message =>
-      io.stderr.write(`${message}\n`),
+    const offsets = await resetOffsets(
+      cluster,
+      topicPartitions,
+      [],
+      resetTargetOf(options, io.isShortName),
+      message => io.stderr.write(`${message}\n`),
     )
     if (options.has('execute') && offsets.length > 0)
       await new Admin(cluster).alterShareGroupOffsets(id, offsets)
