@@ -17,14 +17,19 @@ import {
   readJvmFlags,
 } from '@vivarium/platform'
 import {
+  allowedProvidersFlag,
   bypassProxy,
+  concealInError,
   exitOnError,
   guardAgainstLostWakeups,
+  jvmVariables,
   notifySystemd,
   openAppenders,
   renewCertificates,
+  restrictionFlags,
   runIfLogThread,
   ServedLog,
+  unsupportedVariableNotes,
   watchOpenFiles,
 } from '@vivarium/platform/internal'
 import {
@@ -45,7 +50,7 @@ import { isAccessFlag } from '@vivarium/zookeeper-client'
 import { pagesTls } from './admin/pages-tls.ts'
 import type { EmbeddedZooKeeper } from './combined/embedded-zookeeper.ts'
 import { KafkaBroker } from './kafka-broker.ts'
-import { readSettings } from './settings.ts'
+import { type BrokerSettings, readSettings } from './settings.ts'
 
 const servedLog = new ServedLog('broker', new URL(import.meta.url))
 const log = createLog({
@@ -72,17 +77,26 @@ async function main(): Promise<void> {
     process.exit(1)
   }
   await servedLog.open(log)
-  const jvm = readJvmFlags(process.env, ['KAFKA_HEAP_OPTS', 'KAFKA_JVM_PERFORMANCE_OPTS', 'KAFKA_OPTS'])
+  const jvm = readJvmFlags(process.env, jvmVariables.broker)
   const settings = await readSettings(nodeDisk, configFile, overrides, jvm.properties, ownName)
   const isSecured = settings.listeners.some(({ securityProtocol }) => securityProtocol !== 'PLAINTEXT')
   servedLog.onConfigured({ isSecured })
-  settings.warnings.push(...jvm.notes)
+  settings.warnings.push(...jvm.notes, ...unsupportedVariableNotes(process.env))
+  const kafkaFlags: string[] = [allowedProvidersFlag, ...Object.values(restrictionFlags)]
   for (const [key, { where }] of jvm.properties) {
-    if (isAccessFlag(key)) continue
+    if (isAccessFlag(key) || kafkaFlags.includes(key)) continue
     settings.warnings.push(
       `${where}: -D${key} has no effect: a broker reads its settings only from server.properties`,
     )
   }
+  try {
+    await start(settings)
+  } catch (error) {
+    throw concealInError(error, settings.given)
+  }
+}
+
+async function start(settings: BrokerSettings): Promise<void> {
   const machine = { clock: nodeClock, random: nodeRandom, disk: nodeDisk, network: nodeNetwork, log }
   const onFailure = (error: Error) => process.nextTick(die, error)
   let zookeeper: EmbeddedZooKeeper | null = null

@@ -9,6 +9,13 @@ import {
   readConfig,
   readLoginFile,
 } from '@vivarium/platform'
+import {
+  conceal,
+  concealInError,
+  isProviderKey,
+  refuseDisallowedUrls,
+  resolveReferences,
+} from '@vivarium/platform/internal'
 import type { ClientAccess } from '@vivarium/zookeeper-client'
 import { refuseContradictions } from './settings/contradictions.ts'
 import { checkGroupNumbers } from './settings/group-settings.ts'
@@ -104,6 +111,26 @@ export async function readSettings(
       })
     properties.set(override.slice(0, equals), { value: override.slice(equals + 1), where: '--override' })
   }
+  const resolved = await resolveReferences(properties, { disk, environment: process.env, jvmFlags: flags })
+  try {
+    const settings = await settingsFrom(disk, file, resolved, flags, ownName)
+    return { ...settings, warnings: settings.warnings.map(warning => conceal(warning, resolved)) }
+  } catch (error) {
+    // Errors about node.id use its older name.
+    const nodeId = resolved.get('node.id')
+    throw concealInError(error, nodeId === undefined ? resolved : [...resolved, ['broker.id', nodeId]])
+  }
+}
+
+/** Validates the properties, and reads the files and directories that they name. */
+async function settingsFrom(
+  disk: Disk,
+  file: string,
+  properties: ReadonlyMap<string, Property>,
+  flags: ReadonlyMap<string, Property>,
+  ownName: () => Promise<string>,
+): Promise<BrokerSettings> {
+  refuseDisallowedUrls(properties, flags)
   const readFile = (name: string) => disk.readFile(name)
   const settings = await asFormatted(
     disk,
@@ -177,7 +204,10 @@ export function checkSettings(
   refuseMissingProtection(properties)
   const { values, warnings } = readConfig(brokerKeys, properties, {
     isKnownOtherwise: key =>
-      key.startsWith('listener.name.') || authorizerKeys.has(key) || key === standaloneKey,
+      key.startsWith('listener.name.') ||
+      authorizerKeys.has(key) ||
+      isProviderKey(key) ||
+      key === standaloneKey,
   })
   if (!values['zookeeper.connect'])
     throw missingKey('zookeeper.connect', 'host1:2181,host2:2181,host3:2181', file, properties)

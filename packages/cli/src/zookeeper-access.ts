@@ -1,10 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { ConfigError, parseProperties, readJvmFlags } from '@vivarium/platform'
+import { jvmVariables } from '@vivarium/platform/internal'
 import { type ClientAccess, readAccess } from '@vivarium/zookeeper-client'
 import { ToolError } from './tool/tool-error.ts'
-
-/** Variables with flags for the JVM of Apache's tools. Later ones override earlier ones. */
-const flagVariables = ['KAFKA_OPTS', 'CLIENT_JVMFLAGS', 'JVMFLAGS']
 
 /**
  * Reads the settings for connections to ZooKeeper as Apache's tools do: from the environment, and from a
@@ -16,7 +14,7 @@ export async function zooKeeperAccess(file: string | null = null, env = process.
 
 /** Like `zooKeeperAccess`, but also returns the properties themselves. */
 export async function zooKeeperProperties(file: string | null, env = process.env) {
-  const { properties } = readJvmFlags(env, flagVariables)
+  const { properties } = readJvmFlags(env, jvmVariables.zooKeeperTool)
   try {
     const given = file === null ? [] : parseProperties(await readFile(file), file)
     const all = new Map([...properties, ...given])

@@ -8,11 +8,52 @@ export interface JvmFlags {
   notes: string[]
 }
 
+/** Adds the variables that every JVM reads, around those that a script puts on the command line. */
+const withJvmOwn = (...names: string[]) => [
+  'JAVA_TOOL_OPTIONS',
+  'JDK_JAVA_OPTIONS',
+  ...names,
+  '_JAVA_OPTIONS',
+]
+const ofKafkaScripts = [
+  'KAFKA_HEAP_OPTS',
+  'KAFKA_JVM_PERFORMANCE_OPTS',
+  'KAFKA_GC_LOG_OPTS',
+  'KAFKA_JMX_OPTS',
+  'KAFKA_LOG4J_OPTS',
+  'KAFKA_OPTS',
+]
+
+/**
+ * The environment variables whose flags reach the JVM of each of Apache's programs, in rising precedence. Any
+ * of them may carry a system property that enables authentication, whatever its name suggests.
+ */
+export const jvmVariables = {
+  broker: withJvmOwn(...ofKafkaScripts, 'EXTRA_ARGS'),
+  kafkaTool: withJvmOwn(...ofKafkaScripts),
+  zooKeeperServer: withJvmOwn(...ofKafkaScripts, 'EXTRA_ARGS', 'SERVER_JVMFLAGS', 'JVMFLAGS'),
+  zooKeeperTool: withJvmOwn(...ofKafkaScripts, 'CLIENT_JVMFLAGS', 'JVMFLAGS'),
+} as const
+
+const noJmx = 'this server has no JMX, and serves its metrics over HTTP'
+
+/** Variables of Apache's start scripts that are not supported, with the reasons. */
+export const unsupportedVariables: Readonly<Record<string, string>> = { JMX_PORT: noJmx, JMXPORT: noJmx }
+
+/** Returns a warning for each unsupported variable that is set. */
+export function unsupportedVariableNotes(
+  environment: Readonly<Record<string, string | undefined>>,
+): string[] {
+  return Object.entries(unsupportedVariables)
+    .filter(([name]) => environment[name])
+    .map(([name, reason]) => `${name} has no effect: ${reason}`)
+}
+
 /** Flags that only matter to a JVM. */
 const jvmOnlyFlag =
-  /^-(X(ms|mx|mn|ss|log|verify|batch|int|comp|noclassgc|shareclasses|bootclasspath)|XX:|server$|client$|d64$|verbose|ea$|da$|esa$|enableassertions|javaagent:|agentlib:|agentpath:|cp$|classpath$|-add-(opens|exports|modules)|-illegal-access)/
+  /^-(X(ms|mx|mn|ss|log|verify|batch|int|comp|noclassgc|shareclasses|bootclasspath)|XX:|server$|client$|d64$|verbose|ea$|da$|esa$|enableassertions|javaagent:|agentlib:|agentpath:|loggc$|name$|cp$|classpath$|-add-(opens|exports|modules)|-illegal-access)/
 /** Flags whose argument is the next word. */
-const takesArgument = /^(-cp|-classpath|--add-(opens|exports|modules))$/
+const takesArgument = /^(-name|-cp|-classpath|--add-(opens|exports|modules))$/
 /** Properties that only matter to a JVM or its logging. */
 const jvmOnlyProperty =
   /^(java|sun|com\.sun|jdk|log4j2?|logback|file\.encoding|user|kafka\.logs?\.dir|zookeeper\.log|javax)\b/

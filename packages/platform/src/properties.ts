@@ -12,6 +12,11 @@ export interface Property {
    * no difference.
    */
   misread?: string
+  /**
+   * The parts of `value` that config providers supplied, by the text of their references. They may be secret.
+   * @internal
+   */
+  resolved?: ReadonlyMap<string, string>
 }
 
 /** Reads a Java properties file, given as its text or its bytes. */

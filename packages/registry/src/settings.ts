@@ -15,7 +15,13 @@ import {
   readTlsIdentity,
   type TlsServer,
 } from '@vivarium/platform'
-import { readKafkaKerberos, readKerberosOptions } from '@vivarium/platform/internal'
+import {
+  concealInError,
+  isProviderKey,
+  readKafkaKerberos,
+  readKerberosOptions,
+  resolveReferences,
+} from '@vivarium/platform/internal'
 import { type Level, levels } from './store/records.ts'
 
 /** The settings of `schema-registry.properties`, with the names and defaults of Confluent's registry. */
@@ -153,12 +159,30 @@ export async function readSettings(
     const fix = 'give the path of a schema-registry.properties; docs/guides/schema-registry.md shows one'
     throw new ConfigError({ key: path, problem: `cannot be read: ${error.message}`, fix })
   })
-  const given = parseProperties(content, path)
+  const sources = { disk, environment: process.env, jvmFlags }
+  const given = await resolveReferences(parseProperties(content, path), sources)
+  try {
+    return await settingsFrom(disk, path, given, toContext, jvmFlags)
+  } catch (error) {
+    throw concealInError(error, given)
+  }
+}
+
+async function settingsFrom(
+  disk: Disk,
+  path: string,
+  given: Map<string, Property>,
+  toContext: Parameters<typeof readSettings>[2],
+  jvmFlags: Properties,
+): ReturnType<typeof readSettings> {
   for (const [old, name] of Object.entries(aliases))
     if (given.has(old) && !given.has(name)) given.set(name, given.get(old)!)
   const { values, warnings } = readConfig(keys, given, {
     isKnownOtherwise: key =>
-      key in aliases || key === 'debug' || /^(kafkastore\.)?(ssl|sasl|security)\./.test(key),
+      key in aliases ||
+      isProviderKey(key) ||
+      key === 'debug' ||
+      /^(kafkastore\.)?(ssl|sasl|security)\./.test(key),
   })
   const servers = values['kafkastore.bootstrap.servers'].map(server => server.replace(/^[A-Z_]+:\/\//i, ''))
   if (servers.length === 0)

@@ -15,12 +15,14 @@ import {
   auditLayout,
   exitOnError,
   guardAgainstLostWakeups,
+  jvmVariables,
   notifySystemd,
   openAppenders,
   renewCertificates,
   rotatingSink,
   runIfLogThread,
   ServedLog,
+  unsupportedVariableNotes,
   watchOpenFiles,
 } from '@vivarium/platform/internal'
 import {
@@ -41,15 +43,6 @@ import { SnapshotCommand } from './admin/snapshot-command.ts'
 import { ZooKeeperServer } from './server.ts'
 import { readSettings, type ServerSettings } from './settings.ts'
 import { prometheusProvider } from './settings-keys.ts'
-
-/** Environment variables from which zkServer.sh and Kafka's scripts take the flags for the JVM. */
-const jvmVariables = [
-  'KAFKA_HEAP_OPTS',
-  'KAFKA_JVM_PERFORMANCE_OPTS',
-  'KAFKA_OPTS',
-  'SERVER_JVMFLAGS',
-  'JVMFLAGS',
-]
 
 /**
  * When the whole ensemble is starting, the first member waits this long for a quorum before it reports to
@@ -77,7 +70,8 @@ async function main(): Promise<void> {
     process.exit(2)
   }
   await servedLog.open(log)
-  const jvm = readJvmFlags(process.env, jvmVariables)
+  const jvm = readJvmFlags(process.env, jvmVariables.zooKeeperServer)
+  jvm.notes.push(...unsupportedVariableNotes(process.env))
   const settings = await readSettings(nodeDisk, configFile, jvm)
   servedLog.onConfigured({ isSecured: isSecured(settings) })
   if (settings.quorum !== null) myid = String(settings.quorum.sid)

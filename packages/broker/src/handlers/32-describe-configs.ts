@@ -18,6 +18,7 @@ import { groupKeys } from '../settings/group-settings.ts'
 import { brokerKeys } from '../settings/keys.ts'
 import { keyOfAllListeners } from '../settings/listener-keys.ts'
 import { declarationOf, isLive } from '../settings/live-settings.ts'
+import { isResolvedSecret } from '../settings/references.ts'
 import { groupResource, otherBroker, resourceType, unsupported } from './config-resources.ts'
 
 export const permission: Permission = { listed: eachResource('DescribeConfigs', 'results') }
@@ -65,8 +66,8 @@ export default handler(describeConfigs, [0, 4], async (request, { apiVersion }, 
     if ('code' in found) return { ...head, errorCode: found.code, errorMessage: found.message }
     const configs = found
       .filter(({ name }) => keys.size === 0 || keys.has(name))
-      .map(({ name, key, isReadOnly, value, source, synonyms }) => {
-        const isSensitive = key.type === 'password'
+      .map(({ name, key, isReadOnly, isSecret = false, value, source, synonyms }) => {
+        const isSensitive = isSecret || key.type === 'password'
         return {
           name,
           value: isSensitive ? null : value,
@@ -97,6 +98,8 @@ interface Entry extends ConfigInForce {
   name: string
   key: ConfigKey<unknown>
   isReadOnly: boolean
+  /** Whether to hide the value although the key is not a password. */
+  isSecret?: boolean
 }
 
 /** For keys whose synonyms all have the same unit. */
@@ -169,6 +172,7 @@ function brokerEntries({ settings }: Broker, isShared: boolean): Entry[] {
       name,
       key,
       isReadOnly: ofAll !== null || !isLive(name),
+      isSecret: !isShared && synonyms.some(synonym => isResolvedSecret(settings, synonym.name, key)),
       ...firstOf(
         isShared ? synonyms.filter(({ source }) => source === configSource.dynamicDefaultBroker) : synonyms,
       ),

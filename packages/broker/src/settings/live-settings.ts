@@ -5,6 +5,7 @@ import { brokenRules } from './contradictions.ts'
 import { type BrokerValues, brokerKeys } from './keys.ts'
 import { keyStoreKeys, liveListenerKey } from './listener-keys.ts'
 import { decodePassword, type PasswordEncryption } from './password-encoder.ts'
+import { isResolvedSecret, referenceProblem, withoutReferences } from './references.ts'
 
 const keys: Readonly<Record<string, ConfigKey<unknown>>> = brokerKeys
 
@@ -71,8 +72,11 @@ function decodeWithAny(text: string, secrets: readonly (string | null)[]): strin
  * Applies the dynamic broker configuration (KIP-226). Per-broker values take precedence over cluster-wide
  * defaults, and both over `server.properties`. Returns warnings for the operator.
  */
-export function applyDynamicConfig(settings: BrokerSettings, stored: StoredSettings): string[] {
+export function applyDynamicConfig(settings: BrokerSettings, written: StoredSettings): string[] {
+  const dropped: string[] = []
+  const stored = withoutReferences(settings, written, dropped)
   const { values, notes } = valuesWith(settings, stored)
+  notes.push(...dropped)
   for (const { keys: involved, problem } of brokenRules(values)) {
     const ignored = involved.filter(name => textsOf(stored, name).length > 0)
     for (const name of ignored) {
@@ -82,14 +86,19 @@ export function applyDynamicConfig(settings: BrokerSettings, stored: StoredSetti
   }
   for (const [name, before] of Object.entries(settings.values)) {
     const value = values[name as keyof BrokerValues]
-    if (String(value) !== String(before)) notes.push(`${name} is now ${configText(value)}`)
+    if (String(value) === String(before)) continue
+    notes.push(
+      `${name} is now ${isResolvedSecret(settings, name, keys[name]!) ? '[hidden]' : configText(value)}`,
+    )
   }
   // Change the object in place, because other parts of the broker refer to it.
   Object.assign(settings.values, values)
   for (const name of stored.own.keys())
     if (name.startsWith('listener.name.') && !isLive(name))
       notes.push(`${name} in ZooKeeper has no effect: set it in server.properties`)
-  settings.stored = { own: decodePasswords(stored.own, settings.values, notes), shared: stored.shared }
+  // A reference in a password becomes visible only after decryption.
+  const own = decodePasswords(stored.own, settings.values, notes)
+  settings.stored = withoutReferences(settings, { own, shared: stored.shared }, notes)
   return notes
 }
 
@@ -151,7 +160,7 @@ export function liveConfigProblem(
   isShared: boolean,
 ): string | null {
   for (const [name, text] of Object.entries(changed)) {
-    const problem = liveValueProblem(name, text, settings, isShared)
+    const problem = referenceProblem(name, text, settings) ?? liveValueProblem(name, text, settings, isShared)
     if (problem !== null) return problem
   }
   const { stored } = settings

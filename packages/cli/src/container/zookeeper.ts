@@ -2,6 +2,7 @@
 // official image (ZOO_…), Bitnami's (ZOO_…) and Confluent's (ZOOKEEPER_…).
 import { join } from 'node:path'
 import { readJvmFlags } from '@vivarium/platform'
+import { jvmVariables } from '@vivarium/platform/internal'
 import { findSetting } from '@vivarium/zookeeper-server'
 import {
   type Container,
@@ -62,7 +63,7 @@ const configFiles = ['/conf/zoo.cfg', '/opt/bitnami/zookeeper/conf/zoo.cfg']
  * `-Dzookeeper.4lw.commands.whitelist=*`, because the value in the file would override the flag.
  */
 function defaultsFor(container: Container): Record<string, string | number> {
-  const flags = readJvmFlags(container.env, ['KAFKA_OPTS', 'SERVER_JVMFLAGS', 'JVMFLAGS']).properties
+  const flags = readJvmFlags(container.env, jvmVariables.zooKeeperServer).properties
   const defaults = Object.entries({
     tickTime: 2000,
     initLimit: 10,

@@ -1,26 +1,56 @@
 import { type Cluster, ServerError } from '@vivarium/kafka-client'
-import { parseProperties } from '@vivarium/platform'
+import { ConfigError, type Property, parseProperties } from '@vivarium/platform'
+import { isProviderKey, refuseDisallowedUrls, resolveReferences } from '@vivarium/platform/internal'
+import { nodeDisk } from '@vivarium/platform/node'
 import type { CommandIo } from '../io.ts'
 import { configOptions, type Options, UsageError } from '../tool/options.ts'
+import { rememberSecrets } from '../tool/secrets.ts'
 import { ToolError } from '../tool/tool.ts'
 import { readNamedFile } from '../tool/tool-error.ts'
-import { type ClientSecurity, clientSecurity, securityKeys } from './client-security.ts'
+import { type ClientSecurity, clientSecurity, jvmFlags, securityKeys } from './client-security.ts'
 import { connectTo } from './cluster.ts'
 import { failureText } from './server-error.ts'
 
-/** Reads client properties from a file and from `key=value` words. The words override the file. */
+/**
+ * Reads client properties from a file and from `key=value` words. The words override the file. References to
+ * config providers are resolved.
+ */
 export async function clientProperties(
   file: string | null,
   words: readonly string[] = [],
 ): Promise<Map<string, string>> {
-  const properties = new Map<string, string>()
+  const sources = { disk: nodeDisk, environment: process.env, jvmFlags: jvmFlags() }
+  try {
+    const properties = await resolveReferences(await readProperties(file, words), sources)
+    rememberSecrets(properties)
+    refuseDisallowedUrls(properties, sources.jvmFlags)
+    // A file that holds one secret usually ends with a line break.
+    return new Map(
+      [...properties].map(([key, { value, resolved }]) => [key, resolved ? value.trim() : value]),
+    )
+  } catch (error) {
+    throw error instanceof ConfigError ? new ToolError(error.message) : error
+  }
+}
+
+/** Reads the properties of a line reader or a formatter. They shape records, so they have no references. */
+export async function layoutProperties(
+  file: string | null,
+  words: readonly string[],
+): Promise<Map<string, string>> {
+  return new Map([...(await readProperties(file, words))].map(([key, { value }]) => [key, value]))
+}
+
+async function readProperties(file: string | null, words: readonly string[]): Promise<Map<string, Property>> {
+  const properties = new Map<string, Property>()
   if (file !== null) {
     const content = await readNamedFile(file)
     // Apache's clients trim values, and editors do not show spaces at the end of a line.
-    for (const [key, { value }] of parseProperties(content, file)) properties.set(key, value.trim())
+    for (const [key, { value, where }] of parseProperties(content, file))
+      properties.set(key, { value: value.trim(), where })
   }
   for (const word of words) {
-    for (const [key, value] of keyValues(word)) properties.set(key, value)
+    for (const [key, value] of keyValues(word)) properties.set(key, { value, where: 'the command line' })
   }
   return properties
 }
@@ -39,7 +69,7 @@ export function warnOfUnused(
   io: CommandIo,
 ): void {
   for (const key of properties.keys())
-    if (!used.includes(key) && !securityKeys.includes(key))
+    if (!used.includes(key) && !securityKeys.includes(key) && !isProviderKey(key))
       io.stderr.write(`WARNING: ${key} has no effect on this tool\n`)
 }
 

@@ -10,12 +10,15 @@ import {
   readTlsIdentity,
 } from '@vivarium/platform'
 import {
+  jvmVariables,
   kafkaKerberosKeys,
   kerberosModule,
   readKafkaKerberos,
   readKerberosOptions,
+  refuseDisallowedModule,
 } from '@vivarium/platform/internal'
 import { contextOptions } from '@vivarium/platform/node'
+import { withoutSecrets } from '../tool/secrets.ts'
 import { ToolError } from '../tool/tool.ts'
 
 export type ClientSecurity = Pick<ClusterOptions, 'tls' | 'sasl'>
@@ -56,17 +59,17 @@ const mechanisms = ['GSSAPI', 'PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHB
 /** Reads the security settings for connections to brokers: TLS and SASL. */
 export async function clientSecurity(properties: ReadonlyMap<string, string>): Promise<ClientSecurity> {
   const protocol = (properties.get('security.protocol') ?? 'PLAINTEXT').toUpperCase()
-  if (!['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'].includes(protocol))
-    throw new ToolError(
-      `security.protocol=${protocol} is unknown: use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL`,
-    )
   try {
+    if (!['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'].includes(protocol))
+      throw new ToolError(
+        `security.protocol=${protocol} is unknown: use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL`,
+      )
     return {
       ...(protocol.endsWith('SSL') && { tls: await tlsOptions(properties) }),
       ...(protocol.startsWith('SASL') && { sasl: await login(properties) }),
     }
   } catch (error) {
-    throw error instanceof ConfigError ? new ToolError(error.message) : error
+    throw withoutSecrets(error instanceof ConfigError ? new ToolError(error.message) : error)
   }
 }
 
@@ -85,6 +88,7 @@ async function login(properties: ReadonlyMap<string, string>): Promise<ClientSec
   if (!mechanisms.includes(mechanism))
     throw new ToolError(`sasl.mechanism=${mechanism} is not supported: use ${mechanisms.join(', ')}`)
   const entry = loginOf(properties) ?? (await loginInEnvironment(mechanism))
+  refuseDisallowedModule(entry, jvmFlags())
   if (mechanism === 'GSSAPI') return kerberosLogin(entry, properties)
   if (mechanism === 'OAUTHBEARER') return oauthLogin(entry, properties)
   const { options } = entry
@@ -132,8 +136,9 @@ function kerberosLogin(entry: JaasEntry, properties: ReadonlyMap<string, string>
   return { mechanism: 'GSSAPI', ...credentials, ...readKafkaKerberos(key => properties.get(key)) }
 }
 
-function jvmFlags() {
-  return readJvmFlags(process.env, ['KAFKA_OPTS']).properties
+/** The system properties that Apache's scripts would pass to a Kafka tool. */
+export function jvmFlags() {
+  return readJvmFlags(process.env, jvmVariables.kafkaTool).properties
 }
 
 function loginOf(properties: ReadonlyMap<string, string>): JaasEntry | null {

@@ -12,6 +12,7 @@ import {
 import { Output } from './output.ts'
 import { addProfile } from './profiles.ts'
 import { clearProgress } from './progress.ts'
+import { withoutSecrets } from './secrets.ts'
 import { ToolError } from './tool-error.ts'
 
 export { ToolError } from './tool-error.ts'
@@ -60,7 +61,8 @@ export function tool<Name extends string>(
       const exitCode = await run(await addProfile(spec, given, io.isShortName), io, out)
       out.end()
       return exitCode ?? 0
-    } catch (error) {
+    } catch (thrown) {
+      const error = withoutSecrets(thrown)
       clearProgress(io.stderr)
       if (error instanceof UsageError) {
         io.stderr.write(

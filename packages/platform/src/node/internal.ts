@@ -1,5 +1,13 @@
 // For Vivarium's own packages: these names may change in any release.
 
+export { conceal, concealInError } from '../conceal.ts'
+export {
+  allowedProvidersFlag,
+  isProviderKey,
+  providersKey,
+  referencesIn,
+  resolveReferences,
+} from '../config-providers.ts'
 export {
   DiskReserve,
   defaultReserveBytes,
@@ -7,6 +15,7 @@ export {
   isOutOfSpace,
   reservesLeftByCopies,
 } from '../disk-reserve.ts'
+export { jvmVariables, unsupportedVariableNotes } from '../jvm-flags.ts'
 export { KerberosError } from '../kerberos/errors.ts'
 export {
   isKerberosFlag,
@@ -18,6 +27,7 @@ export {
 } from '../kerberos/options.ts'
 export { type AuthToLocal, parseAuthToLocal, parsePrincipal } from '../kerberos/principals.ts'
 export { auditLayout } from '../log.ts'
+export { refuseDisallowedModule, refuseDisallowedUrls, restrictionFlags } from '../login-restrictions.ts'
 export { ChannelClient, parseChannelAddress, serveChannel } from '../monitoring/channel.ts'
 export {
   type FedLog,

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { ConfigError, parseProperties, readJvmFlags } from '@vivarium/platform'
+import { concealInError, jvmVariables } from '@vivarium/platform/internal'
 import { nodeDisk, ownName } from '@vivarium/platform/node'
 import type { ServerSettings } from '@vivarium/zookeeper-server'
 import { examineDirectory } from './directories.ts'
@@ -56,7 +57,7 @@ export async function examineConfiguration(
 async function needsOfBroker(path: string): Promise<Needs> {
   const { readSettings } = await import('@vivarium/broker')
   const { keytabsOf } = await import('@vivarium/broker/internal')
-  const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS'])
+  const { properties } = readJvmFlags(process.env, jvmVariables.broker)
   const settings = await readSettings(nodeDisk, path, [], properties, ownName)
   const { values, logDirs, listeners, warnings, zooKeeperAccess } = settings
   const findings: Finding[] = []
@@ -81,8 +82,12 @@ async function needsOfBroker(path: string): Promise<Needs> {
   const addresses = listeners.map(
     ({ advertisedHost, advertisedPort }) => `${advertisedHost}:${advertisedPort}`,
   )
-  for (const [listener, options] of keytabsOf(settings))
-    findings.push(await examineKeytab(`${path}: listener ${listener}`, options))
+  try {
+    for (const [listener, options] of keytabsOf(settings))
+      findings.push(await examineKeytab(`${path}: listener ${listener}`, options))
+  } catch (error) {
+    throw concealInError(error, settings.given)
+  }
   const connect = values['zookeeper.connect']
   if (connect !== null && settings.embeddedZooKeeper === undefined)
     findings.push(
@@ -98,7 +103,7 @@ async function needsOfBroker(path: string): Promise<Needs> {
 
 async function needsOfServer(path: string): Promise<Needs> {
   const { readSettings } = await import('@vivarium/zookeeper-server')
-  const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS', 'SERVER_JVMFLAGS', 'JVMFLAGS'])
+  const { properties } = readJvmFlags(process.env, jvmVariables.zooKeeperServer)
   const settings = await readSettings(nodeDisk, path, { properties, notes: [] })
   const { warnings, values, dataDir, dataLogDir, client, secureClient, quorum } = settings
   const findings = await examineMembers(path, values.quorumListenOnAllIPs ? null : quorum)

@@ -1,5 +1,10 @@
 import type { CommandIo } from '../../io.ts'
-import { clientProperties, milliseconds, warnOfUnused } from '../../kafka-tools/client-properties.ts'
+import {
+  clientProperties,
+  layoutProperties,
+  milliseconds,
+  warnOfUnused,
+} from '../../kafka-tools/client-properties.ts'
 import { type ClientSecurity, clientSecurity } from '../../kafka-tools/client-security.ts'
 import { earliest, latest } from '../../kafka-tools/offsets.ts'
 import { takesTime } from '../../tool/conventions.ts'
@@ -125,7 +130,7 @@ export async function settingsOf(options: Given, io: CommandIo): Promise<Setting
     options.values('consumer-property'),
   )
   warnOfUnused(properties, consumerProperties, io)
-  const formatting = await clientProperties(options.value('formatter-config'), options.values('property'))
+  const formatting = await layoutProperties(options.value('formatter-config'), options.values('property'))
   warnOfUnused(formatting, formatterProperties, io)
   const formatter = options.value('formatter')
   if (formatter !== null && !formatterClass.test(formatter))

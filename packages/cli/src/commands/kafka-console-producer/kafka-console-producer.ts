@@ -1,7 +1,12 @@
 import { Producer } from '@vivarium/kafka-client'
 import { compressionTypes } from '@vivarium/kafka-protocol'
 import type { CommandIo } from '../../io.ts'
-import { clientProperties, milliseconds, warnOfUnused } from '../../kafka-tools/client-properties.ts'
+import {
+  clientProperties,
+  layoutProperties,
+  milliseconds,
+  warnOfUnused,
+} from '../../kafka-tools/client-properties.ts'
 import { clientSecurity } from '../../kafka-tools/client-security.ts'
 import { connectTo } from '../../kafka-tools/cluster.ts'
 import { type RecordSender, type RecordToSend, senderTo } from '../../kafka-tools/record-sender.ts'
@@ -104,7 +109,7 @@ export const run = tool<Name>(spec, async (options, io) => {
   const reader = options.value('line-reader')
   if (reader !== null && !readerClass.test(reader))
     throw new UsageError(`--line-reader ${reader} is not supported: use LineMessageReader`)
-  const properties = await clientProperties(options.value('reader-config'), options.values('property'))
+  const properties = await layoutProperties(options.value('reader-config'), options.values('property'))
   warnOfUnused(properties, lineProperties, io)
   const settings = await senderSettings(options, io)
   // Fails immediately if no broker is reachable, instead of after the first line.

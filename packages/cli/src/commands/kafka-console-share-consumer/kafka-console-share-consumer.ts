@@ -1,6 +1,11 @@
 import { type Job, JobQueue } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../io.ts'
-import { clientProperties, connectWith, warnOfUnused } from '../../kafka-tools/client-properties.ts'
+import {
+  clientProperties,
+  connectWith,
+  layoutProperties,
+  warnOfUnused,
+} from '../../kafka-tools/client-properties.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import { tool } from '../../tool/tool.ts'
 import { Printing } from '../kafka-console-consumer/printing.ts'
@@ -115,7 +120,7 @@ function printable(job: Job) {
 
 async function printerOf(options: Given, io: CommandIo): Promise<Pick<RecordPrinter, 'print'>> {
   const words = [...options.values('formatter-property'), ...options.values('property')]
-  const formatting = await clientProperties(options.value('formatter-config'), words)
+  const formatting = await layoutProperties(options.value('formatter-config'), words)
   warnOfUnused(formatting, formatterProperties, io)
   if (options.has('json')) return jsonPrinter
   const [key, value] = [options.value('key-deserializer'), options.value('value-deserializer')]

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { background, FileLockedError, sleep } from '@vivarium/platform'
+import { jvmVariables } from '@vivarium/platform/internal'
 import { nodeClock, nodeDisk, onStopSignal } from '@vivarium/platform/node'
 import { dashboardPage, typed } from '../../installation.ts'
 import type { CommandIo } from '../../io.ts'
@@ -138,7 +139,7 @@ async function supervise(
   const earlier = logOf(logFile)
   // These variables are meant for the watched cluster, so the local broker that stores the monitor's topics
   // must not inherit them. Any credentials in them have already been copied to the settings file.
-  for (const name of ['KAFKA_OPTS', 'VIVARIUM_LOG_LISTEN']) delete process.env[name]
+  for (const name of [...jvmVariables.broker, 'VIVARIUM_LOG_LISTEN']) delete process.env[name]
   supervisor.startAll()
   const endRequests = onRequest(directory, {
     restart: name => background(supervisor.restart(name, stopping), error => say(error.message)),

@@ -1,0 +1,171 @@
+/**
+ * Resolves references to externalized configuration, such as `${file:/etc/kafka/secrets:billing}` (KIP-421).
+ *
+ * A reference has the form `${provider:[path:]key}`, where `config.providers` lists the provider. Any other
+ * `${…}` is plain text. Apache Kafka leaves a reference in place if its key is missing or not allowed, and the
+ * text of the reference then serves as the password. Here, that is an error.
+ *
+ * Invariants:
+ * - Every reference is replaced, or the whole configuration is refused.
+ * - A resolved value is not searched for further references.
+ * - Callers pass only the operator's own settings. Resolving the text of a request would let a client read
+ *   this machine's files.
+ */
+import { basename, isAbsolute, join, relative, resolve, sep } from 'node:path'
+import { splitList } from './base/index.ts'
+import { ConfigError } from './config.ts'
+import type { Disk } from './disk.ts'
+import { type Property, parseProperties } from './properties.ts'
+import { decodeText } from './text.ts'
+
+type Properties = ReadonlyMap<string, Property>
+
+interface Sources {
+  disk: Pick<Disk, 'readFile' | 'stat'>
+  environment: Readonly<Record<string, string | undefined>>
+  jvmFlags: Properties
+}
+
+interface Reference {
+  text: string
+  provider: string
+  path: string
+  key: string
+}
+
+interface Provider {
+  /** The parameter that limits what the provider may read. */
+  allowListName: string
+  /** Rejects with an Error whose message says why the reference has no value. */
+  lookUp(reference: Reference, allowList: string | undefined, sources: Sources): Promise<string>
+}
+
+export const providersKey = 'config.providers'
+/** The system property that limits the classes of providers. */
+export const allowedProvidersFlag = 'org.apache.kafka.automatic.config.providers'
+
+const maxFileBytes = 16 * 1024 * 1024
+/** The closing brace is optional, so that the search takes linear time even if no brace follows. */
+const placeholder = /\$\{([^}]*)(\}?)/g
+
+const classOf = (kind: string) => `org.apache.kafka.common.config.provider.${kind}ConfigProvider`
+const providers: ReadonlyMap<string, Provider> = new Map([
+  [classOf('File'), { allowListName: 'allowed.paths', lookUp: lookUpInFile }],
+  [classOf('Directory'), { allowListName: 'allowed.paths', lookUp: lookUpInDirectory }],
+  [classOf('EnvVar'), { allowListName: 'allowlist.pattern', lookUp: lookUpInEnvironment }],
+])
+
+/** Whether a key configures the providers themselves. */
+export function isProviderKey(key: string): boolean {
+  return /^config\.providers(\..+\.(class|param\.(allowed\.paths|allowlist\.pattern)))?$/.test(key)
+}
+
+/** Finds the references in a value. `listed` is the value of `config.providers`. */
+export function referencesIn(value: string, listed: string | undefined): Reference[] {
+  const names = splitList(listed ?? '')
+  return [...value.matchAll(placeholder)].flatMap(([text, content, brace]) => {
+    const [provider, ...parts] = content!.split(':')
+    if (brace === '' || parts.length === 0 || !names.includes(provider!)) return []
+    const path = parts.length > 1 ? parts.shift()! : ''
+    return { text, provider: provider!, path, key: parts.join(':') }
+  })
+}
+
+/** Returns the properties with all references replaced. Rejects with a ConfigError. */
+export async function resolveReferences(
+  properties: Properties,
+  sources: Sources,
+): Promise<Map<string, Property>> {
+  const result = new Map(properties)
+  for (const [key, { value, where }] of properties) {
+    const resolved = new Map<string, string>()
+    for (const reference of referencesIn(value, properties.get(providersKey)?.value))
+      resolved.set(reference.text, await lookUp(reference, { key, where }, properties, sources))
+    if (resolved.size > 0)
+      result.set(key, {
+        value: value.replace(placeholder, text => resolved.get(text) ?? text),
+        where,
+        resolved,
+      })
+  }
+  return result
+}
+
+async function lookUp(
+  reference: Reference,
+  setting: { key: string; where: string },
+  properties: Properties,
+  sources: Sources,
+): Promise<string> {
+  const refusal = (reason: string, fix: string) =>
+    new ConfigError({ ...setting, problem: `refers to ${reference.text}, but ${reason}`, fix })
+  const prefix = `${providersKey}.${reference.provider}`
+  const className = properties.get(`${prefix}.class`)?.value.trim() ?? ''
+  const provider = providers.get(className)
+  if (provider === undefined)
+    throw refusal(
+      className === '' ? `${prefix}.class is missing` : `${className} is Java code, which cannot run here`,
+      `set ${prefix}.class to one of ${[...providers.keys()].join(', ')}`,
+    )
+  const allowed = sources.jvmFlags.get(allowedProvidersFlag)
+  if (allowed !== undefined && !splitList(allowed.value).includes(className))
+    throw refusal(
+      `-D${allowedProvidersFlag} does not allow ${className}`,
+      `add the class in ${allowed.where}`,
+    )
+  const allowListKey = `${prefix}.param.${provider.allowListName}`
+  const allowList = properties.get(allowListKey)?.value.trim()
+  try {
+    return await provider.lookUp(reference, allowList, sources)
+  } catch (error) {
+    const alternative = allowList === undefined ? '' : ` or ${allowListKey}`
+    throw refusal((error as Error).message, `provide the value, or correct the reference${alternative}`)
+  }
+}
+
+async function lookUpInFile({ path, key }: Reference, allowList: string | undefined, { disk }: Sources) {
+  const found = parseProperties(await readBounded(disk, allowedPath(path, allowList)), path).get(key)
+  if (found === undefined) throw new Error(`${path} has no key ${key}`)
+  return found.value
+}
+
+async function lookUpInDirectory({ path, key }: Reference, allowList: string | undefined, { disk }: Sources) {
+  if (key !== basename(key)) throw new Error(`${key} is not the name of a file directly in ${path}`)
+  return decodeText(await readBounded(disk, join(allowedPath(path, allowList), key)))
+}
+
+async function lookUpInEnvironment(
+  { path, key }: Reference,
+  pattern: string | undefined,
+  { environment }: Sources,
+) {
+  if (path !== '') throw new Error('a reference to an environment variable takes no path')
+  if (pattern !== undefined && !new RegExp(`^(?:${pattern})$`).test(key))
+    throw new Error(`${key} does not match allowlist.pattern`)
+  const value = environment[key]
+  if (typeof value !== 'string') throw new Error(`the environment variable ${key} is not set`)
+  return value
+}
+
+/** Returns the path to read, or throws if it is outside `allowed.paths`. An empty list allows every path. */
+function allowedPath(path: string, allowList: string | undefined): string {
+  if (path === '') throw new Error('the reference lacks a path or a key')
+  if (!allowList) return path
+  const roots = splitList(allowList)
+  if (!roots.every(root => isAbsolute(root))) throw new Error('allowed.paths has a path that is not absolute')
+  const isInside = roots.some(root => {
+    const rest = relative(root, path)
+    return !isAbsolute(rest) && rest.split(sep)[0] !== '..'
+  })
+  if (!isAbsolute(path) || !isInside) throw new Error(`${path} is outside allowed.paths`)
+  return resolve(path)
+}
+
+async function readBounded(disk: Sources['disk'], path: string): Promise<Buffer> {
+  const found = await disk.stat(path)
+  if (found === null) throw new Error(`${path} does not exist`)
+  if (found.isDirectory) throw new Error(`${path} is a directory`)
+  if (found.sizeBytes > maxFileBytes) throw new Error(`${path} is larger than ${maxFileBytes} bytes`)
+  // Devices such as /dev/zero report the size 0, and never end.
+  return found.sizeBytes === 0 ? Buffer.alloc(0) : disk.readFile(path)
+}

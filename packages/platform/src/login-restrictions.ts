@@ -1,0 +1,36 @@
+import { splitList } from './base/index.ts'
+import { ConfigError } from './config.ts'
+import type { JaasEntry } from './jaas.ts'
+import type { Property } from './properties.ts'
+
+type Properties = ReadonlyMap<string, Property>
+
+/** Kafka's system properties that restrict what the settings for SASL may ask for. */
+export const restrictionFlags = {
+  modules: 'org.apache.kafka.disallowed.login.modules',
+  urls: 'org.apache.kafka.sasl.oauthbearer.allowed.urls',
+} as const
+
+/** Throws a ConfigError if the JVM flags forbid the entry's login module. */
+export function refuseDisallowedModule({ module }: JaasEntry, flags: Properties): void {
+  const flag = flags.get(restrictionFlags.modules)
+  if (flag === undefined || !splitList(flag.value).some(name => name.endsWith(`.${module}`))) return
+  throw new ConfigError({
+    key: `-D${restrictionFlags.modules}`,
+    where: flag.where,
+    problem: `forbids ${module}, which the JAAS configuration uses`,
+    fix: 'use another SASL mechanism, or remove the module from the flag',
+  })
+}
+
+/** Throws a ConfigError if a setting names an OAuth endpoint that the JVM flags do not allow. */
+export function refuseDisallowedUrls(properties: Properties, flags: Properties): void {
+  const flag = flags.get(restrictionFlags.urls)
+  if (flag === undefined) return
+  for (const [key, { value, where }] of properties) {
+    const isEndpoint = /sasl\.oauthbearer\.(jwks|token)\.endpoint\.url$/.test(key)
+    if (!isEndpoint || splitList(flag.value).includes(value.trim())) continue
+    const problem = `is not allowed by -D${restrictionFlags.urls}`
+    throw new ConfigError({ key, where, problem, fix: `add the URL to that flag in ${flag.where}` })
+  }
+}
