@@ -1,5 +1,5 @@
 #!/bin/sh
-# Stops all brokers of this user on this machine gracefully, like Apache's script of this name.
+# Stops the brokers of this user on this machine gracefully, all or those that the arguments select, like Apache's script of this name.
 self=$(readlink -f "$0")
 . "${self%/*}/runtime.sh"
-stop_servers broker kafka
+stop_servers broker kafka "$@"

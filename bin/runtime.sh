@@ -52,12 +52,19 @@ start_server() {
   exec "$node" $node_flags "$main" "$@"
 }
 
-# stop_servers PACKAGE TITLE
+# stop_servers PACKAGE TITLE ARGUMENT...
 # Signals this user's servers of one kind, from any clone. Only a file that Node runs counts, not one that an editor has open.
 stop_servers() {
   server="(^|[ /])node( --[^ ]+| file:[^ ]+)+ (/.*/|[^ ]*)(packages/$1/src/main[.]ts|servers/$1[.]mjs) "
   # Without -ww, ps cuts its lines to the width of the terminal.
   pids=$(ps -ww -u "$(id -u)" -o pid= -o args= | server=$server awk '$0 ~ ENVIRON["server"] { print $1 }')
+  # Arguments may narrow or prevent the stop, so the full command decides which of these servers get the signal.
+  if [ $# -gt 2 ]; then
+    command=$2-server-stop
+    shift 2
+    export VIVARIUM_SERVER_PIDS="$pids"
+    exec "$root/bin/vivarium" "$command" "$@"
+  fi
   if [ -z "$pids" ]; then
     echo "No $2 server to stop"
     exit 1

@@ -4,6 +4,4 @@ if [ $# -lt 1 ]; then
   echo "USAGE: $0 host:port[,host:port…][/chroot] [command [arguments]]" >&2
   exit 1
 fi
-server=$1
-shift
-exec "$(dirname "$(readlink -f "$0")")/vivarium" zk-cli -server "$server" "$@"
+exec "$(dirname "$(readlink -f "$0")")/vivarium" zookeeper-shell "$@"

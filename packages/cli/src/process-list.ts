@@ -50,3 +50,10 @@ export function readProc(pid: number, name: 'cmdline' | 'status' | 'environ'): s
     throw error
   }
 }
+
+/** Splits the words of the form `name=value`, as in an environment, and drops all other words. */
+export function assignments(words: readonly string[]): [name: string, value: string][] {
+  return words
+    .filter(word => word.includes('='))
+    .map(word => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)])
+}

@@ -259,7 +259,8 @@ test('a date that does not exist is rejected as a time', () => {
 
 test('the commands that stop all servers never ignore a request for help or for a dry run', () => {
   assert.deepEqual(['--dry-run', '--dryrun', '--dry', '--hlep', '-help', '--verison'].filter(isIgnored), [])
-  assert.ok(['config/server.properties', '--override', '--node-id=1'].every(isIgnored))
+  assert.ok(['config/server.properties', '--override', 'a=b'].every(isIgnored))
+  assert.deepEqual(['--node-id=1', '--broker-id=1', 'node.id=1', '1', 'help'].filter(isIgnored), [])
 })
 
 test('the logs command prints an entry once if both Kafka and the monitor’s memory have it, and keeps following if Kafka stalls', async () => {

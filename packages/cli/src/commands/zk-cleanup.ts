@@ -1,11 +1,13 @@
-import { existsSync } from 'node:fs'
-import { readFile, rm, stat } from 'node:fs/promises'
+import { existsSync, statSync } from 'node:fs'
+import { rm, stat } from 'node:fs/promises'
 import { parseProperties } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
 import { needlessFiles, versionFolder } from '@vivarium/zookeeper-server/files'
 import { dryRunNotice, dryRunOption } from '../tool/conventions.ts'
 import { UsageError } from '../tool/options.ts'
 import { ToolError, tool } from '../tool/tool.ts'
+import { readNamedFile } from '../tool/tool-error.ts'
+import { zkEnvironment } from './servers/zk-server-environment.ts'
 
 const spec = {
   name: 'zkCleanup',
@@ -13,7 +15,11 @@ const spec = {
   words: '[<log directory> [<data directory>]]',
   options: {
     count: { short: 'n', argument: '<count>', about: 'Snapshots to keep, at least 3.' },
-    config: { argument: '<zoo.cfg>', about: 'Take the directories from this file.' },
+    config: {
+      argument: '<path>',
+      about:
+        'Take the directories from this zoo.cfg, or from the one in this directory. Default: ZOOCFGDIR, or conf.',
+    },
     ...dryRunOption,
   },
   examples: [
@@ -32,7 +38,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
   const count = options.integer('count')
   if (count === null || count < minSnapshotsKept)
     throw new UsageError('count should be greater than or equal to 3')
-  const [logs, snapshots = logs] = await directoriesOf(options.words, options.value('config'))
+  const [logs, snapshots = logs] = await directoriesOf(options.words, options.filled('config'))
   const folders = { snapshots: existing(snapshots!), logs: existing(logs!) }
   for (const path of await needlessFiles(nodeDisk, folders, count)) {
     if (options.has('dry-run')) {
@@ -47,13 +53,19 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
 })
 
 async function directoriesOf(words: readonly string[], config: string | null): Promise<readonly string[]> {
-  if ((config === null) === (words.length === 0) || words.length > 2)
+  if ((config !== null && words.length > 0) || words.length > 2)
     throw new UsageError('Pass the log directory and the snapshot directory, or --config')
-  if (config === null) return words
-  const properties = parseProperties(await readFile(config), config)
-  const data = properties.get('dataDir')?.value
-  if (data === undefined) throw new ToolError(`${config} has no dataDir`)
-  return [properties.get('dataLogDir')?.value ?? data, data]
+  if (words.length > 0) return words
+  const isFile = config !== null && !statSync(config, { throwIfNoEntry: false })?.isDirectory()
+  const file = isFile ? config : zkEnvironment(config, undefined).configFile
+  if (!existsSync(file))
+    throw new ToolError(
+      `${file} does not exist. Fix: name the directory of zoo.cfg with --config, or pass the data directory`,
+    )
+  const properties = parseProperties(await readNamedFile(file), file)
+  const data = properties.get('dataDir')?.value.trim()
+  if (!data) throw new ToolError(`${file} has no dataDir`)
+  return [properties.get('dataLogDir')?.value.trim() || data, data]
 }
 
 function existing(directory: string): string {

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { clearScreenDown, createInterface, cursorTo } from 'node:readline'
 import { type ClientAccess, parseConnectString, ZooKeeperError } from '@vivarium/zookeeper-client'
 import type { CommandIo } from '../io.ts'
@@ -8,6 +9,7 @@ import { ToolError } from '../tool/tool-error.ts'
 import { messageOf } from '../zk-shell/errors.ts'
 import { Shell, type ShellOptions } from '../zk-shell/shell.ts'
 import { zooKeeperAccess } from '../zookeeper-access.ts'
+import { zkEnvironment } from './servers/zk-server-environment.ts'
 
 const examples = {
   apache: [
@@ -41,6 +43,7 @@ Options:
   -client-configuration file
                       properties of the client, such as zookeeper.client.secure=true for TLS;
                       -zk-tls-config-file is the same
+  --config directory  the directory of zookeeper-env.sh and java.env (default for zkCli.sh: ZOOCFGDIR, or conf)
   --cluster name      use this saved cluster (vivarium clusters)
   --dry-run           with delete or deleteall: list the znodes that would be deleted, and change nothing
   --json              print a JSON object for each command, with all that it found
@@ -58,14 +61,22 @@ const joinedCluster = '--cluster='
 
 interface Given extends ShellOptions {
   configFile: string | null
+  configDirectory: string | null
   cluster: string | null
   isDryRun: boolean
   waitsForConnection: boolean
   words: string[]
 }
 
-/** Apache's zkCli: one command, or a shell. */
-export async function run(argv: string[], io: CommandIo): Promise<number> {
+/**
+ * Apache's zkCli: one command, or a shell. With `usesConfigDirectory`, the scripts in ZooKeeper's
+ * configuration directory set the environment first.
+ */
+export async function run(
+  argv: string[],
+  io: CommandIo,
+  usesConfigDirectory = !io.isShortName,
+): Promise<number> {
   // `--cluster` may precede `restore` and `history`, just as it may precede any other zk command.
   const leading = argv.slice(0, argv[0] === '--cluster' ? 2 : argv[0]?.startsWith(joinedCluster) ? 1 : 0)
   const [first, ...rest] = argv.slice(leading.length)
@@ -84,7 +95,9 @@ export async function run(argv: string[], io: CommandIo): Promise<number> {
   let access: ClientAccess
   try {
     if (given.cluster !== null) await useCluster(given, given.cluster)
-    access = await zooKeeperAccess(given.configFile)
+    const runsScripts = usesConfigDirectory || given.configDirectory !== null
+    const { env } = runsScripts ? zkEnvironment(given.configDirectory, undefined) : process
+    access = await zooKeeperAccess(given.configFile, env)
   } catch (error) {
     if (!(error instanceof ToolError || error instanceof UsageError)) throw error
     io.stderr.write(`${error.message}\n`)
@@ -192,6 +205,7 @@ function parse(argv: readonly string[]): Given | string {
     sessionTimeoutMs: 30_000,
     readOnly: false,
     configFile: null,
+    configDirectory: null,
     cluster: null,
     isDryRun: false,
     waitsForConnection: false,
@@ -216,6 +230,10 @@ function parse(argv: readonly string[]): Given | string {
         break
       case '--json':
         given.isJson = true
+        break
+      case '--config':
+        given.configDirectory = argv[++i] ?? ''
+        if (!existsSync(given.configDirectory)) return '--config takes an existing directory'
         break
       case '--cluster':
         given.cluster = argv[++i] ?? ''

@@ -8,5 +8,6 @@ export const run: Command = async ([servers, ...command], io) => {
     return 1
   }
   if (servers === '--help' || servers === '-h') return zkCli([servers], io)
-  return zkCli(['-server', servers, ...command], io)
+  // Kafka's script does not read ZooKeeper's configuration directory.
+  return zkCli(['-server', servers, ...command], io, false)
 }

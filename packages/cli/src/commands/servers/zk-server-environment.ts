@@ -1,10 +1,11 @@
-// Finds the files of `zkServer.sh` as ZooKeeper's zkEnv.sh does: from `--config`, from environment variables,
+// Finds the files of ZooKeeper's scripts as its zkEnv.sh does: from `--config`, from environment variables,
 // and from the shell scripts in the configuration directory that set such variables.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { hostname, userInfo } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { zooKeeperHome } from '../../installation.ts'
+import { assignments } from '../../process-list.ts'
 import { ToolError } from '../../tool/tool-error.ts'
 import type { LogFiles } from './log-files.ts'
 
@@ -17,16 +18,17 @@ export interface ZkEnvironment {
   env: NodeJS.ProcessEnv
 }
 
-/** The scripts that set environment variables, in the order in which Apache's zkEnv.sh runs them. */
-const scripts = ['zookeeper-env.sh', 'java.env']
-
 /**
  * Determines the configuration file, log files and environment of a server. `file` is either a path or the
  * name of a file in the configuration directory.
  */
 export function zkEnvironment(directory: string | null, file: string | undefined): ZkEnvironment {
-  const configDirectory = resolve(directory ?? (process.env.ZOOCFGDIR || join(zooKeeperHome, 'conf')))
-  const env = environmentAfterScripts(configDirectory)
+  const first = resolve(directory ?? (process.env.ZOOCFGDIR || defaultConfigDirectory()))
+  const known = { ZOOCFGDIR: first, ZOOKEEPER_PREFIX: zooKeeperHome, ZOOBINDIR: join(zooKeeperHome, 'bin') }
+  // zookeeper-env.sh may name another directory, from which java.env and zoo.cfg are then read.
+  const early = environmentAfter(join(first, 'zookeeper-env.sh'), { ...process.env, ...known })
+  const configDirectory = resolve(early.ZOOCFGDIR || first)
+  const env = environmentAfter(join(configDirectory, 'java.env'), early)
   const name = file ?? (env.ZOOCFG || 'zoo.cfg')
   const configFile = name === basename(name) ? join(configDirectory, name) : resolve(name)
   const logDirectory = resolve(env.ZOO_LOG_DIR || join(zooKeeperHome, 'logs'))
@@ -45,28 +47,29 @@ export function zkEnvironment(directory: string | null, file: string | undefined
 }
 
 /**
- * Runs zookeeper-env.sh and java.env, and returns the resulting environment. Throws if a script cannot be
+ * Runs zookeeper-env.sh or java.env, and returns the resulting environment. Throws if a script cannot be
  * run, because these scripts often enable authentication, and the server must not start without it.
  */
-function environmentAfterScripts(configDirectory: string): NodeJS.ProcessEnv {
-  const paths = scripts.map(name => join(configDirectory, name)).filter(path => existsSync(path))
-  if (paths.length === 0) return { ...process.env }
+function environmentAfter(script: string, env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  if (!existsSync(script)) return env
   // `set -a` exports every variable that the scripts assign, even without `export`. The scripts' own output
   // goes to standard error, so as not to mix with the variables that `env` prints.
-  const program = 'set -a; for script; do bash -n "$script" || exit; . "$script" >&2; done; exec env -0'
-  const { stdout, stderr, status, error } = spawnSync('bash', ['-c', program, 'bash', ...paths], {
-    env: { ...process.env, ZOOCFGDIR: configDirectory, ZOOKEEPER_PREFIX: zooKeeperHome },
+  const program = 'set -a; bash -n "$1" || exit; . "$1" >&2; exec env -0'
+  const { stdout, stderr, status, error } = spawnSync('bash', ['-c', program, 'bash', script], {
+    env,
     encoding: 'utf8',
   })
   if (status !== 0 || stdout === '')
     throw new ToolError(
-      `Cannot run ${paths.join(' and ')} with bash: ${error?.message ?? (stderr.trim() || `it exited with code ${status}`)}`,
+      `Cannot run ${script} with bash: ${error?.message ?? (stderr.trim() || `it exited with code ${status}`)}`,
     )
   process.stderr.write(stderr)
-  const entries = stdout.split('\0').filter(entry => entry.includes('='))
-  return Object.fromEntries(
-    entries.map(entry => [entry.slice(0, entry.indexOf('=')), entry.slice(entry.indexOf('=') + 1)]),
-  )
+  return Object.fromEntries(assignments(stdout.split('\0')))
+}
+
+function defaultConfigDirectory(): string {
+  const candidates = [join(zooKeeperHome, 'conf'), join(zooKeeperHome, 'etc', 'zookeeper')]
+  return candidates.find(path => existsSync(path)) ?? candidates[0]!
 }
 
 function userName(): string {
