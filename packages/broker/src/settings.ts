@@ -21,6 +21,7 @@ import { refuseContradictions } from './settings/contradictions.ts'
 import { checkGroupNumbers } from './settings/group-settings.ts'
 import { type BrokerValues, brokerKeys } from './settings/keys.ts'
 import { embeddedConnect, withoutKraft } from './settings/kraft.ts'
+import { listenerKeyWarnings } from './settings/listener-keys.ts'
 import {
   controlPlaneListener,
   interBrokerListener,
@@ -34,6 +35,7 @@ import {
   findStandaloneFolder,
   readLogDirs,
 } from './settings/log-dirs.ts'
+import { pluginKeys } from './settings/plugin-keys.ts'
 import { refuseMissingProtection } from './settings/protection.ts'
 import { type RemoteStore, readRemoteStore } from './settings/remote-store.ts'
 import { readZooKeeperAccess } from './settings/zookeeper-access.ts'
@@ -178,7 +180,7 @@ async function asFormatted(disk: Disk, settings: BrokerSettings): Promise<Broker
 }
 
 /** Settings that Kafka's authorizer reads itself. */
-const authorizerKeys: ReadonlySet<string> = new Set(['super.users', 'allow.everyone.if.no.acl.found'])
+export const authorizerKeys: ReadonlySet<string> = new Set(['super.users', 'allow.everyone.if.no.acl.found'])
 
 /** `node.id` is Kafka's newer name for `broker.id`. */
 function withOldNames(properties: ReadonlyMap<string, Property>): ReadonlyMap<string, Property> {
@@ -206,9 +208,11 @@ export function checkSettings(
     isKnownOtherwise: key =>
       key.startsWith('listener.name.') ||
       authorizerKeys.has(key) ||
+      Object.hasOwn(pluginKeys, key) ||
       isProviderKey(key) ||
       key === standaloneKey,
   })
+  warnings.push(...readConfig(pluginKeys, properties, { isKnownOtherwise: () => true }).warnings)
   if (!values['zookeeper.connect'])
     throw missingKey('zookeeper.connect', 'host1:2181,host2:2181,host3:2181', file, properties)
   const id = values['broker.id']
@@ -225,6 +229,12 @@ export function checkSettings(
   refuseContradictions(file, values, properties)
   checkGroupNumbers(file, values, properties)
   const listeners = readListeners(file, values, properties)
+  warnings.push(
+    ...listenerKeyWarnings(
+      properties,
+      listeners.map(({ name }) => name),
+    ),
+  )
   const interBroker = interBrokerListener(file, values, properties, listeners)
   const logDirs = readLogDirs(file, values, properties).map(({ path }) => path)
   return {

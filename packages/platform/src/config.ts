@@ -67,6 +67,12 @@ export interface ConfigKey<T> {
   readonly about: string
   /** Why the key has no effect. If it is set, the server warns with this reason at startup. */
   readonly unsupported?: string
+  /**
+   * Whether the key has no effect because it tunes a part that does not exist here, such as a thread pool.
+   * Ignoring such a key is harmless, so it is not a gap in compatibility.
+   * @internal
+   */
+  readonly isMoot?: boolean
   /** Whether Kafka can change the key at run time, for one broker or for all. */
   readonly dynamic?: 'per-broker' | 'cluster-wide'
   /** The topic configuration key that overrides this key. */

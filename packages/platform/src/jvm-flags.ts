@@ -38,7 +38,11 @@ export const jvmVariables = {
 const noJmx = 'this server has no JMX, and serves its metrics over HTTP'
 
 /** Variables of Apache's start scripts that are not supported, with the reasons. */
-export const unsupportedVariables: Readonly<Record<string, string>> = { JMX_PORT: noJmx, JMXPORT: noJmx }
+export const unsupportedVariables: Readonly<Record<string, string>> = {
+  DAEMON_MODE: 'pass -daemon to the start script',
+  JMX_PORT: noJmx,
+  JMXPORT: noJmx,
+}
 
 /** Returns a warning for each unsupported variable that is set. */
 export function unsupportedVariableNotes(

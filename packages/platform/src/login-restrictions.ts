@@ -1,6 +1,5 @@
 import { splitList } from './base/index.ts'
 import { ConfigError } from './config.ts'
-import type { JaasEntry } from './jaas.ts'
 import type { Property } from './properties.ts'
 
 type Properties = ReadonlyMap<string, Property>
@@ -11,14 +10,14 @@ export const restrictionFlags = {
   urls: 'org.apache.kafka.sasl.oauthbearer.allowed.urls',
 } as const
 
-/** Throws a ConfigError if the JVM flags forbid the entry's login module. */
-export function refuseDisallowedModule({ module }: JaasEntry, flags: Properties): void {
+/** Throws a ConfigError if the JVM flags forbid a login module, which is named without its package. */
+export function refuseDisallowedModule(module: string, flags: Properties): void {
   const flag = flags.get(restrictionFlags.modules)
   if (flag === undefined || !splitList(flag.value).some(name => name.endsWith(`.${module}`))) return
   throw new ConfigError({
     key: `-D${restrictionFlags.modules}`,
     where: flag.where,
-    problem: `forbids ${module}, which the JAAS configuration uses`,
+    problem: `forbids ${module}, which the SASL mechanism needs`,
     fix: 'use another SASL mechanism, or remove the module from the flag',
   })
 }

@@ -36,10 +36,12 @@ const booleanText = (value: boolean, about: string): ConfigKey<string> =>
  * An Apache ZooKeeper key that has no meaning for this server. If it is set, the server logs the reason at
  * startup.
  */
-const meaningless = (about: string, unsupported: string) => string({ default: null, about, unsupported })
+const meaningless = (about: string, unsupported: string): ConfigKey<string | null> => ({
+  ...string({ default: null, about, unsupported }),
+  isMoot: true,
+})
 /** A key for threads or caches of Apache ZooKeeper that do not exist here. */
-const moot = (what: string) =>
-  string({ default: null, about: `${what}.`, unsupported: `this server has no ${inSentence(what)}` })
+const moot = (what: string) => meaningless(`${what}.`, `this server has no ${inSentence(what)}`)
 
 /** Lowercases the first letter, except in abbreviations such as TLS. */
 function inSentence(text: string): string {
@@ -534,10 +536,12 @@ export const keys = {
     'Whether observers write transactions to disk.',
     'observers always write their log, and no write waits for it',
   ),
-  oraclePath: meaningless(
-    'File in which a failure detector lets one of two servers continue alone.',
-    'a quorum is always a majority, because a server that continues alone can lose acknowledged writes; use three servers',
-  ),
+  oraclePath: string({
+    default: null,
+    about: 'File in which a failure detector lets one of two servers continue alone.',
+    unsupported:
+      'a quorum is always a majority, because a server that continues alone can lose acknowledged writes; use three servers',
+  }),
   'serializeLastProcessedZxid.enabled': meaningless(
     'Whether snapshots end with their last zxid.',
     'snapshots are read with and without their last zxid, and older servers ignore it',

@@ -19,6 +19,7 @@ import {
 import { type ClientLogins, isLoginKey, readClientLogins } from './access/client-logins.ts'
 import { LoginFile } from './access/login-file.ts'
 import { type MemberLoginSettings, readMemberLogins } from './access/member-login-settings.ts'
+import { ignoredKeys } from './ignored-keys.ts'
 import {
   type Configuration,
   hasSeveralAddresses,
@@ -120,8 +121,10 @@ async function checkSettings(
   properties: ReadonlyMap<string, Property>,
 ): Promise<ServerSettings> {
   const { values, warnings } = readConfig(keys, properties, {
-    isKnownOtherwise: key => isMemberKey(key) || isTlsKey(key) || isLoginKey(key),
+    isKnownOtherwise: key =>
+      isMemberKey(key) || isTlsKey(key) || isLoginKey(key) || Object.hasOwn(ignoredKeys, key),
   })
+  warnings.push(...readConfig(ignoredKeys, properties, { isKnownOtherwise: () => true }).warnings)
   for (const key of ['autopurge.snapRetainCount', 'snapCount', 'commitLogCount'] as const) {
     const given = properties.get(key)
     if (given !== undefined && Number(given.value) < values[key])

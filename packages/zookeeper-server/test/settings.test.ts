@@ -304,3 +304,26 @@ test('client properties in a server’s flags cause a warning, and are not mista
     )
   await assert.rejects(read(['clientPort=2181', 'server.one=127.0.0.1:2888:3888']), ConfigError)
 })
+
+test('a standalone server takes its client port from its server line', async () => {
+  const line = 'server.1=localhost:2888:3888;2181'
+  for (const myid of ['1', null]) assert.equal((await read([line], myid)).client?.port, 2181)
+  assert.equal((await read([line, 'clientPortAddress=127.0.0.1'], '1')).client?.host, '127.0.0.1')
+  const { client, warnings } = await read([line, 'clientPort=2182'], '1')
+  assert.equal(client?.port, 2182)
+  assert.match(warnings.join(), /client port in server\.1 has no effect/)
+})
+
+test('superPassword replaces the password of the user super in the JAAS file', async () => {
+  await using folder = await temporaryFolder()
+  const file = join(folder.path, 'jaas.conf')
+  await writeFile(
+    file,
+    'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_super="old"; };',
+  )
+  const { logins } = await read([
+    `java.security.auth.login.config=${file}`,
+    'SASLAuthenticationProvider.superPassword=new',
+  ])
+  assert.equal(logins.users?.get('super'), 'new')
+})

@@ -1,4 +1,6 @@
-import { ConfigError, type JaasEntry, parseJaas } from '@vivarium/platform'
+import { ConfigError, type JaasEntry, parseJaas, readConfig } from '@vivarium/platform'
+import { refuseDisallowedModule } from '@vivarium/platform/internal'
+import { type BrokerValues, brokerKeys } from '../settings/keys.ts'
 import { listenerKey, listenerProperty } from '../settings/listener-keys.ts'
 import type { BrokerSettings } from '../settings.ts'
 
@@ -11,18 +13,29 @@ export const mechanismModules: Readonly<Record<string, string>> = {
   OAUTHBEARER: 'OAuthBearerLoginModule',
 }
 
+const mechanismOf = (key: string): string | null =>
+  key.startsWith('sasl.oauthbearer.') ? 'OAUTHBEARER' : null
+
 /** The parts of a broker's settings and JAAS file that concern one listener. */
 export class ListenerTexts {
   readonly listener: string
-  readonly #settings: Pick<BrokerSettings, 'given' | 'stored' | 'loginFile'>
+  readonly #settings: Pick<BrokerSettings, 'given' | 'stored' | 'loginFile' | 'jvmFlags'>
 
-  constructor(listener: string, settings: Pick<BrokerSettings, 'given' | 'stored' | 'loginFile'>) {
+  constructor(
+    listener: string,
+    settings: Pick<BrokerSettings, 'given' | 'stored' | 'loginFile' | 'jvmFlags'>,
+  ) {
     this.listener = listener
     this.#settings = settings
   }
 
   /** The entry for this listener, `listener.name.<name>.<key>`, or else the one for all. */
-  find(key: string): { key: string; value: string; where?: string } | null {
+  find(key: string, mechanism = mechanismOf(key)): { key: string; value: string; where?: string } | null {
+    // An entry for one mechanism, `listener.name.<name>.<mechanism>.<key>`, takes precedence over both.
+    if (mechanism !== null) {
+      const specific = `${mechanism.toLowerCase()}.${key}`
+      if (this.#settings.given.has(this.prefixed(specific))) return this.find(specific, null)
+    }
     const own = listenerProperty(this.#settings, this.listener, key)
     const found = own ?? this.#settings.given.get(key)
     if (found === undefined) return null
@@ -35,6 +48,14 @@ export class ListenerTexts {
 
   get(key: string): string | null {
     return this.find(key)?.value ?? null
+  }
+
+  /** The parsed value of an entry. Throws a ConfigError if it is invalid. */
+  value<Key extends keyof BrokerValues>(key: Key, mechanism?: string): BrokerValues[Key] {
+    const found = this.find(key, mechanism)
+    if (found === null) return brokerKeys[key].default as BrokerValues[Key]
+    const given = new Map([[found.key, { value: found.value, where: found.where ?? '' }]])
+    return readConfig({ [found.key]: brokerKeys[key] }, given).values[found.key] as BrokerValues[Key]
   }
 
   prefixed(key: string): string {
@@ -74,7 +95,11 @@ export class ListenerTexts {
     const found = this.find('sasl.enabled.mechanisms')
     const names = (found?.value ?? 'GSSAPI').split(',').map(name => name.trim())
     const missing = names.find(name => !Object.hasOwn(mechanismModules, name))
-    if (missing === undefined) return names
+    if (missing === undefined) {
+      for (const name of names)
+        refuseDisallowedModule(mechanismModules[name]!, this.#settings.jvmFlags ?? new Map())
+      return names
+    }
     throw new ConfigError({
       key: found?.key ?? 'sasl.enabled.mechanisms',
       value: found?.value,

@@ -17,7 +17,7 @@ export interface SaslAnswer {
  */
 export class SaslSession {
   readonly #mechanisms: ReadonlyMap<string, NewExchange>
-  readonly #maxSessionMs: number
+  readonly #maxSessionMs: ReadonlyMap<string, number>
   readonly #nowMs: () => number
   #mechanism: string | null = null
   #exchange: SaslServerExchange | null = null
@@ -25,8 +25,12 @@ export class SaslSession {
   #isToken = false
   #expiresMs = Number.POSITIVE_INFINITY
 
-  /** `maxSessionMs`: 0 for sessions that do not expire. */
-  constructor(mechanisms: ReadonlyMap<string, NewExchange>, maxSessionMs: number, nowMs: () => number) {
+  /** `maxSessionMs`, by mechanism: 0 for sessions that do not expire. */
+  constructor(
+    mechanisms: ReadonlyMap<string, NewExchange>,
+    maxSessionMs: ReadonlyMap<string, number>,
+    nowMs: () => number,
+  ) {
     this.#mechanisms = mechanisms
     this.#maxSessionMs = maxSessionMs
     this.#nowMs = nowMs
@@ -85,7 +89,7 @@ export class SaslSession {
     this.#user = step.user
     this.#isToken = step.isToken === true
     const lifetimeMs = Math.min(
-      this.#maxSessionMs || Number.POSITIVE_INFINITY,
+      this.#maxSessionMs.get(this.#mechanism!) || Number.POSITIVE_INFINITY,
       step.lifetimeMs ?? Number.POSITIVE_INFINITY,
     )
     this.#expiresMs = this.#nowMs() + lifetimeMs

@@ -25,11 +25,11 @@ import type { ListenerSettings } from '../settings/listeners.ts'
 import { decodePasswords } from '../settings/live-settings.ts'
 import type { BrokerSettings } from '../settings.ts'
 import { Authorizer } from './acls/authorizer.ts'
+import { type AdmissionRules, admissionRules } from './admission-rules.ts'
 import { anonymous, Client } from './client.ts'
 import { ListenerTexts } from './listener-settings.ts'
 import { Logins } from './logins.ts'
 import { type OwnLogin, securedNetwork } from './outgoing.ts'
-import { type PrincipalMapping, parsePrincipalMapping } from './principal-mapping.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { replacementProblem } from './replaced-identity.ts'
 import { SaslAuthenticator, type SaslAuthenticatorOptions } from './sasl-authenticator.ts'
@@ -69,7 +69,7 @@ export class Security {
   readonly #ownLogins = new Map<string, OwnLogin>()
   readonly #identities = new Map<string, TlsIdentity>()
   readonly #logins: Logins
-  readonly #mapping: PrincipalMapping
+  readonly #rules = new Map<string, AdmissionRules>()
   #timer: Timer | null = null
   readonly quotas: Quotas
   /** Null if there are no delegation tokens. */
@@ -81,7 +81,6 @@ export class Security {
     this.#broker = broker
     this.#log = broker.log.named('org.apache.kafka.common.network.Selector')
     const { settings } = broker
-    this.#mapping = parsePrincipalMapping(settings.values['ssl.principal.mapping.rules']!)
     const { values } = settings
     const secret = values['delegation.token.secret.key'] ?? values['delegation.token.master.key']
     this.tokens = secret === null ? null : new DelegationTokens(broker, secret)
@@ -91,6 +90,7 @@ export class Security {
       const texts = new ListenerTexts(name, settings)
       this.#texts.set(name, texts)
       if (usesSasl(securityProtocol)) this.#mechanisms.set(name, logins.mechanismsOf(texts))
+      this.#rules.set(name, admissionRules(texts, this.#mechanisms.get(name)?.keys() ?? []))
     }
     for (const internal of [settings.interBrokerListener, settings.controlPlaneListener])
       if (this.#mechanisms.has(internal))
@@ -98,7 +98,8 @@ export class Security {
     const superUsers = new Set(
       (settings.given.get('super.users')?.value ?? '').split(';').map(user => user.trim()),
     )
-    const allowsWithoutAcl = settings.given.get('allow.everyone.if.no.acl.found')?.value.trim() === 'true'
+    const allowsWithoutAcl =
+      settings.given.get('allow.everyone.if.no.acl.found')?.value.trim().toLowerCase() === 'true'
     const isRestricted = settings.values['authorizer.class.name'] !== ''
     this.authorizer = isRestricted ? new Authorizer(broker, { superUsers, allowsWithoutAcl }) : null
     this.quotas = new Quotas(broker)
@@ -195,10 +196,9 @@ export class Security {
   tls({ name }: ListenerSettings): TlsServer | undefined {
     const identity = this.#identities.get(name)
     if (identity === undefined) return undefined
-    const clientAuth = this.#texts.get(name)!.get('ssl.client.auth') ?? 'none'
     return {
       ...identity,
-      clientAuth: clientAuth as TlsServer['clientAuth'],
+      clientAuth: this.#rules.get(name)!.clientAuth,
       onRefused: (host, problem) => this.#refused(name, host, problem),
     }
   }
@@ -240,25 +240,23 @@ export class Security {
     const { name, securityProtocol } = listener
     const connectedMs = this.#broker.clock.monotonicMs()
     const common = { host, listenerName: name, connectedMs, authorizer: this.authorizer }
+    const rules = this.#rules.get(name)!
     if (!usesSasl(securityProtocol)) {
       if (connection.peerName === undefined) return new Client(anonymous, common)
-      const user = this.#mapping(connection.peerName)
+      const user = rules.mapping(connection.peerName)
       if (user !== null) return new Client(`User:${user}`, common)
       this.#refused(name, host, `no rule of ssl.principal.mapping.rules matches ${connection.peerName}`)
       return null
     }
     const { values } = this.#broker.settings
-    const texts = this.#texts.get(name)!
-    const session = new SaslSession(
-      this.#mechanisms.get(name)!,
-      Number(texts.get('connections.max.reauth.ms') ?? 0),
-      () => this.#broker.clock.monotonicMs(),
+    const session = new SaslSession(this.#mechanisms.get(name)!, rules.maxReauthMs, () =>
+      this.#broker.clock.monotonicMs(),
     )
     return new SaslAuthenticator(connection, {
       ...options,
       session,
       clock: this.#broker.clock,
-      maxFrameBytes: values['sasl.server.max.receive.size'],
+      maxFrameBytes: rules.maxFrameBytes,
       timeoutMs: loginTimeoutMs,
       refusalDelayMs: values['connection.failed.authentication.delay.ms'],
       onAdmitted: (user, received) =>

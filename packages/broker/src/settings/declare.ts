@@ -45,3 +45,9 @@ export const livePerBroker = { dynamic: 'per-broker' } as const
 export function withoutEffect<K extends ConfigKeys>(unsupported: string, keys: K): K {
   return Object.fromEntries(Object.entries(keys).map(([name, key]) => [name, { ...key, unsupported }])) as K
 }
+
+/** Like `withoutEffect`, for keys that have no meaning here, so that ignoring them is harmless. */
+export function moot<K extends ConfigKeys>(reason: string, keys: K): K {
+  const marked = Object.entries(keys).map(([name, key]) => [name, { ...key, isMoot: true }])
+  return withoutEffect(reason, Object.fromEntries(marked) as K)
+}

@@ -11,6 +11,7 @@ import {
   livePerBroker,
   long,
   longest,
+  moot,
   password,
   string,
   withoutEffect,
@@ -57,13 +58,13 @@ export const brokerKeys = {
   'vivarium.http.tls': boolean(false, 'Whether /metrics, /health and /ready require TLS and a client certificate that ssl.truststore trusts.'),
   'metrics.num.samples': int(2, 'Number of sample windows (metrics.sample.window.ms) over which averages and maxima are computed.', { min: 1 }),
   'metrics.sample.window.ms': long(30000, 'Length of a sample window of metrics; see metrics.num.samples.', { min: 1 }),
-  ...withoutEffect('requests to ZooKeeper are limited by their unsent bytes, not by their number', {
+  ...moot('requests to ZooKeeper are limited by their unsent bytes, not by their number', {
     'zookeeper.max.in.flight.requests': int(10, 'Maximum number of in-flight requests to ZooKeeper.', { min: 1 }),
   }),
   ...withoutEffect('this broker stores its metadata in ZooKeeper', {
     'zookeeper.metadata.migration.enable': boolean(false, 'Whether to migrate the metadata from ZooKeeper to KRaft.'),
   }),
-  ...withoutEffect('this broker has no unstable API versions', {
+  ...moot('this broker has no unstable API versions', {
     'unstable.api.versions.enable': boolean(false, 'Whether to advertise unstable API versions.'),
   }),
   ...withoutEffect('this broker has neither JMX nor metrics recording levels', {
@@ -87,7 +88,7 @@ export const brokerKeys = {
     'zookeeper.ssl.crl.enable': boolean(false, 'Whether to check ZooKeeper’s certificates against certificate revocation lists.'),
     'zookeeper.ssl.ocsp.enable': boolean(false, 'Whether to check ZooKeeper’s certificates for revocation with OCSP.'),
   }),
-  ...withoutEffect('this broker has no such threads, queues or buffers', {
+  ...moot('this broker has no such threads, queues or buffers', {
     'background.threads': int(10, 'Number of threads for background tasks.', { min: 1, ...live }),
     'num.io.threads': int(8, 'Number of threads that process requests.', { min: 1, ...live }),
     'num.network.threads': int(3, 'Number of network threads per listener.', { min: 1, ...live }),
@@ -121,7 +122,7 @@ export const brokerKeys = {
   'connections.max.idle.ms': long(600000, 'Idle connections are closed after this time.'),
   'socket.connection.setup.timeout.ms': long(10000, 'Initial timeout for connecting to another broker. It doubles with each failed attempt.'),
   'socket.connection.setup.timeout.max.ms': long(30000, 'Maximum timeout for connecting to another broker.'),
-  ...withoutEffect('this broker has no such threads, queues or buffers', {
+  ...moot('this broker has no such threads, queues or buffers', {
     'socket.send.buffer.bytes': int(102400, 'SO_SNDBUF of connections; -1: the OS default.'),
     'socket.receive.buffer.bytes': int(102400, 'SO_RCVBUF of connections; -1: the OS default.'),
     'socket.listen.backlog.size': int(50, 'Maximum number of connections waiting to be accepted.', { min: 1 }),
@@ -158,7 +159,7 @@ export const brokerKeys = {
   'replica.fetch.response.max.bytes': int(10485760, 'Maximum size of a response to a follower’s Fetch request.', { min: 0 }),
   'replica.high.watermark.checkpoint.interval.ms': long(5000, 'How often high watermarks are checkpointed to disk.'),
   'replica.selector.class': string(null, 'Replica selector that lets consumers fetch from a follower in their own rack (KIP-392).', { oneOf: ['org.apache.kafka.common.replica.RackAwareReplicaSelector'] }),
-  ...withoutEffect('this broker has no such threads, queues or buffers', {
+  ...moot('this broker has no such threads, queues or buffers', {
     'replica.socket.receive.buffer.bytes': int(65536, 'SO_RCVBUF of a follower’s connection to its leader.'),
     'fetch.purgatory.purge.interval.requests': int(1000, 'Purge interval of the Fetch purgatory, in requests.'),
     'producer.purgatory.purge.interval.requests': int(1000, 'Purge interval of the Produce purgatory, in requests.'),
@@ -211,10 +212,10 @@ export const brokerKeys = {
   'compression.type': string('producer', 'Compression of stored records: uncompressed, gzip, snappy, lz4, zstd, or producer (as sent).', { oneOf: storedCompressions, ...live }),
   'compression.gzip.level': checked(int(-1, 'Compression level of gzip: 1 to 9, or -1 for the default.', { ...live }), gzipLevelProblem),
   'compression.zstd.level': int(3, 'Compression level of zstd: -131072 to 22.', { min: -131072, max: 22, ...live }),
-  ...withoutEffect('log.flush.interval.ms works without it', {
+  ...moot('log.flush.interval.ms works without it', {
     'log.flush.scheduler.interval.ms': long(longest, 'How often to check for partitions that must be flushed to disk.'),
   }),
-  ...withoutEffect('Kafka 3 ignores it, too', {
+  ...moot('Kafka 3 ignores it, too', {
     'log.message.format.version': checked(string('3.0-IV1', 'Ignored: records are always stored in the newest format.'), versionProblem),
   }),
   ...withoutEffect('LZ4 always uses the same level', {
@@ -246,7 +247,7 @@ export const brokerKeys = {
   'group.consumer.max.size': int(2147483647, 'Maximum number of members in a group that uses the consumer protocol (KIP-848).', { min: 1 }),
   'group.consumer.assignors': list(['uniform', 'range'], 'Server-side assignors of the consumer protocol (KIP-848). The first is the default.', { oneOf: ['uniform', 'range', ...assignorClasses] }),
   'group.consumer.migration.policy': string('bidirectional', 'Whether non-empty groups may be upgraded from the classic protocol to the consumer protocol (KIP-848), and downgraded.', { oneOf: ['disabled', 'upgrade', 'downgrade', 'bidirectional'], ignoresCase: true }),
-  ...withoutEffect('partitions are assigned as soon as members or topics change', {
+  ...moot('partitions are assigned as soon as members or topics change', {
     'group.consumer.assignment.interval.ms': int(1000, 'Minimum interval between two target assignments of a consumer group (KIP-848).', { min: 0 }),
     'group.consumer.min.assignment.interval.ms': int(0, 'Minimum assignment interval that can be configured for a consumer group (KIP-848).', { min: 0 }),
     'group.consumer.max.assignment.interval.ms': int(15000, 'Maximum assignment interval that can be configured for a consumer group (KIP-848).', { min: 0 }),
@@ -254,13 +255,13 @@ export const brokerKeys = {
     'group.share.min.assignment.interval.ms': int(0, 'Minimum assignment interval that can be configured for a share group (KIP-932).', { min: 0 }),
     'group.share.max.assignment.interval.ms': int(15000, 'Maximum assignment interval that can be configured for a share group (KIP-932).', { min: 0 }),
   }),
-  ...withoutEffect('this broker has no such threads, queues or buffers', {
+  ...moot('this broker has no such threads, queues or buffers', {
     'group.consumer.assignor.offload.enable': boolean(true, 'Whether assignments of consumer groups (KIP-848) are computed on a background thread.'),
     'group.share.assignor.offload.enable': boolean(true, 'Whether assignments of share groups (KIP-932) are computed on a background thread.'),
     'group.coordinator.append.linger.ms': int(10, 'How long Kafka 4’s group coordinator batches changes before writing them.', { min: 0 }),
     'group.coordinator.threads': int(1, 'Number of threads of Kafka 4’s group coordinator.', { min: 1 }),
   }),
-  ...withoutEffect('this broker has one coordinator for both group protocols', {
+  ...moot('this broker has one coordinator for both group protocols', {
     'group.coordinator.new.enable': boolean(false, 'Whether to use the new group coordinator of Kafka 4.'),
   }),
   'group.share.session.timeout.ms': int(45000, 'Session timeout of share groups (KIP-932): a member that sends no heartbeat for this long is removed.', { min: 1 }),
@@ -290,7 +291,7 @@ export const brokerKeys = {
   'share.coordinator.load.buffer.size': int(5242880, 'Read buffer size for loading __share_group_state.', { min: 1 }),
   'share.coordinator.write.timeout.ms': int(5000, 'How long a write to __share_group_state may wait for replication.', { min: 1 }),
   'share.coordinator.snapshot.update.records.per.snapshot': int(500, 'Number of update records between two snapshots of a share partition in __share_group_state.', { min: 0, max: 500 }),
-  ...withoutEffect('this broker has no such threads, queues or buffers', {
+  ...moot('this broker has no such threads, queues or buffers', {
     'share.coordinator.append.linger.ms': int(-1, 'How long the share coordinator batches changes before writing them.', { min: -1 }),
     'share.coordinator.threads': int(1, 'Number of threads of the share coordinator.', { min: 1 }),
     'share.fetch.purgatory.purge.interval.requests': int(1000, 'Purge interval of the ShareFetch purgatory, in requests.'),
@@ -325,7 +326,7 @@ export const brokerKeys = {
   'quota.window.size.seconds': int(1, 'Length of each sample for client quotas; see quota.window.num.', { min: 1 }),
   'controller.quota.window.num': int(11, 'Number of samples from which the controller mutation rate is computed for quotas.', { min: 1 }),
   'controller.quota.window.size.seconds': int(1, 'Length of each sample for controller mutation quotas; see controller.quota.window.num.', { min: 1 }),
-  ...withoutEffect('this broker measures replication continuously', {
+  ...moot('this broker measures replication continuously', {
     'replication.quota.window.num': int(11, 'Number of samples from which the replication rate is computed for throttling.', { min: 1 }),
     'replication.quota.window.size.seconds': int(1, 'Length of each sample for replication throttling; see replication.quota.window.num.', { min: 1 }),
     'alter.log.dirs.replication.quota.window.num': int(11, 'Number of samples from which the rate of moves between log directories is computed for throttling.', { min: 1 }),
@@ -392,7 +393,7 @@ export const brokerKeys = {
   'sasl.login.refresh.window.jitter': double(0.05, 'Maximum random jitter added to sasl.login.refresh.window.factor.', { ...livePerBroker }),
   'sasl.login.retry.backoff.max.ms': long(10000, 'How long to retry a failed request to the OAuth provider.'),
   'sasl.login.retry.backoff.ms': long(100, 'Initial backoff after a failed request to the OAuth provider. It doubles with each retry.'),
-  ...withoutEffect('the provider’s keys are fetched when a token needs them', {
+  ...moot('the provider’s keys are fetched when a token needs them', {
     'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': long(10000, 'Maximum backoff after a failure to fetch the OAuth provider’s keys (JWKS).'),
     'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': long(100, 'Initial backoff after a failure to fetch the OAuth provider’s keys (JWKS).'),
   }),
@@ -412,7 +413,7 @@ export const brokerKeys = {
   'password.encoder.iterations': int(4096, 'Number of iterations for deriving the encryption key from password.encoder.secret.', { min: 1024 }),
   'ssl.allow.dn.changes': boolean(false, 'Whether a key store update at runtime may change the certificate’s distinguished name.'),
   'ssl.allow.san.changes': boolean(false, 'Whether a key store update at runtime may remove subject alternative names from the certificate.'),
-  ...withoutEffect('this broker stores its metadata in ZooKeeper', {
+  ...moot('this broker stores its metadata in ZooKeeper', {
     'sasl.mechanism.controller.protocol': string('GSSAPI', 'KRaft only: SASL mechanism for connections to controllers.'),
   }),
 
@@ -420,7 +421,7 @@ export const brokerKeys = {
   ...remoteStorageKeys,
 
   // ---- Brokers without ZooKeeper ----
-  ...withoutEffect('this broker stores its metadata in ZooKeeper', {
+  ...moot('this broker stores its metadata in ZooKeeper', {
     'early.start.listeners': string(null, 'KRaft only: listeners that accept connections before the broker is ready.'),
     'log.dir.failure.timeout.ms': long(30000, 'KRaft only: how long a broker with a failed log directory waits for the controller.', { min: 1 }),
     'max.request.partition.size.limit': int(2000, 'Maximum number of partitions in a DescribeTopicPartitions response.', { min: 1 }),

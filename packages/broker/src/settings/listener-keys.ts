@@ -1,5 +1,4 @@
 import type { ConfigKey, Property } from '@vivarium/platform'
-import type { BrokerSettings } from '../settings.ts'
 import { brokerKeys } from './keys.ts'
 
 /** Key store settings, which can be updated dynamically only per listener. */
@@ -53,11 +52,58 @@ export function listenerKey(listener: string, key: string): string {
 
 /** The setting of one listener: from ZooKeeper, or else from `server.properties`. */
 export function listenerProperty(
-  { stored, given }: Pick<BrokerSettings, 'stored' | 'given'>,
+  {
+    stored,
+    given,
+  }: { stored: Record<'own' | 'shared', ReadonlyMap<string, string>>; given: ReadonlyMap<string, Property> },
   listener: string,
   key: string,
 ): Property | undefined {
   const name = listenerKey(listener, key)
   const value = liveListenerKey(name) === null ? undefined : (stored.own.get(name) ?? stored.shared.get(name))
   return value === undefined ? given.get(name) : { value, where: 'ZooKeeper' }
+}
+
+/** The keys that take effect after `listener.name.<listener>.`, with the mechanism where they need one. */
+const perListener: readonly RegExp[] = [
+  /^ssl\./,
+  /^max\.connection(s|\.creation\.rate)$/,
+  /^sasl\.(enabled\.mechanisms|server\.max\.receive\.size)$/,
+  /^(gssapi\.)?sasl\.kerberos\./,
+  /^(oauthbearer\.)?sasl\.oauthbearer\./,
+  /^([a-z\d-]+\.)?connections\.max\.reauth\.ms$/,
+  /^[a-z\d-]+\.sasl\.(jaas\.config|(server|login)\.callback\.handler\.class)$/,
+]
+
+/** Returns why a key has no effect after a listener's prefix, or null if it takes effect. */
+export function perListenerProblem(key: string): string | null {
+  const keys: Readonly<Record<string, ConfigKey<unknown>>> = brokerKeys
+  const plain = [key, key.replace(/^[\w-]+\./, '')].find(name => Object.hasOwn(keys, name))
+  if (plain === undefined) return 'the key is unknown'
+  const { unsupported } = keys[plain]!
+  if (unsupported !== undefined) return unsupported
+  if (perListener.some(pattern => pattern.test(key))) return null
+  if (perListener.at(-1)!.test(`plain.${plain}`))
+    return 'put the SASL mechanism, in lower case, after the listener’s name'
+  return 'set it without the prefix, for all listeners'
+}
+
+/** Returns a warning for each per-listener setting that has no effect. */
+export function listenerKeyWarnings(
+  properties: ReadonlyMap<string, Property>,
+  listeners: readonly string[],
+): string[] {
+  const prefixes = listeners.map(listener => listenerKey(listener, ''))
+  return [...properties].flatMap(([name, { value, where }]) => {
+    if (!name.startsWith(prefix)) return []
+    const own = prefixes.find(start => name.startsWith(start))
+    const problem =
+      own === undefined
+        ? `the prefixes of this broker’s listeners are ${prefixes.join(', ')}`
+        : perListenerProblem(name.slice(own.length))
+    if (problem !== null) return `${where}: ${name} has no effect: ${problem}`
+    if (name.endsWith('.ssl.client.auth') && !/^(required|requested|none)$/i.test(value.trim()))
+      return `${where}: ${name} is not one of required, requested, none, so the listener does not require certificates`
+    return []
+  })
 }

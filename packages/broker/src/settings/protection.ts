@@ -1,6 +1,7 @@
 import { ConfigError, type Property } from '@vivarium/platform'
 
 const javaClass = 'names a Java class for authentication, but this broker cannot load Java classes'
+const javaPolicy = 'names a Java class that restricts changes, but this broker cannot load Java classes'
 const oauth = 'org.apache.kafka.common.security.oauthbearer'
 
 /**
@@ -38,10 +39,42 @@ export const protections: Readonly<Record<string, readonly [harmless: readonly s
       'names a Java class for this broker’s own credentials, but this broker cannot load Java classes',
     ],
     'ssl.engine.factory.class': [[''], javaClass],
+    'create.topic.policy.class.name': [[''], javaPolicy],
+    'alter.config.policy.class.name': [[''], javaPolicy],
   }
+
+/**
+ * Settings of the authorizer's own connection to ZooKeeper that must equal the broker's. Otherwise this broker
+ * would read its ACLs from another ensemble, or with less protection, than the operator configured.
+ */
+export const sharedWithAuthorizer: Readonly<Record<string, string>> = {
+  'authorizer.zookeeper.url': 'zookeeper.connect',
+  'authorizer.zookeeper.ssl.client.enable': 'zookeeper.ssl.client.enable',
+  'authorizer.zookeeper.ssl.crl.enable': 'zookeeper.ssl.crl.enable',
+  'authorizer.zookeeper.ssl.ocsp.enable': 'zookeeper.ssl.ocsp.enable',
+}
+
+function refuseSeparateAclStore(properties: ReadonlyMap<string, Property>): void {
+  if (!properties.get('authorizer.class.name')?.value.trim()) return
+  // The order of the servers in a connect string does not matter.
+  const normalized = (text = '') =>
+    text.trim().replace(/^[^/]*/, hosts => hosts.toLowerCase().split(',').sort().join())
+  for (const [key, ofBroker] of Object.entries(sharedWithAuthorizer)) {
+    const given = properties.get(key)
+    if (
+      given === undefined ||
+      ['false', normalized(properties.get(ofBroker)?.value)].includes(normalized(given.value))
+    )
+      continue
+    const problem = `differs from ${ofBroker}, but this broker reads ACLs through its own connection to ZooKeeper`
+    const fix = `keep the ACLs in the broker’s ensemble, configure that connection with ${ofBroker}, and remove the line`
+    throw new ConfigError({ key, value: given.value, where: given.where, problem, fix })
+  }
+}
 
 /** Refuses to run with weaker security than the operator configured. */
 export function refuseMissingProtection(properties: ReadonlyMap<string, Property>): void {
+  refuseSeparateAclStore(properties)
   for (const [name, given] of properties) {
     const key = Object.keys(protections).find(
       candidate => name === candidate || isForListener(name, candidate),

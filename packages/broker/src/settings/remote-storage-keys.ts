@@ -1,4 +1,15 @@
-import { boolean, double, int, live, long, longest, password, string, withoutEffect } from './declare.ts'
+import {
+  boolean,
+  double,
+  int,
+  live,
+  long,
+  longest,
+  moot,
+  password,
+  string,
+  withoutEffect,
+} from './declare.ts'
 
 /** Java class names of the two storage backends. */
 export const storeClasses = {
@@ -40,7 +51,7 @@ export const remoteStorageKeys = {
   'remote.log.reader.threads': int(10, 'Maximum number of concurrent reads from remote storage.', { min: 1 }),
   'remote.log.manager.fetch.max.bytes.per.second': long(longest, 'Maximum bytes per second that this broker reads from remote storage.', { min: 1, ...live }),
   'remote.fetch.max.wait.ms': int(500, 'How long a Fetch request may wait for remote storage. After that, the consumer retries.', { min: 1, ...live }),
-  ...withoutEffect('built in; the class name is ignored', {
+  ...moot('built in; the class name is ignored', {
     'remote.log.storage.manager.class.name': string(null, 'Java class of the RemoteStorageManager.', { oneOf: [managerClass] }),
     'remote.log.metadata.manager.class.name': string(metadataClass, 'Java class of the RemoteLogMetadataManager.', { oneOf: [metadataClass] }),
     'remote.log.storage.manager.impl.prefix': string('rsm.config.', 'Prefix of settings for remote.log.storage.manager.class.name.', { oneOf: ['rsm.config.'] }),
@@ -57,7 +68,7 @@ export const remoteStorageKeys = {
   ...withoutEffect('this broker reaches the others through inter.broker.listener.name', {
     'remote.log.metadata.manager.listener.name': string(null, 'Listener through which remote log metadata is read and written.'),
   }),
-  ...withoutEffect('this broker has no such threads, queues or buffers', {
+  ...moot('this broker has no such threads, queues or buffers', {
     'remote.log.reader.max.pending.tasks': int(100, 'Maximum number of queued reads from remote storage.', { min: 1 }),
     'remote.log.index.file.cache.total.size.bytes': long(1073741824, 'Disk space for the cache of remote indexes.', { min: 1, ...live }),
     'remote.log.manager.expiration.thread.pool.size': int(-1, 'Number of threads that delete old segments from remote storage.'),

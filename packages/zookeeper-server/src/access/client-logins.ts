@@ -30,9 +30,19 @@ export interface ClientLogins {
 const provider = /^authProvider\./
 /** `superUser`, or any key that begins with it. */
 const superUser = /^superUser/
+/** Replaces the password that the JAAS file gives the user `super`. */
+const superPasswordKey = 'SASLAuthenticationProvider.superPassword'
+/** The scheme that checks the certificates of clients. */
+const tlsSchemeKey = 'ssl.authProvider'
 
 export function isLoginKey(key: string): boolean {
-  return provider.test(key) || superUser.test(key) || isKerberosFlag(key)
+  return (
+    provider.test(key) ||
+    superUser.test(key) ||
+    isKerberosFlag(key) ||
+    key === superPasswordKey ||
+    key === tlsSchemeKey
+  )
 }
 
 const providerOf = (name: string) => `org.apache.zookeeper.server.auth.${name}AuthenticationProvider`
@@ -46,7 +56,7 @@ export function readClientLogins(
   loginFile: LoginFile | null,
   hasCertificates: boolean,
 ): ClientLogins {
-  refuseOtherProviders(properties)
+  refuseOtherProviders(properties, hasCertificates)
   const section = values['sasl.serverconfig'] ?? 'Server'
   const isAsked = properties.has('sasl.serverconfig') || loginFile?.has(section) === true
   const kerberos = loginFile?.kerberos(section, 'acceptor')
@@ -68,8 +78,10 @@ export function readClientLogins(
     ...(hasSasl ? ['sasl'] : []),
     ...(hasCertificates ? ['x509'] : []),
   ])
+  const superPassword = properties.get(superPasswordKey)?.value
   return {
-    users,
+    users:
+      superPassword !== undefined && users?.has('super') ? new Map(users).set('super', superPassword) : users,
     kerberos,
     ensembleNames:
       ensembleNames !== undefined || hasProvider('Ensemble') ? new Set(ensembleNames) : undefined,
@@ -80,9 +92,13 @@ export function readClientLogins(
   }
 }
 
-function refuseOtherProviders(properties: ReadonlyMap<string, Property>): void {
+function refuseOtherProviders(properties: ReadonlyMap<string, Property>, hasCertificates: boolean): void {
   for (const [key, { value, where }] of properties) {
-    if (!provider.test(key) || providers.has(value)) continue
+    const isOther =
+      key === tlsSchemeKey
+        ? hasCertificates && value.trim() !== 'x509'
+        : provider.test(key) && !providers.has(value)
+    if (!isOther) continue
     throw new ConfigError({
       key,
       value,
