@@ -18,9 +18,18 @@ export async function zooKeeperProperties(file: string | null, env = process.env
   try {
     const given = file === null ? [] : parseProperties(await readFile(file), file)
     const all = new Map([...properties, ...given])
+    for (const [key, reason] of Object.entries(unsupportedZooKeeperKeys))
+      if (all.has(key)) process.stderr.write(`WARNING: ${key} has no effect: ${reason}\n`)
     return { properties: all, access: await readAccess(all, path => readFile(path)) }
   } catch (error) {
     if (error instanceof ConfigError) throw new ToolError(error.message)
     throw new ToolError(`Cannot read ${file}: ${(error as Error).message}`)
   }
+}
+
+/** Properties of Apache's ZooKeeper client that the tools do not support, with the reasons. */
+export const unsupportedZooKeeperKeys: Readonly<Record<string, string>> = {
+  'zookeeper.disableAutoWatchReset': 'watches are always restored after a reconnect',
+  'zookeeper.request.timeout': 'a request waits until it is answered or its connection is lost',
+  'zookeeper.server.realm': 'name the realm in zookeeper.server.principal',
 }

@@ -1,59 +1,13 @@
 // Starts servers in the background as the tutorials of Apache Kafka and ZooKeeper do, with the shipped
 // settings on other ports.
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { hostname, tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
-import { fileURLToPath } from 'node:url'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { test } from 'node:test'
 import { freePorts } from '../../test-support/src/free-ports.ts'
 import { until } from '../../test-support/src/until.ts'
-import { commandLineOf, ownProcesses } from '../src/process-list.ts'
-
-const root = fileURLToPath(new URL('../../..', import.meta.url))
-
-/**
- * A folder in which a user runs the scripts of bin/. When the test ends, every server whose command line
- * names a file in this folder is killed.
- */
-function workplace(t: TestContext, env: NodeJS.ProcessEnv) {
-  const folder = mkdtempSync(join(tmpdir(), 'vivarium-background-'))
-  const at = (path: string) => join(folder, path)
-  const pidsOf = (path: string) =>
-    ownProcesses().flatMap(({ pid, line }) => (line.includes(at(path)) ? [pid] : []))
-  t.after(() => {
-    for (const pid of pidsOf('')) process.kill(pid, 'SIGKILL')
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
-  })
-  const read = (path: string) => (existsSync(at(path)) ? readFileSync(at(path), 'utf8') : '')
-  return {
-    at,
-    read,
-    /** Copies a file of the project, and adds settings that override the file's own. */
-    copy(from: string, to: string, ...settings: string[]) {
-      mkdirSync(at(join(to, '..')), { recursive: true })
-      writeFileSync(at(to), [readFileSync(join(root, from), 'utf8'), ...settings].join('\n'))
-    },
-    run: (script: string, ...args: string[]) =>
-      new Promise<{ code: unknown; stdout: string; stderr: string }>(resolve => {
-        const options = { cwd: folder, env: { ...process.env, ...env } }
-        execFile(join(root, 'bin', script), args, options, (error, stdout, stderr) =>
-          resolve({ code: error?.code ?? 0, stdout, stderr }),
-        )
-      }),
-    async kill(path: string) {
-      const [pid] = pidsOf(path)
-      process.kill(pid!, 'SIGKILL')
-      await until(() => commandLineOf(pid!) === null, 'the process exits')
-    },
-    untilLogged: (path: string, pattern: RegExp, count = 1) =>
-      until(
-        () => (read(path).match(new RegExp(pattern, 'gm'))?.length ?? 0) >= count,
-        () => `${path} has ${pattern} ${count} times:\n${read(path)}`,
-      ),
-  }
-}
+import { commandLineOf } from '../src/process-list.ts'
+import { workplace } from './workplace.ts'
 
 test("-daemon writes Kafka's log files, which two brokers share and which outlast a crash", async t => {
   const { at, read, copy, run, kill, untilLogged } = workplace(t, { LOG_DIR: 'log' })

@@ -1,4 +1,4 @@
-import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
+import { clusterOptions, noControllerListener, withCluster } from '../kafka-tools/client-properties.ts'
 import { metadataOf } from '../kafka-tools/cluster.ts'
 import { tool } from '../tool/tool.ts'
 
@@ -11,6 +11,7 @@ const spec = {
     config: clusterOptions['command-config'],
     id: { argument: '<id>', about: 'The broker to unregister.' },
   },
+  unsupported: { 'bootstrap-controller': noControllerListener },
   examples: [
     'kafka-cluster.sh cluster-id --bootstrap-server 127.0.0.1:9092',
     'kafka-cluster.sh cluster-id --bootstrap-server 127.0.0.1:9092 --json',

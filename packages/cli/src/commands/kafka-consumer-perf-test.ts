@@ -5,6 +5,7 @@ import {
   connectWith,
   warnOfUnused,
 } from '../kafka-tools/client-properties.ts'
+import { ignoredOption, mootOption } from '../tool/options.ts'
 import { tool } from '../tool/tool.ts'
 
 const spec = {
@@ -20,13 +21,16 @@ const spec = {
     'show-detailed-stats': { about: 'Print statistics at intervals.' },
     'reporting-interval': { argument: '<ms>', about: 'Length of the reporting interval.', default: '5000' },
     'hide-header': { about: 'Omit the header line.' },
-    'date-format': { argument: '<pattern>', about: 'Accepted for compatibility.' },
+    'date-format': { argument: '<pattern>', ...ignoredOption('times always have the default format') },
     'consumer.config': { argument: '<file>', about: 'Consumer properties file.' },
-    'fetch-size': { argument: '<bytes>', about: 'Accepted for compatibility.' },
-    'socket-buffer-size': { argument: '<bytes>', about: 'Accepted for compatibility.' },
-    threads: { argument: '<count>', about: 'Ignored, as by Apache’s tool.' },
-    'num-fetch-threads': { argument: '<count>', about: 'Ignored, as by Apache’s tool.' },
-    'print-metrics': { about: 'Accepted for compatibility.' },
+    'fetch-size': { argument: '<bytes>', ...ignoredOption('this tool uses the fetch size of its client') },
+    'socket-buffer-size': {
+      argument: '<bytes>',
+      ...mootOption('the operating system sizes the socket buffers'),
+    },
+    threads: { argument: '<count>', ...ignoredOption('this tool runs one consumer') },
+    'num-fetch-threads': { argument: '<count>', ...ignoredOption('this tool runs one consumer') },
+    'print-metrics': ignoredOption('this tool does not have the metrics of Java’s client'),
   },
   examples: [
     'kafka-consumer-perf-test.sh --bootstrap-server 127.0.0.1:9092 --topic orders --messages 100000',
@@ -35,7 +39,14 @@ const spec = {
   ],
 } as const
 
-const consumerKeys = ['bootstrap.servers', 'client.id', 'request.timeout.ms', 'security.protocol']
+const consumerKeys = [
+  'bootstrap.servers',
+  'client.id',
+  'enable.auto.commit',
+  'isolation.level',
+  'request.timeout.ms',
+  'security.protocol',
+]
 
 /** Apache's kafka-consumer-perf-test. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
@@ -47,8 +58,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const isDetailed = options.has('show-detailed-stats')
   const properties = await clientProperties(options.value('consumer.config'))
   warnOfUnused(properties, consumerKeys, io)
-  for (const name of options.among(['threads', 'num-fetch-threads']))
-    io.stderr.write(`WARNING: --${name} has no effect: this tool runs one consumer\n`)
   const clientId = 'perf-consumer-client'
   await using cluster = await connectWith(properties, { bootstrapServers, clientId, retryForMs: 10_000 })
   if (!options.has('hide-header')) out.text(`${(isDetailed ? detailedColumns : columns).join(', ')}\n`)
@@ -60,6 +69,10 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     groupId: options.value('group') ?? `perf-consumer-${Math.floor(Math.random() * 100_000)}`,
     topics: [topic],
     startAt: options.has('from-latest') ? 'latest' : 'earliest',
+    commits: properties.get('enable.auto.commit')?.toLowerCase() !== 'false',
+    ...(properties.has('isolation.level') && {
+      isReadCommitted: properties.get('isolation.level') === 'read_committed',
+    }),
     onAssigned: () => reading.assigned(),
   })
   try {

@@ -48,6 +48,9 @@ type Given = Options<keyof typeof spec.options>
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const actions = ['create', 'renew', 'expire', 'describe'] as const
   const action = options.action(actions, '--create, --renew, --expire or --describe')
+  options.refuseWith('create', ['hmac', 'renew-time-period', 'expiry-time-period'])
+  for (const name of ['renew', 'expire'] as const)
+    options.refuseWith(name, ['owner-principal', 'renewer-principal', 'max-life-time-period'])
   return withCluster(options, io, async cluster => {
     if (action === 'create') await create(cluster, options, out)
     else if (action === 'describe') await list(cluster, options, out)

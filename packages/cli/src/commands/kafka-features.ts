@@ -1,5 +1,6 @@
 import { Admin } from '@vivarium/kafka-client'
 import { clusterOptions, noControllerListener, withCluster } from '../kafka-tools/client-properties.ts'
+import { ignoredOption } from '../tool/options.ts'
 import { ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
@@ -8,10 +9,17 @@ const spec = {
   words: 'describe | upgrade | downgrade | disable',
   options: {
     ...clusterOptions,
-    metadata: { argument: '<version>', about: 'The metadata version to change to.' },
-    feature: { argument: '<name=level>', isRepeatable: true, about: 'The feature to change.' },
-    unsafe: { about: 'Accepted for compatibility.' },
-    'dry-run': { about: 'Accepted for compatibility.' },
+    metadata: {
+      argument: '<version>',
+      ...ignoredOption('feature levels cannot be changed in ZooKeeper mode'),
+    },
+    feature: {
+      argument: '<name=level>',
+      isRepeatable: true,
+      ...ignoredOption('feature levels cannot be changed in ZooKeeper mode'),
+    },
+    unsafe: ignoredOption('feature levels cannot be changed in ZooKeeper mode'),
+    'dry-run': ignoredOption('feature levels cannot be changed in ZooKeeper mode'),
   },
   unsupported: { 'bootstrap-controller': noControllerListener },
   examples: [

@@ -10,7 +10,7 @@ import {
 import { countPartitions } from '../kafka-tools/record-sender.ts'
 import { Latencies } from '../load/latencies.ts'
 import { type LoadResult, type ProducerLoad, produceLoad } from '../load/producer-load.ts'
-import { UsageError } from '../tool/options.ts'
+import { ignoredOption, UsageError } from '../tool/options.ts'
 import type { Output } from '../tool/output.ts'
 import { type Given, ToolError, tool } from '../tool/tool.ts'
 import { readNamedFile } from '../tool/tool-error.ts'
@@ -45,7 +45,7 @@ const spec = {
       about: 'Duration of each transaction.',
       default: '3000',
     },
-    'print-metrics': { about: 'Accepted for compatibility.' },
+    'print-metrics': ignoredOption('this tool does not have the metrics of Java’s client'),
   },
   examples: [
     'kafka-producer-perf-test.sh --topic orders --num-records 100000 --record-size 100 --throughput -1 --producer-props bootstrap.servers=127.0.0.1:9092',
@@ -56,7 +56,7 @@ const spec = {
 
 type Options = Given<typeof spec>
 
-const producerKeys = [
+export const producerKeys = [
   'acks',
   'bootstrap.servers',
   'buffer.memory',
@@ -66,6 +66,7 @@ const producerKeys = [
   'enable.idempotence',
   'request.timeout.ms',
   'security.protocol',
+  'transactional.id',
 ]
 const windowMs = 5_000
 
@@ -95,10 +96,13 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   }
   const settings = producerOptions(properties)
   await countPartitions(cluster, topic)
-  const transactionalId = options.value('transactional-id')
-  const transactionMs = options.integer('transaction-duration-ms', { min: 1 }) ?? 3_000
+  // As in Apache's tool, a duration alone enables transactions, and the duration 0 disables them.
+  const namedId = options.value('transactional-id') ?? properties.get('transactional.id')
+  const transactionMs =
+    options.integer('transaction-duration-ms', { min: 0 }) ?? (namedId === undefined ? 0 : 3_000)
+  const transactionalId = namedId ?? 'performance-producer-default-transactional-id'
   const result =
-    transactionalId === null
+    transactionMs === 0
       ? await produceLoad(cluster, new Producer(cluster, settings), load)
       : await inTransactions(cluster, { ...settings, transactionalId }, transactionMs, load)
   out.event(figures(result, result.elapsedMs), totalLine(result))

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { type BrokerSettings, readSettings } from '@vivarium/broker'
 import { ConfigError } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
-import { UsageError } from '../tool/options.ts'
+import { mootOption, UsageError } from '../tool/options.ts'
 import type { Output } from '../tool/output.ts'
 import { type Given, ToolError, tool } from '../tool/tool.ts'
 
@@ -22,7 +22,7 @@ const spec = {
     'release-version': {
       short: 'r',
       argument: '<version>',
-      about: 'Accepted for compatibility, and ignored.',
+      ...mootOption('a single node has no KRaft metadata version'),
     },
     'add-scram': {
       short: 'S',
@@ -30,6 +30,11 @@ const spec = {
       isRepeatable: true,
       about: 'Not supported: create users with kafka-configs.',
     },
+  },
+  unsupported: {
+    feature: 'feature levels are derived from the live brokers',
+    'initial-controllers': 'there is no KRaft quorum of several nodes. Use --standalone',
+    'no-initial-controllers': 'there is no KRaft quorum of several nodes. Use --standalone',
   },
   examples: [
     'kafka-storage.sh random-uuid',

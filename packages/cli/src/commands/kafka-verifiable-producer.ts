@@ -1,5 +1,10 @@
 import { KafkaError, Producer } from '@vivarium/kafka-client'
-import { bootstrapServerOrBrokerList, securityIn } from '../kafka-tools/client-properties.ts'
+import {
+  bootstrapServerOrBrokerList,
+  clientProperties,
+  warnOfUnused,
+} from '../kafka-tools/client-properties.ts'
+import { clientSecurity } from '../kafka-tools/client-security.ts'
 import { connectTo } from '../kafka-tools/cluster.ts'
 import { UsageError } from '../tool/options.ts'
 import { tool } from '../tool/tool.ts'
@@ -51,12 +56,16 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
   const bootstrapServers = options.required('bootstrap-server')
   const maxMessages = options.integer('max-messages') ?? -1
   const throughput = options.integer('throughput') ?? -1
-  const acks = { '-1': 'all', 0: 0, 1: 1 }[options.value('acks') ?? '-1'] as 'all' | 0 | 1 | undefined
+  const properties = await clientProperties(options.value('producer.config'))
+  warnOfUnused(properties, ['acks'], io)
+  // As in Apache's tool, the file overrides the option.
+  const acksText = properties.get('acks') ?? options.value('acks') ?? '-1'
+  const acks = { all: 'all', '-1': 'all', 0: 0, 1: 1 }[acksText] as 'all' | 0 | 1 | undefined
   if (acks === undefined) throw new UsageError('--acks takes -1, 0 or 1')
   const keys = options.integer('repeating-keys', { min: 1 })
   const prefix = options.integer('value-prefix')
   const firstTimeMs = options.integer('message-create-time', { min: 0, max: Number.MAX_SAFE_INTEGER })
-  const security = await securityIn(options.value('producer.config'), io)
+  const security = await clientSecurity(properties)
   const say = (name: string, more: object = {}) =>
     io.stdout.write(`${JSON.stringify({ timestamp: Date.now(), name, ...more })}\n`)
 

@@ -7,6 +7,7 @@ import { configOptions, type Options, UsageError } from '../tool/options.ts'
 import { rememberSecrets } from '../tool/secrets.ts'
 import { ToolError } from '../tool/tool.ts'
 import { readNamedFile } from '../tool/tool-error.ts'
+import { reasonToIgnore } from './client-keys.ts'
 import { type ClientSecurity, clientSecurity, jvmFlags, securityKeys } from './client-security.ts'
 import { connectTo } from './cluster.ts'
 import { failureText } from './server-error.ts'
@@ -68,9 +69,13 @@ export function warnOfUnused(
   used: readonly string[],
   io: CommandIo,
 ): void {
-  for (const key of properties.keys())
-    if (!used.includes(key) && !securityKeys.includes(key) && !isProviderKey(key))
-      io.stderr.write(`WARNING: ${key} has no effect on this tool\n`)
+  for (const key of properties.keys()) {
+    if (used.includes(key) || securityKeys.includes(key) || isProviderKey(key)) continue
+    const reason = reasonToIgnore(key)
+    io.stderr.write(
+      `WARNING: ${key} has no effect on this tool${reason === undefined ? '' : `: ${reason}`}\n`,
+    )
+  }
 }
 
 /** Reads the security settings from a file, for tools that ignore its other properties. */
@@ -80,7 +85,7 @@ export async function securityIn(file: string | null, io: CommandIo): Promise<Cl
   return clientSecurity(properties)
 }
 
-const adminKeys = ['bootstrap.servers', 'client.id', 'default.api.timeout.ms', 'request.timeout.ms']
+export const adminKeys = ['bootstrap.servers', 'client.id', 'default.api.timeout.ms', 'request.timeout.ms']
 
 /** Options of every tool that administers a cluster. */
 export const clusterOptions = {

@@ -20,6 +20,7 @@ import {
 import { contextOptions } from '@vivarium/platform/node'
 import { withoutSecrets } from '../tool/secrets.ts'
 import { ToolError } from '../tool/tool.ts'
+import { refusedClientKeys } from './client-keys.ts'
 
 export type ClientSecurity = Pick<ClusterOptions, 'tls' | 'sasl'>
 
@@ -54,6 +55,7 @@ export const securityKeys: readonly string[] = [
   'ssl.endpoint.identification.algorithm',
 ]
 
+const defaultEngineFactory = 'org.apache.kafka.common.security.ssl.DefaultSslEngineFactory'
 const mechanisms = ['GSSAPI', 'PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER']
 
 /** Reads the security settings for connections to brokers: TLS and SASL. */
@@ -74,6 +76,11 @@ export async function clientSecurity(properties: ReadonlyMap<string, string>): P
 }
 
 async function tlsOptions(properties: ReadonlyMap<string, string>): Promise<ClientSecurity['tls']> {
+  for (const [key, reason] of Object.entries(refusedClientKeys))
+    if (![undefined, '', defaultEngineFactory].includes(properties.get(key)))
+      throw new ToolError(
+        `${key} is not supported: ${reason}. Fix: remove it, and set ssl.truststore.location`,
+      )
   const values = {
     get: (name: string) => properties.get(`ssl.${name}`) ?? null,
     explain: (name: string) => ({ key: `ssl.${name}` }),
@@ -88,7 +95,7 @@ async function login(properties: ReadonlyMap<string, string>): Promise<ClientSec
   if (!mechanisms.includes(mechanism))
     throw new ToolError(`sasl.mechanism=${mechanism} is not supported: use ${mechanisms.join(', ')}`)
   const entry = loginOf(properties) ?? (await loginInEnvironment(mechanism))
-  refuseDisallowedModule(entry, jvmFlags())
+  refuseDisallowedModule(entry.module, jvmFlags())
   if (mechanism === 'GSSAPI') return kerberosLogin(entry, properties)
   if (mechanism === 'OAUTHBEARER') return oauthLogin(entry, properties)
   const { options } = entry

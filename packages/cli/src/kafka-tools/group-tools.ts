@@ -3,7 +3,7 @@
 import type { PartitionOffset } from '@vivarium/kafka-client'
 import { splitList } from '@vivarium/platform/internal/base'
 import { dryRunNotice } from '../tool/conventions.ts'
-import { UsageError } from '../tool/options.ts'
+import { type Options, UsageError } from '../tool/options.ts'
 import type { Output } from '../tool/output.ts'
 import { clusterOptions } from './client-properties.ts'
 import { paddedTable } from './table.ts'
@@ -32,6 +32,14 @@ export const groupOptions = {
   'dry-run': { about: 'Only show what a reset or a deletion would do.' },
   execute: { about: 'Execute the reset.' },
 } as const
+
+/** Refuses options that seem to narrow a change, but would not. */
+export function refuseIdleFilters(options: Options): void {
+  if (options.has('delete') && options.has('topic'))
+    throw new UsageError('--delete removes whole groups, and takes no --topic. Fix: use --delete-offsets')
+  for (const action of ['delete', 'delete-offsets', 'reset-offsets'])
+    options.refuseWith(action, ['state', 'type', 'members', 'offsets'])
+}
 
 /** Parses the comma-separated group states of `--state`, ignoring case. */
 export function statesIn(list: string | null, states: readonly string[]): string[] {

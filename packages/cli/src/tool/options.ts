@@ -31,6 +31,18 @@ export interface OptionSpec {
   valueWhenBare?: string
   /** Shown in the help. The code that reads the option must apply it. */
   default?: string
+  /** Set by `mootOption` and `ignoredOption`, on an option of Apache's tool that has no effect here. */
+  ignored?: { reason: string; isMoot: boolean }
+}
+
+/** Declares an option that has no meaning here, so that ignoring it is harmless. */
+export function mootOption(reason: string): OptionSpec {
+  return { about: `No effect: ${reason}.`, ignored: { reason, isMoot: true } }
+}
+
+/** Declares an option that is not supported. The tool warns, and continues without it. */
+export function ignoredOption(reason: string): OptionSpec {
+  return { about: `Not supported: ${reason}.`, ignored: { reason, isMoot: false } }
 }
 
 /**
@@ -114,12 +126,16 @@ export class Options<Name extends string = string> {
   readonly words: readonly string[]
   /** The names of the options that were given as positional arguments, without dashes. */
   readonly #plain: ReadonlySet<string>
+  /** The names of the options in the order of the command line, with repetitions. */
+  readonly order: readonly string[]
 
   constructor(
     values: ReadonlyMap<string, readonly string[]>,
     words: readonly string[] = [],
     plain: ReadonlySet<string> = new Set(),
+    order: readonly string[] = [],
   ) {
+    this.order = order
     this.#plain = plain
     this.#values = values
     this.words = words
@@ -231,7 +247,13 @@ export class Options<Name extends string = string> {
    * positional arguments.
    */
   with(more: ReadonlyMap<string, readonly string[]>, words = this.words): Options<Name> {
-    return new Options(new Map([...this.#values, ...more]), words, this.#plain)
+    return new Options(new Map([...this.#values, ...more]), words, this.#plain, this.order)
+  }
+
+  /** Throws a UsageError if `name` was given together with one of `others`, which would then be ignored. */
+  refuseWith(name: Name, others: readonly Name[]): void {
+    const [other] = this.has(name) ? this.among(others) : []
+    if (other !== undefined) throw new UsageError(`Option "[${other}]" can't be used with option "[${name}]"`)
   }
 
   /** Returns those of `names` that were given. */
@@ -252,6 +274,7 @@ export function parseOptions<Name extends string>(
   const values = new Map<string, string[]>()
   const words: string[] = []
   const plain = new Set<string>()
+  const order: string[] = []
   for (let i = 0; i < argv.length; i++) {
     const word = argv[i]!
     const [, given, , joined] = /^--([^=]+)(=(.*))?$/s.exec(fullWord(word, specs)) ?? []
@@ -272,6 +295,7 @@ export function parseOptions<Name extends string>(
       throw new UsageError(`--${given} is not supported: ${spec.unsupported[given]}`)
     const name = fullName(given, spec.options, specs)
     const option = specs[name]!
+    order.push(name)
     let value = joined
     if (option.argument === undefined) {
       if (value !== undefined) throw new UsageError(`Option ${name} does not take a value`)
@@ -295,7 +319,7 @@ export function parseOptions<Name extends string>(
     if (list.length > 1 && !option.isRepeatable && !option.isList && option.argument !== undefined)
       throw new UsageError(`Found multiple arguments for option ${name}, but you asked for only one`)
   }
-  return new Options(values, words, plain)
+  return new Options(values, words, plain, order)
 }
 
 /** Returns the option that a plain word stands for, and its value. */

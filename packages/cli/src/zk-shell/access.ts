@@ -27,7 +27,7 @@ const setAcl: ShellCommand = {
   async run(args, { zk, print, found }) {
     const path = args.words[0]!
     const acl = aclOf(args.words[1]!)
-    const version = versionOf(args)
+    const version = versionOf(args, 2)
     if (args.switches.has('R')) {
       for (const below of await subtree(zk, path)) {
         const request = zk.setAcl(below, acl, version)

@@ -57,7 +57,11 @@ export function numberOf(text: string, option: string): number {
   return Number(text)
 }
 
-/** The version given with `-v`; −1, which matches any, if it is missing. */
-export function versionOf({ values }: Arguments): number {
-  return numberOf(values.get('v') ?? '-1', '-v')
+/**
+ * The version given with `-v`; −1, which matches any, if it is missing. ZooKeeper 3.4's shell took the version
+ * after the command's `wordCount` arguments, and old scripts rely on that guard.
+ */
+export function versionOf({ values, words }: Arguments, wordCount: number): number {
+  const trailing = words.length === wordCount + 1 ? words[wordCount]!.match(/^-?\d+$/)?.[0] : undefined
+  return numberOf(values.get('v') ?? trailing ?? '-1', '-v')
 }

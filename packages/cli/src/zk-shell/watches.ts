@@ -17,15 +17,22 @@ const addWatch: ShellCommand = {
   },
 }
 
-const kinds: Readonly<Record<string, WatcherKind>> = { c: 'children', d: 'data', a: 'any' }
+const kinds: Readonly<Record<string, WatcherKind>> = {
+  c: 'children',
+  d: 'data',
+  p: 'persistent',
+  r: 'persistent-recursive',
+  a: 'any',
+}
 
 const removeWatches: ShellCommand = {
   name: 'removewatches',
   usage: 'path [-c|-d|-a] [-l]',
-  about: 'remove watches (-c of children, -d of data, -a all, -l even without a connection)',
-  switches: ['c', 'd', 'a', 'l'],
+  about:
+    'remove watches (-c of children, -d of data, -p persistent, -r persistent recursive, -a all, -l even without a connection)',
+  switches: [...Object.keys(kinds), 'l'],
   async run({ switches, words }, { zk }) {
-    const kind = kinds[['c', 'd', 'a'].find(letter => switches.has(letter)) ?? 'a']!
+    const kind = kinds[Object.keys(kinds).find(letter => switches.has(letter)) ?? 'a']!
     await zk.removeWatches(words[0]!, kind, null, { isLocal: switches.has('l') })
   },
 }

@@ -70,7 +70,7 @@ const set: ShellCommand = {
   async run(args, { zk, print, found }) {
     const [path, text] = args.words
     const data = Buffer.from(text!, args.switches.has('b') ? 'base64' : 'utf8')
-    const stat = await zk.setData(path!, data, versionOf(args))
+    const stat = await zk.setData(path!, data, versionOf(args, 2))
     found({ stat })
     if (args.switches.has('s')) print(statLines(stat))
   },
@@ -119,7 +119,7 @@ const remove: ShellCommand = {
   switches: ['dry-run'],
   values: ['v'],
   async run(args, context) {
-    const [path, version] = [args.words[0]!, versionOf(args)]
+    const [path, version] = [args.words[0]!, versionOf(args, 1)]
     if (!args.switches.has('dry-run')) return context.zk.delete(path, version)
     const { stat } = await context.zk.getChildren(path)
     if (version !== -1 && version !== stat.version)

@@ -57,7 +57,9 @@ export function resourcesIn(options: AclOptions): Resource[] {
       patternType,
     })),
   )
-  return options.has('cluster') ? [...named, theCluster] : named
+  // The cluster's ACLs are literal, so a filter for prefixed patterns must not select them.
+  const isExcluded = patternType === 'PREFIXED' && options.has('remove')
+  return options.has('cluster') && !isExcluded ? [...named, theCluster] : named
 }
 
 /** The operations for each type of resource that producers and consumers need. */
@@ -84,6 +86,25 @@ function operationOf(word: string): Operation {
   return found.replace(/(?!^)([A-Z])/g, '_$1').toUpperCase() as Operation
 }
 
+/** Refuses a command line on which an option would not narrow the ACLs to add or remove. */
+export function checkChange(options: AclOptions): void {
+  if (options.has('principal'))
+    throw new UsageError('--principal is only for --list. Fix: use --allow-principal or --deny-principal')
+  for (const role of ['producer', 'consumer']) options.refuseWith(role, ['operation'])
+  if (options.has('idempotent') && !options.has('producer'))
+    throw new UsageError('--idempotent is only for --producer')
+  if (resourcesIn(options).length === 0)
+    throw new UsageError('You must provide at least one resource, such as --topic, --group or --cluster')
+  for (const word of ['allow', 'deny'])
+    if (options.has(`${word}-host`) && !options.has(`${word}-principal`))
+      throw new UsageError(`--${word}-host needs --${word}-principal`)
+  const [filter] = options.among(['operation', 'producer', 'consumer'])
+  if (options.has('remove') && filter !== undefined && aclsIn(options).length === 0)
+    throw new UsageError(
+      `Without a principal, --remove deletes all ACLs of a resource, regardless of --${filter}. Fix: add --allow-principal or --deny-principal`,
+    )
+}
+
 /** The ACLs that a command line describes, one for each resource, principal, host and operation. */
 export function aclsIn(options: AclOptions): Acl[] {
   const resources = resourcesIn(options)
@@ -99,9 +120,10 @@ export function aclsIn(options: AclOptions): Acl[] {
     const operations = needs === null ? chosen : needs(resource.resourceType)
     return (['ALLOW', 'DENY'] as const).flatMap(permissionType => {
       const word = permissionType.toLowerCase()
-      const hosts = options.values(`${word}-host`)
+      const hosts = options.values(`${word}-host`).map(host => host.trim())
       return options
         .values(`${word}-principal`)
+        .map(principal => principal.trim())
         .flatMap(principal =>
           (hosts.length === 0 ? ['*'] : hosts).flatMap(host =>
             operations.map(operation => ({ ...resource, principal, host, operation, permissionType })),

@@ -7,6 +7,7 @@ import { tool } from '../../tool/tool.ts'
 import {
   type AclOptions,
   aclsIn,
+  checkChange,
   filtersOf,
   operationWords,
   resourcesIn,
@@ -82,6 +83,7 @@ const spec = {
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const action = options.action(['list', 'add', 'remove'], '--list, --add, --remove.')
   if (options.has('dry-run') && action !== 'remove') throw new UsageError('--dry-run is only for --remove')
+  if (action !== 'list') checkChange(options)
   return withCluster(options, io, async cluster => {
     if (action === 'add') await add(cluster, options, out)
     else if (action === 'list') await list(cluster, options, out)

@@ -11,7 +11,7 @@ import { parseProperties } from '@vivarium/platform'
 import { splitList } from '@vivarium/platform/internal/base'
 import { clusterOptions, noControllerListener, withCluster } from '../../kafka-tools/client-properties.ts'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
-import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
+import { type CommonOption, mootOption, type Options, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
 import { alterClients, type Changes, type ClientEntity, describeClients } from './client-entities.ts'
@@ -55,7 +55,7 @@ const spec = {
     'add-config-file': { argument: '<file>', about: 'A properties file with configs to set.' },
     'delete-config': { argument: '<k,k>', about: 'Configs to delete.' },
     all: { about: 'Also describe configs that have their default value.' },
-    force: { about: 'Accepted for compatibility.' },
+    force: mootOption('this tool never asks for confirmation'),
     zookeeper: {
       argument: '<host:port,…>',
       about: 'Not supported. Use --bootstrap-server.',
@@ -104,6 +104,7 @@ export const run = tool<Name>(
   spec,
   async (options, io, out) => {
     const action = options.action(['describe', 'alter'])
+    checkEntityOptions(options)
     const clients = clientsOf(options)
     const entity = clients === null ? entityOf(options) : null
     const changes = action === 'alter' ? await changesOf(options) : null
@@ -125,6 +126,29 @@ const clientTypes: Readonly<Record<string, ClientEntity['type']>> = {
   ips: 'ip',
 }
 
+/** The values of `--entity-name`, with null for each `--entity-default`. They pair with the types in order. */
+function entityNames(options: Given): (string | null)[] {
+  const names = options.values('entity-name').values()
+  return options.order
+    .filter(option => option === 'entity-name' || option === 'entity-default')
+    .map(option => (option === 'entity-name' ? names.next().value! : null))
+}
+
+/** Refuses options that name an entity, but would not take part in selecting one. */
+function checkEntityOptions(options: Given): void {
+  if (entityNames(options).length > options.values('entity-type').length)
+    throw new UsageError('Each --entity-name and --entity-default needs its own --entity-type')
+  const clients = clientsOf(options)
+  if (clients === null) return
+  const hasOther =
+    options.among(['topic', 'group', 'broker', 'broker-defaults', 'broker-logger']).length > 0 ||
+    options.values('entity-type').some(type => !Object.hasOwn(clientTypes, type))
+  if (hasOther) throw new UsageError('Only users and clients can be described or altered together')
+  if (new Set(clients.map(({ type }) => type)).size < clients.length)
+    throw new UsageError('Each entity type can be given only once')
+  if (options.has('zookeeper')) throw new UsageError('--zookeeper is not supported: use --bootstrap-server')
+}
+
 /** Users, client ids and addresses that the options name; null if they name something else. */
 function clientsOf(options: Given): ClientEntity[] | null {
   const found: ClientEntity[] = []
@@ -135,13 +159,13 @@ function clientsOf(options: Given): ClientEntity[] | null {
   }
   const types = options.values('entity-type')
   if (types.some(type => type in clientTypes)) {
-    const names = options.values('entity-name')
-    const missing = options.has('entity-default') ? null : undefined
+    const names = entityNames(options)
+    const missing = names.at(-1) === null ? null : undefined
     for (const [at, word] of types.entries()) {
       const type = Object.hasOwn(clientTypes, word) ? clientTypes[word] : undefined
       if (type === undefined)
         throw new UsageError('Only users and clients can be described or altered together')
-      found.push({ type, name: names[at] ?? missing })
+      found.push({ type, name: at < names.length ? names[at] : missing })
     }
   }
   if (options.has('alter') && found.some(({ name }) => name === undefined))

@@ -8,7 +8,7 @@ import {
 import { type ClientSecurity, clientSecurity } from '../../kafka-tools/client-security.ts'
 import { earliest, latest } from '../../kafka-tools/offsets.ts'
 import { takesTime } from '../../tool/conventions.ts'
-import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
+import { type CommonOption, ignoredOption, type Options, UsageError } from '../../tool/options.ts'
 import { formatterProperties, jsonPrinter, RecordPrinter } from './record-printer.ts'
 import { RecordTemplate } from './record-template.ts'
 
@@ -62,7 +62,7 @@ export const spec = {
     },
     'consumer.config': { argument: '<file>', about: 'Consumer properties file.' },
     'skip-message-on-error': { about: 'Skip records that cannot be printed.' },
-    'enable-systest-events': { about: 'Accepted for compatibility.' },
+    'enable-systest-events': ignoredOption('this tool prints no events for Apache’s system tests'),
   },
   short: {
     name: 'vivarium consume',
@@ -82,7 +82,7 @@ export const spec = {
 export type Name = keyof typeof spec.options
 type Given = Options<Name | CommonOption>
 
-const consumerProperties = [
+export const consumerProperties = [
   'auto.offset.reset',
   'bootstrap.servers',
   'client.id',
@@ -146,7 +146,7 @@ export async function settingsOf(options: Given, io: CommandIo): Promise<Setting
     ...startOf(options, properties),
     ...newestOf(options),
     groupId: groupOf(options, properties),
-    commits: properties.get('enable.auto.commit')?.trim() !== 'false',
+    commits: properties.get('enable.auto.commit')?.trim().toLowerCase() !== 'false',
     isReadCommitted: isolation === 'read_committed',
     maxMessages: options.integer('max-messages', { min: -1 }) ?? -1,
     timeoutMs: options.integer('timeout-ms', { min: -1 }) ?? -1,

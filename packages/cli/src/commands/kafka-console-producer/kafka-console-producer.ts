@@ -12,7 +12,7 @@ import { connectTo } from '../../kafka-tools/cluster.ts'
 import { type RecordSender, type RecordToSend, senderTo } from '../../kafka-tools/record-sender.ts'
 import { isFailure } from '../../kafka-tools/server-error.ts'
 import { Lines } from '../../lines.ts'
-import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
+import { type CommonOption, ignoredOption, mootOption, type Options, UsageError } from '../../tool/options.ts'
 import { tool } from '../../tool/tool.ts'
 import { type LineLayout, lineLayout, lineProperties, parseLine } from './line-reader.ts'
 
@@ -67,17 +67,25 @@ const spec = {
     },
     'metadata-expiry-ms': {
       argument: '<ms>',
-      about: 'How often to refresh metadata.',
-      default: '1000',
+      ...mootOption('this tool refreshes the metadata for each batch'),
     },
-    'max-block-ms': { argument: '<ms>', about: 'Accepted for compatibility.' },
+    'max-block-ms': {
+      argument: '<ms>',
+      ...ignoredOption('the request timeout and the retries limit how long a record may wait'),
+    },
     'max-memory-bytes': {
       argument: '<bytes>',
       about: 'Maximum memory for records that are waiting to be sent.',
       default: '33554432',
     },
-    'max-partition-memory-bytes': { argument: '<bytes>', about: 'Accepted for compatibility.' },
-    'socket-buffer-size': { argument: '<bytes>', about: 'Accepted for compatibility.' },
+    'max-partition-memory-bytes': {
+      argument: '<bytes>',
+      about: 'Maximum batch size; overrides --batch-size.',
+    },
+    'socket-buffer-size': {
+      argument: '<bytes>',
+      ...mootOption('the operating system sizes the socket buffers'),
+    },
     'line-reader': { argument: '<class>', about: 'Only the line reader is supported.' },
   },
   short: {
@@ -123,7 +131,7 @@ export const run = tool<Name>(spec, async (options, io) => {
   }
 })
 
-const usedProperties = [
+export const usedProperties = [
   'acks',
   'client.id',
   'compression.type',
@@ -131,7 +139,6 @@ const usedProperties = [
   'request.timeout.ms',
   'retries',
   'retry.backoff.ms',
-  'metadata.max.age.ms',
   'bootstrap.servers',
 ]
 
@@ -173,7 +180,11 @@ async function senderSettings(options: Given, io: CommandIo) {
 async function sendLines(sender: RecordSender, layout: LineLayout, options: Given, io: CommandIo) {
   const topic = options.required('topic')
   const isTyped = (io.stdin as NodeJS.ReadStream).isTTY === true
-  const maxBatchBytes = options.has('sync') ? 1 : (options.integer('batch-size', { min: 1 }) ?? 16_384)
+  const maxBatchBytes = options.has('sync')
+    ? 1
+    : (options.integer('max-partition-memory-bytes', { min: 1 }) ??
+      options.integer('batch-size', { min: 1 }) ??
+      16_384)
   const lingerMs = options.has('sync') ? 0 : (options.integer('timeout', { min: 0 }) ?? 1000)
   const maxHeldBytes = options.integer('max-memory-bytes', { min: 1 }) ?? 33_554_432
   const outbox = new Outbox(sender, maxBatchBytes, isTyped ? 0 : lingerMs, error => {

@@ -6,7 +6,7 @@ import {
   layoutProperties,
   warnOfUnused,
 } from '../../kafka-tools/client-properties.ts'
-import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
+import { type CommonOption, ignoredOption, type Options, UsageError } from '../../tool/options.ts'
 import { tool } from '../../tool/tool.ts'
 import { Printing } from '../kafka-console-consumer/printing.ts'
 import { formatterProperties, jsonPrinter, RecordPrinter } from '../kafka-console-consumer/record-printer.ts'
@@ -47,7 +47,7 @@ const spec = {
     },
     'command-config': { argument: '<file>', about: 'Consumer properties file.' },
     'consumer-config': { argument: '<file>', about: 'Deprecated name of --command-config.' },
-    'enable-systest-events': { about: 'Accepted for compatibility.' },
+    'enable-systest-events': ignoredOption('this tool prints no events for Apache’s system tests'),
   },
   short: {
     name: 'vivarium take',

@@ -1,4 +1,5 @@
 import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '@vivarium/kafka-client'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { decodeText } from '@vivarium/platform'
 import { splitList } from '@vivarium/platform/internal/base'
 import type { CommandIo } from '../../io.ts'
@@ -9,6 +10,7 @@ import {
   printDeletions,
   printDryRun,
   printNewOffsets,
+  refuseIdleFilters,
   statesIn,
 } from '../../kafka-tools/group-tools.ts'
 import {
@@ -20,7 +22,7 @@ import {
   groupsOf,
 } from '../../kafka-tools/groups.ts'
 import { parseCsv, type ResetTarget, resetOffsets } from '../../kafka-tools/offset-reset.ts'
-import { partitionsOf } from '../../kafka-tools/offsets.ts'
+import { byTopicAndPartition } from '../../kafka-tools/offsets.ts'
 import { resetOptions, resetScenarios, resetTargetOf } from '../../kafka-tools/reset-target.ts'
 import { errorText } from '../../kafka-tools/server-error.ts'
 import { paddedTable } from '../../kafka-tools/table.ts'
@@ -80,6 +82,7 @@ export const run = tool<Name>(
 
 function checkedAction(options: Given): (typeof actions)[number] {
   const action = options.action(actions)
+  refuseIdleFilters(options)
   const hasGroup = options.has('group') || options.has('all-groups')
   if (options.has('group') && options.has('all-groups'))
     throw new UsageError(`Option [${action}] takes only one of these options: [all-groups], [group]`)
@@ -187,6 +190,7 @@ const handlers: Record<
       cluster,
       [...byTopic].map(([topic, all]) => `${topic}:${all.map(({ partition }) => partition)}`),
     )
+    await checkCovered(cluster, options, [...byTopic.values()].flat())
     let exitCode = 0
     const results: (PartitionOffset & { group: string })[] = []
     for (const group of groups) {
@@ -268,7 +272,22 @@ async function scopeOf(
   committed: readonly PartitionOffset[],
 ): Promise<TopicPartition[]> {
   if (options.has('topic')) return namedPartitions(cluster, options.values('topic'))
-  return partitionsOf(cluster, [...new Set(committed.map(({ topic }) => topic))])
+  return committed.toSorted(byTopicAndPartition)
+}
+
+/** A reset from a file changes every partition in the file, so `--topic` must cover them all. */
+async function checkCovered(
+  cluster: Cluster,
+  options: Given,
+  inFile: readonly TopicPartition[],
+): Promise<void> {
+  if (!options.has('topic') || inFile.length === 0) return
+  const named = new Set((await namedPartitions(cluster, options.values('topic'))).map(partitionName))
+  const other = inFile.map(partitionName).find(name => !named.has(name))
+  if (other !== undefined)
+    throw new UsageError(
+      `The file also resets ${other}, which --topic does not name. Fix: remove that line, or --topic`,
+    )
 }
 
 const states = [

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { DecodedRecord } from '@vivarium/kafka-protocol'
-import { UsageError } from '../../tool/options.ts'
+import { mootOption, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { type Given, ToolError, tool } from '../../tool/tool.ts'
 import {
@@ -31,7 +31,10 @@ const spec = {
     'max-bytes': { argument: '<bytes>', about: 'Read only the beginning of each log.' },
     'verify-index-only': { about: 'Check indexes against the log without printing them.' },
     'index-sanity-check': { about: 'Only sanity-check the indexes.' },
-    'max-message-size': { argument: '<bytes>', about: 'Accepted for compatibility.' },
+    'max-message-size': {
+      argument: '<bytes>',
+      ...mootOption('this tool takes the size of each batch from the file'),
+    },
   },
   unsupported: {
     'cluster-metadata-decoder': 'this tool does not decode KRaft’s metadata log',

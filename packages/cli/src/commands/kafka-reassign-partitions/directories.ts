@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError } from '../../tool/tool.ts'
 import type { DirectoryMove } from './plan.ts'
@@ -15,6 +16,7 @@ export async function moveDirectories(
   moves: readonly DirectoryMove[],
   timeoutMs: number,
   out: Output,
+  verb: 'started' | 'cancelled' = 'started',
 ): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs
   const waiting = new Set(moves)
@@ -26,7 +28,7 @@ export async function moveDirectories(
   }
   const done = moves.filter(move => !waiting.has(move)).map(replicaName)
   if (done.length > 0)
-    out.result({ directories: done }, `Successfully started log directory moves for: ${done.join(',')}\n`)
+    out.result({ directories: done }, `Successfully ${verb} log directory moves for: ${done.join(',')}\n`)
   if (waiting.size > 0)
     throw new ToolError(
       `The brokers have not accepted these log directories within ${timeoutMs} ms: ${[...waiting].map(replicaName).join(',')}`,
@@ -77,4 +79,21 @@ export async function verifyDirectories(
     out.result({ ...move, state: text }, `Reassignment of replica ${replicaName(move)} is ${text}.\n`)
   }
   return isMoving
+}
+
+/** For each move that is in progress, returns the move that cancels it: one to the replica's current directory. */
+export async function revertingMoves(
+  cluster: Cluster,
+  moves: readonly DirectoryMove[],
+): Promise<DirectoryMove[]> {
+  const reverts: DirectoryMove[] = []
+  // A reassignment is often cancelled because one of its brokers is down, and that broker cannot be asked.
+  const live = new Set((await metadataOf(cluster, [])).brokers.map(({ nodeId }) => nodeId))
+  for (const move of moves.filter(({ broker }) => live.has(broker))) {
+    const directories = await cluster.retry(() => new Admin(cluster).describeLogDirs(move.broker, [move]))
+    const current = directories.find(({ replicas }) => replicas.some(({ isFuture }) => !isFuture))
+    const isMoving = directories.some(({ replicas }) => replicas.some(({ isFuture }) => isFuture))
+    if (isMoving && current !== undefined) reverts.push({ ...move, directory: current.path })
+  }
+  return reverts
 }

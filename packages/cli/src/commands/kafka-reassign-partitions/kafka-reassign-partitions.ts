@@ -10,7 +10,7 @@ import { dryRunNotice } from '../../tool/conventions.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { type Given, ToolError, tool } from '../../tool/tool.ts'
-import { moveDirectories, verifyDirectories } from './directories.ts'
+import { moveDirectories, revertingMoves, verifyDirectories } from './directories.ts'
 import { directoryMoves, formatPlan, type Placement, readPlan, readTopicsToMove } from './plan.ts'
 import { ongoingReassignments, placementsOf, submit } from './requests.ts'
 
@@ -88,6 +88,8 @@ export const run = tool<keyof typeof spec.options>(
       )
     if (options.has('dry-run') && chosen[0] !== 'execute')
       throw new UsageError('--dry-run is only for --execute')
+    for (const action of ['execute', 'verify', 'cancel'] as const)
+      options.refuseWith(action, ['broker-list', 'topics-to-move-json-file'])
     const { needs, run } = actions[chosen[0]!]!
     for (const name of needs) options.required(name)
     return withCluster(options, io, cluster => run(cluster, options, out))
@@ -274,8 +276,11 @@ async function cancel(cluster: Cluster, options: Options, out: Output): Promise<
       ? 'None of the specified partition reassignments are active.\n'
       : `Successfully cancelled partition reassignment${names.length > 1 ? 's' : ''} for: ${names.join(',')}\n`,
   )
+  const reverts = await revertingMoves(cluster, directoryMoves(plan))
+  if (reverts.length > 0)
+    await moveDirectories(cluster, reverts, options.integer('timeout') ?? 10_000, out, 'cancelled')
   // Apache's tool ends this line only if there is something to cancel.
-  out.text('None of the specified partition moves are active.')
+  else out.text('None of the specified partition moves are active.')
   if (!options.has('preserve-throttles'))
     await clearThrottles(cluster, [...new Set(plan.map(({ topic }) => topic))], out)
   return 0

@@ -4,7 +4,7 @@ import { clusterOptions, securityIn } from '../../kafka-tools/client-properties.
 import { connectTo, metadataOf } from '../../kafka-tools/cluster.ts'
 import { earliest, latest, offsetsAt } from '../../kafka-tools/offsets.ts'
 import { wholeName } from '../../kafka-tools/topic-names.ts'
-import { UsageError } from '../../tool/options.ts'
+import { mootOption, UsageError } from '../../tool/options.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
 import { untilSignal } from '../../until-signal.ts'
 import { compareReplicas, type ReplicatedPartition } from './replica-comparison.ts'
@@ -33,7 +33,7 @@ const spec = {
       about: 'Bytes to read from each replica at a time.',
       default: '1048576',
     },
-    'max-wait-ms': { argument: '<ms>', about: 'Accepted for compatibility.' },
+    'max-wait-ms': { argument: '<ms>', ...mootOption('this tool paces its fetches itself') },
   },
   examples: [
     'kafka-replica-verification.sh --bootstrap-server 127.0.0.1:9092 --topics-include orders --time -2',

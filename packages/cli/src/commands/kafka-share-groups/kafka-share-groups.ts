@@ -7,6 +7,7 @@ import {
   printDeletions,
   printDryRun,
   printNewOffsets,
+  refuseIdleFilters,
   statesIn,
 } from '../../kafka-tools/group-tools.ts'
 import { deleteGroup } from '../../kafka-tools/groups.ts'
@@ -62,6 +63,7 @@ export const run = tool<Name>(
     const action = options.action(actions, '--list, --describe, --delete, --reset-offsets, --delete-offsets.')
     const problem = problemOf(action, options)
     if (problem !== null) throw new UsageError(`Option [${action}] ${problem}`)
+    refuseIdleFilters(options)
     const retryForMs = options.integer('timeout', { min: 1 }) ?? 30_000
     return withCluster(options, io, cluster => handlers[action](cluster, options, io, out), { retryForMs })
   },

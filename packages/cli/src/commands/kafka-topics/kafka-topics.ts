@@ -19,7 +19,7 @@ import {
   topicNames,
 } from '../../kafka-tools/topics-by-broker.ts'
 import { dryRunNotice, dryRunOption } from '../../tool/conventions.ts'
-import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
+import { type CommonOption, mootOption, type Options, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
 import { parseReplicaAssignment } from './replica-assignment.ts'
@@ -71,11 +71,11 @@ const spec = {
     'at-min-isr-partitions': { about: 'Describe only partitions at min.insync.replicas.' },
     'partition-size-limit-per-response': {
       argument: '<count>',
-      about: 'Accepted for compatibility.',
+      ...mootOption('this tool gets all partitions in one response'),
     },
     'disable-rack-aware': { about: 'Assign replicas without regard to racks (with --zookeeper).' },
     ...dryRunOption,
-    force: { about: 'Accepted for compatibility.' },
+    force: mootOption('this tool never asks for confirmation'),
   },
   short: {
     name: 'vivarium topics',

@@ -69,6 +69,8 @@ const maxStopMs = 120_000
 export const run = tool(spec, async (options, io, out) => {
   const [action = '', file, ...more] = options.words
   if (action === 'version') return out.result({ version }, `Vivarium ${version} (ZooKeeper 3.9)\n`)
+  if (action === 'print-cmd')
+    throw new UsageError('print-cmd is not supported, because there is no Java command. Use start-foreground')
   if (!Object.hasOwn(actions, action) || more.length > 0)
     throw new UsageError(`Usage: zkServer.sh [--config <directory>] ${spec.words}`)
   const environment = zkEnvironment(options.filled('config'), file)
