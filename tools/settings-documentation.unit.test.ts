@@ -7,10 +7,12 @@ import { fileURLToPath } from 'node:url'
 import { topicKeys } from '../packages/broker/src/metadata/topic-configs.ts'
 import { groupKeys } from '../packages/broker/src/settings/group-settings.ts'
 import { brokerKeys } from '../packages/broker/src/settings/keys.ts'
-import { protections } from '../packages/broker/src/settings/protection.ts'
+import { pluginKeys } from '../packages/broker/src/settings/plugin-keys.ts'
 import type { ConfigKey } from '../packages/platform/src/index.ts'
 import { keys as registryKeys } from '../packages/registry/src/settings.ts'
+import { ignoredKeys } from '../packages/zookeeper-server/src/ignored-keys.ts'
 import { keys as serverKeys } from '../packages/zookeeper-server/src/settings-keys.ts'
+import { type Area, entries } from './interop/inventory/entries.ts'
 
 const begin =
   '<!-- The rest is made from the declarations: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts -->'
@@ -19,8 +21,8 @@ type Keys = Readonly<Record<string, ConfigKey<unknown>>>
 
 test('docs/reference/settings.md describes every setting as declared', () => {
   const parts = [
-    section('ZooKeeper servers', 'zoo.cfg', serverKeys),
-    section('Brokers', 'server.properties', brokerKeys),
+    section('ZooKeeper servers', 'zoo.cfg', { ...serverKeys, ...ignoredKeys }),
+    section('Brokers', 'server.properties', { ...brokerKeys, ...pluginKeys }),
     section('Schema registry', 'schema-registry.properties', registryKeys),
     `## Topics\n\nA topic without an override uses the broker’s setting.\n\n${topicTable()}`,
     `## Groups\n\nGroups that use the consumer protocol (KIP-848) and share groups can override these settings.\n\n${groupTable()}`,
@@ -28,16 +30,22 @@ test('docs/reference/settings.md describes every setting as declared', () => {
   checkGenerated('settings.md', parts.join('\n'))
 })
 
-test('docs/reference/compatibility.md lists every setting of Apache’s that has no effect or is refused', () => {
-  const refused = Object.entries(protections).map(([name, [, problem]]) => ({
-    name,
-    reason: `it ${problem}`,
-  }))
-  const parts = [
-    `### Ignored by ZooKeeper servers\n\n${reasonTable(ignoredIn(serverKeys))}`,
-    `### Ignored by brokers\n\n${reasonTable(ignoredIn(brokerKeys))}`,
-    `### Refused by brokers\n\nA value other than the default or one of Apache’s own classes stops the start.\n\n${reasonTable(refused)}`,
-  ]
+test('docs/reference/compatibility.md lists every setting and option of Apache’s that is not supported', () => {
+  const subjects = {
+    zookeeper: 'ZooKeeper servers and clients',
+    broker: 'brokers',
+    topic: 'topics',
+    client: 'the tools’ clients',
+    option: 'tools',
+    script: 'scripts',
+  }
+  const parts = Object.entries(subjects).flatMap(([area, subject]) => {
+    const gaps = [...entries[area as Area]].flatMap(([name, treatment]) =>
+      treatment.class === 'unsupported' ? { name, ...treatment } : [],
+    )
+    const byVerb = Map.groupBy(gaps, ({ isRefused }) => (isRefused ? 'Refused' : 'Ignored'))
+    return [...byVerb].map(([verb, rows]) => `### ${verb} by ${subject}\n\n${reasonTable(rows)}`).sort()
+  })
   checkGenerated('compatibility.md', parts.join('\n'))
 })
 
@@ -66,7 +74,7 @@ function reasonTable(settings: readonly { name: string; reason: string }[]): str
     const names = entries.map(({ name }) => `\`${name}\``).sort()
     return `| ${names.join(', ')} | ${reason} |`
   })
-  return `| settings | reason |\n|---|---|\n${rows.sort().join('\n')}\n`
+  return `| names | reason |\n|---|---|\n${rows.sort().join('\n')}\n`
 }
 
 test('every setting is used in the code, or its description says why it has no effect', () => {
