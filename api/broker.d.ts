@@ -458,6 +458,7 @@ export declare const brokerKeys: {
         readonly default: string;
         readonly about: string;
         readonly unsupported?: string;
+        readonly isMoot?: boolean;
         readonly dynamic?: 'per-broker' | 'cluster-wide';
         readonly topicKey?: string;
         readonly parse: (text: string) => string;

@@ -49,6 +49,7 @@ export interface ConfigKey<T> {
     readonly default: T;
     readonly about: string;
     readonly unsupported?: string;
+    readonly isMoot?: boolean;
     readonly dynamic?: 'per-broker' | 'cluster-wide';
     readonly topicKey?: string;
 }
@@ -278,6 +279,7 @@ export interface Property {
     value: string;
     where: string;
     misread?: string;
+    resolved?: ReadonlyMap<string, string>;
 }
 export declare class Quantiles {
     get count(): number;

@@ -15,7 +15,7 @@ export declare class App {
     streamMatching<K, V>(pattern: RegExp, options: $kafka_client.TopicOptions<K, V> & {
         key: $kafka_client.Format<K>;
     }): Stream<K, V>;
-    table<K, V>(topic: $kafka_client.Topic<K, V>, { history }?: TableOptions): Table<K, V>;
+    table<K, V>(topic: $kafka_client.Topic<K, V>, options?: TableOptions): Table<K, V>;
     globalTable<K, V>(topic: $kafka_client.Topic<K, V>): GlobalTable<K, V>;
     store<F extends AnyStores[string]>(name: string, formats: F): F & {
         readonly spec: StoreSpec;
@@ -108,6 +108,11 @@ export declare class Calls {
     stop(): void;
 }
 export type Changes = ReadonlyMap<Id, Buffer | null>;
+export interface ClockSource {
+    watermarkMs(): number | null;
+    onRecord(): void;
+    onAdvance(): void;
+}
 export declare class Cogrouped<K, R> {
     constructor(inputs: readonly Input<K, R>[], result: {
         start: () => R;
@@ -163,6 +168,10 @@ export interface Entry<K, V> {
 export type ErrorAction = 'stop' | 'skip' | {
     deadLetters: string;
 };
+export interface ExpiryOptions {
+    expireAfter: Duration;
+    idle?: Duration;
+}
 export type FixedWindowSpec = WindowSpec & {
     readonly type: 'tumbling' | 'hopping' | 'sliding';
 };
@@ -189,9 +198,12 @@ export declare class Grouped<K, V> {
         value: V;
     };
     constructor(flow: Flow);
+    count(name: string, expiry: ExpiryOptions): Table<K, number>;
     count(name: string): Table<K, number, never>;
+    reduce(name: string, combine: (result: V, value: V, key: K) => V, expiry: ExpiryOptions): Table<K, V>;
     reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<K, V, never>;
-    aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<K, R, never>;
+    aggregate<R>(name: string, aggregation: Aggregation<K, V, R> | Statistic<V, R>, expiry: ExpiryOptions): Table<K, R>;
+    aggregate<R>(name: string, aggregation: Aggregation<K, V, R> | Statistic<V, R>): Table<K, R, never>;
     cogroup<R>(aggregation: Aggregation<K, V, R>): Cogrouped<K, R>;
     window(spec: SessionSpec): SessionGrouped<K, V>;
     window(spec: FixedWindowSpec): WindowGrouped<K, V>;
@@ -248,12 +260,30 @@ export interface Operator {
     readonly calls?: CallLimits;
     readonly keepsHistory?: boolean;
     readonly takesOutdated?: boolean;
+    readonly time?: 'follows' | 'delays';
+    readonly clockNote?: string;
+    readonly looksUpTable?: boolean;
+    readonly expiresRows?: boolean;
+    readonly awaitsCalls?: boolean;
     build(task: TaskContext, next: Handler, node: Node): readonly Handler[];
     view?(task: TaskContext, node: Node): View;
 }
 export interface OriginalRecord extends RecordInfo {
     readonly key: Uint8Array | null;
     readonly value: Uint8Array | null;
+}
+export interface Page<K, V> {
+    readonly entries: Entry<K, V>[];
+    readonly next: string | null;
+}
+export interface PageOptions<K> {
+    prefix?: string | undefined;
+    from?: PlainKey<K> | undefined;
+    to?: PlainKey<K> | undefined;
+    fromMs?: number | undefined;
+    toMs?: number | undefined;
+    limit?: number | undefined;
+    after?: string | null | undefined;
 }
 export interface Part {
     readonly reads: readonly string[];
@@ -320,6 +350,15 @@ export interface RemoteTable<K, V> {
     get(key: PlainKey<K>, options?: {
         atMs?: number;
     }): Promise<V | null>;
+    lookup(key: PlainKey<K>, options?: {
+        atMs?: number;
+    } & StaleOptions): Promise<{
+        value: V | null;
+        stale: Staleness | null;
+    }>;
+    page(options?: PageOptions<K> & StaleOptions): Promise<Page<K, V> & {
+        stale: Staleness | null;
+    }>;
     entries(key?: PlainKey<K>, range?: ReadRange): Promise<Entry<K, V>[]>;
     changes(signal?: AbortSignal): AsyncIterable<Entry<K, V | null>>;
 }
@@ -344,7 +383,7 @@ export declare class SessionGrouped<K, V> {
     constructor(flow: Flow, windows: WindowSpec);
     count(name: string): Table<Windowed<K>, number>;
     reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V>;
-    aggregate<R>(name: string, aggregation: SessionAggregation<K, V, R>): Table<Windowed<K>, R>;
+    aggregate<R>(name: string, aggregation: SessionAggregation<K, V, R> | Statistic<V, R>): Table<Windowed<K>, R>;
 }
 export type SessionSpec = WindowSpec & {
     readonly type: 'session';
@@ -365,6 +404,13 @@ export interface SourceTopics {
         readonly partitions: number | null;
     } | null;
     readonly isGlobal: boolean;
+}
+export interface StaleOptions {
+    allowStale?: boolean;
+}
+export interface Staleness {
+    readonly lag: number;
+    readonly ageMs: number;
 }
 export interface StartOptions extends $kafka_client.ClusterOptions {
     guarantee?: 'at-least-once' | 'exactly-once';
@@ -403,6 +449,24 @@ export declare class StateStore {
     };
     committed(): void;
 }
+export interface Statistic<V, R, S = unknown> {
+    readonly stateOf: (value: V) => S;
+    combine(a: S, b: S): S;
+    resultOf(state: S): R;
+}
+export declare class StepClock {
+    newestMs: number;
+    constructor(time: {
+        value: number;
+    }, source: ClockSource);
+    get nowMs(): number;
+    get outputMs(): number;
+    observe(timestampMs: number): number;
+    advanceTo(timeMs: number): void;
+    onAdvance(listener: () => void): void;
+    holdOutput(earliestResultAt: (nowMs: number) => number): void;
+    settle(): void;
+}
 export interface StoreFormats<K, V> {
     readonly key: $kafka_client.Format<K>;
     readonly value: $kafka_client.Format<V>;
@@ -419,6 +483,8 @@ export interface StoreSpec {
     readonly changelog: string;
     readonly isSourceTopic: boolean;
     readonly timeOf?: AnyTimeOf | undefined;
+    readonly convertingKey?: $kafka_client.Format<unknown> | undefined;
+    readonly resultOf?: ((stored: unknown) => unknown) | undefined;
 }
 export declare class Stream<K, V> {
     readonly flow: Flow;
@@ -436,6 +502,7 @@ export declare class Stream<K, V> {
     flatMap<K2, W>(change: (value: V, key: K, record: RecordInfo) => Iterable<readonly [K2, W]>, format?: $kafka_client.Format<K2>): Stream<K2, W>;
     keyBy(select: (value: V, key: K, record: RecordInfo) => string): Stream<string, V>;
     keyBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format: $kafka_client.Format<K2>): Stream<K2, V>;
+    withTimestamp(select: (value: V, key: K, record: RecordInfo) => number): Stream<K, V>;
     peek(action: (value: V, key: K, record: RecordInfo) => void): Stream<K, V>;
     merge<W>(...others: readonly Stream<K, W>[]): Stream<K, V | W>;
     branch<T extends Readonly<Record<string, Test<K, V>>>>(tests: T): {
@@ -449,7 +516,7 @@ export declare class Stream<K, V> {
         key: $kafka_client.WriteFormat<K>;
         value: $kafka_client.WriteFormat<Exclude<V, null>>;
     }): void;
-    toTable(name: string, { history }?: TableOptions): Table<K, Exclude<V, null>>;
+    toTable(name: string, { history, ...expiry }?: TableOptions): Table<K, Exclude<V, null>>;
     groupByKey(): Grouped<K, V>;
     groupBy(select: (value: V, key: K, record: RecordInfo) => string): Grouped<string, V>;
     groupBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format: $kafka_client.Format<K2>): Grouped<K2, V>;
@@ -521,7 +588,7 @@ export declare class Table<K, V, Deleted extends null = null> {
 export interface TableAggregation<K, V, R> extends Aggregation<K, V, R> {
     subtract: (result: R, value: V, key: K) => R;
 }
-export interface TableOptions {
+export interface TableOptions extends Partial<ExpiryOptions> {
     history?: Duration;
 }
 export interface TableReader<K, V> {
@@ -533,6 +600,7 @@ export interface TableReader<K, V> {
         value: V;
         timestampMs: number;
     }[];
+    page(options?: PageOptions<K>): Page<K, V>;
 }
 export interface TaskContext {
     readonly at: MutableRecordInfo;
@@ -551,6 +619,10 @@ export interface TaskContext {
     drop(reason: 'late' | 'no-key' | 'no-value'): void;
     fail(error: unknown): void;
     addTimer(timer: Timer): void;
+    addClockTimer(timer: Timer, clock: StepClock): void;
+    clock(node: Node): StepClock;
+    dropLate(node: Node, key: unknown, value: unknown, windows?: number): void;
+    onLate(node: Node, handler: Handler): void;
     note(name: string): {
         value: number;
     };
@@ -562,11 +634,18 @@ export interface TaskProgress {
     dropped: number;
     lag: number;
     streamTimeMs: number;
+    watermark?: TaskWatermark | null;
 }
 export interface TaskStatus {
     readonly running: readonly string[];
     readonly restoring: readonly string[];
     readonly standby: readonly string[];
+}
+export interface TaskWatermark {
+    readonly timeMs: number;
+    readonly topic: string;
+    readonly partition: number;
+    readonly upstreamTask: string | null;
 }
 export type Test<K, V> = (value: V, key: K, record: RecordInfo) => boolean;
 export declare class TestDriver {
@@ -597,7 +676,9 @@ export declare class Topology {
     readonly nodes: readonly Node[];
     readonly subTopologies: readonly SubTopology[];
     readonly globalNodes: readonly Node[];
-    constructor(applicationId: string, nodes: readonly Node[]);
+    constructor(applicationId: string, nodes: readonly Node[], formats?: {
+        warn(message: string): void;
+    });
     get stores(): readonly StoreSpec[];
     get repartitionTopics(): readonly {
         name: string;
@@ -609,7 +690,7 @@ export declare class WindowGrouped<K, V> {
     constructor(flow: Flow, windows: WindowSpec);
     count(name: string): Table<Windowed<K>, number, never>;
     reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V, never>;
-    aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<Windowed<K>, R, never>;
+    aggregate<R>(name: string, aggregation: Aggregation<K, V, R> | Statistic<V, R>): Table<Windowed<K>, R, never>;
 }
 export interface WindowOptions {
     grace?: Duration;
@@ -651,25 +732,40 @@ export interface Work {
     readonly warmup: readonly string[];
     readonly shape: readonly Part[];
     readonly owners: Readonly<Record<string, string | null>>;
+    readonly standbys?: Readonly<Record<string, readonly string[]>>;
     readonly producers?: readonly string[];
     readonly matches?: readonly (readonly string[])[];
     readonly inputs?: readonly (readonly string[])[];
+    readonly hasWatermarks?: boolean;
 }
 export declare function app(id: string): App;
 export declare function asMermaid({ subTopologies }: DescribedTopology): string;
 export declare function asText({ application, subTopologies }: DescribedTopology): string;
+export declare function count(): Statistic<unknown, number>;
 export declare function describe(topology: Topology): DescribedTopology;
 export declare function describeApplication(cluster: $kafka_client.Cluster, id: string): Promise<ApplicationState | null>;
+export declare function distinctCount<V>(select: (value: V) => string | number | bigint): Statistic<V, number>;
 export declare const dropReasons: readonly ['late', 'future', 'no-key', 'no-value'];
 export declare function hopping(size: Duration, advance: Duration, options?: WindowOptions): FixedWindowSpec;
 export declare function inspectApplication(cluster: $kafka_client.Cluster, id: string, queries?: QueryClientOptions): Promise<ApplicationDetails | null>;
+export declare function max<V>(select: (value: V) => number): Statistic<V, number>;
+export declare function mean<V>(select: (value: V) => number): Statistic<V, number>;
+export declare function min<V>(select: (value: V) => number): Statistic<V, number>;
+export declare function percentiles<V, const P extends number>(percentages: readonly P[], select: (value: V) => number): Statistic<V, Record<`p${P}`, number>>;
 export declare function session(gap: Duration, options?: WindowOptions): SessionSpec;
 export declare function sessionKey<K>(key: $kafka_client.Format<K>): $kafka_client.Format<Windowed<K>>;
 export declare function sliding(difference: Duration, options?: WindowOptions): FixedWindowSpec;
 export declare function store<K, V>(key: $kafka_client.Format<K>, value: $kafka_client.Format<V>): StoreFormats<K, V>;
+export declare function sum<V>(select: (value: V) => number): Statistic<V, number>;
+export declare function summary<V, R>(fields: {
+    [Name in keyof R]: Statistic<never, R[Name]>;
+} & Record<string, Statistic<V, unknown>>): Statistic<V, R>;
 export declare function testDriver(application: App, options?: {
     startMs?: number;
 }): TestDriver;
+export declare function top<V>(n: number, score: (value: V) => number, { withTies }?: {
+    withTies?: boolean;
+}): Statistic<V, V[]>;
 export declare function tumbling(size: Duration, options?: WindowOptions): FixedWindowSpec;
 export declare function windowStore<K, V>(key: $kafka_client.Format<K>, value: $kafka_client.Format<V>, { keep }: {
     keep: Duration;

@@ -191,6 +191,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
@@ -200,6 +201,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
@@ -216,6 +218,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
@@ -225,6 +228,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
@@ -236,6 +240,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
@@ -248,6 +253,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
@@ -285,6 +291,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
@@ -300,6 +307,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
@@ -329,6 +337,7 @@ export declare const keys: {
         default: number;
         about: string;
         unsupported?: string;
+        isMoot?: boolean;
         dynamic?: 'per-broker' | 'cluster-wide';
         topicKey?: string;
         parse: (text: string) => number;
