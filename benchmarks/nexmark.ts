@@ -19,7 +19,7 @@ import { cpuSecondsOf, Servers } from './servers.ts'
 import { ours } from './sides.ts'
 
 export const method =
-  'Each round reads the whole backlog with exactly-once, as a new application in the same process. Before the rounds, each side repeats the query until a pass is no more than 5 % faster than the best so far. Wrong results are the missing or the surplus rows, whichever are more, as a share of the rows that SQLite computes.'
+  'Each round reads the whole backlog with exactly-once, as a new application in the same process. Before the rounds, each side repeats the query until a pass is no more than 5 % faster than the best so far. Wrong results are the share of the rows from SQLite that are missing, or the share of the written rows that SQLite lacks, whichever is larger.'
 
 interface Input {
   readonly queries: readonly Query[]
@@ -66,8 +66,9 @@ async function* measureOn(input: Input, options: Options): AsyncGenerator<Row> {
     const pass = async (worker: Worker) => {
       const id = `pass${++passes}`
       const { cpuSeconds, results } = await runPass(cluster, worker, query, id, input.topics)
-      const { missing, surplus } = differences(expected, closedBy(closedMs, results))
-      const wrong = Math.max(missing.length, surplus.length) / expected.length
+      const actual = closedBy(closedMs, results)
+      const { missing, surplus } = differences(expected, actual)
+      const wrong = Math.max(missing.length, surplus.length) / Math.max(expected.length, actual.length)
       return [
         more(titleOf(query), 'records/CPU s', records / cpuSeconds),
         less(`${titleOf(query)}: wrong results`, '%', 100 * wrong),
