@@ -3,7 +3,7 @@ import { type Connection, Fifo, type Network } from '@vivarium/platform'
 import type { Actor } from './actor.ts'
 import type { Operation } from './step.ts'
 import { KafkaOperations } from './timeline/kafka-operations.ts'
-import { ZooKeeperOperations } from './timeline/zookeeper-operations.ts'
+import { isInquiry, ZooKeeperOperations } from './timeline/zookeeper-operations.ts'
 
 export type Protocol = 'kafka' | 'zookeeper'
 
@@ -48,6 +48,8 @@ function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (tas
   const responses = new FrameDecoder(maxFrameBytes)
   const server = inner.remote.host
   let isOpen = true
+  /** Null until the first write. The bytes of a connection without frames are passed on unread. */
+  let isFramed: boolean | null = null
   let failure: Error | null = null
   const fail = () => {
     isOpen = false
@@ -89,7 +91,10 @@ function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (tas
     actor.step({ ...operation, phase: 'after', faults: ['dropResponse'], server, proceed, fail })
   }
   const write = (bytes: Uint8Array, onDone?: () => void) => {
-    requests.push(Buffer.from(bytes), enqueue)
+    const copy = Buffer.from(bytes)
+    isFramed ??= protocol === 'kafka' || !isInquiry(copy)
+    if (isFramed) requests.push(copy, enqueue)
+    else inner.write(copy)
     onDone?.()
     return true
   }
@@ -110,8 +115,11 @@ function watch(actor: Actor, inner: Connection, protocol: Protocol, finish: (tas
       inner.destroy()
     },
   }
-  inner.onData = chunk =>
-    responses.push(chunk, frame => actor.after(0, () => receive(frame, operations.response(frame))))
+  inner.onData = chunk => {
+    if (isFramed)
+      responses.push(chunk, frame => actor.after(0, () => receive(frame, operations.response(frame))))
+    else actor.after(0, () => isOpen && actor.enter(() => outer.onData(chunk)))
+  }
   inner.onClose = error => actor.after(0, () => finish(() => outer.onClose(failure ?? error)))
   return outer
 }

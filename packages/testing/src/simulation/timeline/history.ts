@@ -27,6 +27,15 @@ type Entry = Omit<TimelineEvent, 'line'> & { readonly text: () => string }
 
 const maxEntries = 200_000
 
+/** Explaining a run must not change its verdict, so an error becomes a part of the explanation. */
+function lineOf(text: () => string): string {
+  try {
+    return text()
+  } catch (error) {
+    return `an event cannot be described: ${error}`
+  }
+}
+
 /** The events of a run. */
 export class History {
   readonly #entries = new Fifo<Entry>()
@@ -48,7 +57,7 @@ export class History {
     if (this.#events !== null) return this.#events
     this.#events = this.#entries
       .takeAll()
-      .map(({ text, ...entry }) => ({ ...entry, line: text() }))
+      .map(({ text, ...entry }) => ({ ...entry, line: lineOf(text) }))
       .filter(({ line }) => line !== '')
     if (this.#dropped > 0)
       this.#events.unshift({

@@ -12,6 +12,7 @@ import {
   ustring,
   watcherEvent,
 } from '@vivarium/zookeeper-protocol'
+import { readFailoverQuestion } from '@vivarium/zookeeper-protocol/internal'
 import type { Actor } from '../actor.ts'
 import { brief } from '../brief.ts'
 import type { Operation } from '../step.ts'
@@ -74,6 +75,15 @@ const wordingOf = (type: number) => wordings.find(({ names }) => names.test(name
 
 function describe(type: number, body: Buffer): string {
   return wordingOf(type)?.request(new ByteReader(body)) ?? `sent a ${nameOf(type)} request`
+}
+
+/**
+ * Whether a connection's first bytes ask about the servers' health instead of opening a session. The reply to
+ * such an inquiry is plain text.
+ */
+export function isInquiry(bytes: Buffer): boolean {
+  const isFourLetterWord = /^[a-z]{4}/.test(bytes.toString('latin1', 0, 4))
+  return isFourLetterWord || readFailoverQuestion(bytes.subarray(4)) !== null
 }
 
 /** Reads the requests and responses of one connection to a ZooKeeper server. */
