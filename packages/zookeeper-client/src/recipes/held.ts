@@ -6,6 +6,7 @@ import type { State } from '../lifecycle.ts'
 import type { OptionNames } from '../option-names.ts'
 import { hasQuorum, isCode, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
+import { warnOfForeignContenders } from './foreign-contenders.ts'
 import { awaitTurn, createQueueNode, isOfCurrentSession, type QueueNode } from './queue-nodes.ts'
 import { removeOwn } from './znodes.ts'
 
@@ -164,8 +165,12 @@ export function acquire(
     for (;;) {
       signal?.throwIfAborted()
       const node = await createQueueNode(zk, path, nodePrefix, options.owner ?? '')
+      const blockerIn = (names: readonly string[]) => {
+        warnOfForeignContenders(zk, path, names, nodePrefix)
+        return blocker(names, node.name)
+      }
       try {
-        if (await awaitTurn(zk, node, names => blocker(names, node.name), signal)) return new Held(zk, node)
+        if (await awaitTurn(zk, node, blockerIn, signal)) return new Held(zk, node)
       } catch (error) {
         await removeOwn(zk, node.path)
         throw error

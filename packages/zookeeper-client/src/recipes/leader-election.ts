@@ -2,11 +2,13 @@ import { errorCode } from '@vivarium/zookeeper-protocol'
 import { ignore, persist } from '../persist.ts'
 import { childPath } from '../subtrees.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
+import { curatorLock, kazooLock } from './foreign-contenders.ts'
 import { acquire, type Held } from './held.ts'
 import { inOrder, predecessor } from './queue-nodes.ts'
 import { namesBelow } from './znodes.ts'
 
 const kind = 'latch-'
+const contenders = [kind, curatorLock, kazooLock]
 
 /**
  * A leadership term. Its `signal` aborts when the leadership is lost. Its `earlySignal` already aborts when
@@ -34,7 +36,7 @@ export async function* leadershipOf(
   while (!signal?.aborted) {
     let term: Term
     try {
-      term = await acquire(zk, path, kind, { ...options, owner: candidate }, predecessor(kind))
+      term = await acquire(zk, path, kind, { ...options, owner: candidate }, predecessor(...contenders))
     } catch (error) {
       if (signal?.aborted) return
       throw error
@@ -54,7 +56,7 @@ export async function* leadershipOf(
  */
 export async function candidatesOf(zk: ZooKeeper, path: string): Promise<string[]> {
   const candidates = await Promise.all(
-    inOrder(await namesBelow(zk, path), kind).map(name =>
+    inOrder(await namesBelow(zk, path), ...contenders).map(name =>
       // Skip a candidate whose znode has been deleted since the children were listed.
       persist(zk, () => zk.getData(childPath(path, name))).catch(ignore(errorCode.NONODE)),
     ),

@@ -1,8 +1,7 @@
 import type { ZooKeeper } from '../zookeeper.ts'
+import { curatorLock, kazooLock, kazooReadLock } from './foreign-contenders.ts'
 import { acquire, type Held, type WaitOptions } from './held.ts'
 import { predecessor } from './queue-nodes.ts'
-
-const kind = 'lock-'
 
 /**
  * Acquires a distributed exclusive lock. Clients get the lock in the order of their requests.
@@ -15,5 +14,5 @@ const kind = 'lock-'
  * await writeReport({ fencingToken: lock.token, signal: lock.signal })
  */
 export function acquireLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
-  return acquire(zk, path, kind, options, predecessor(kind))
+  return acquire(zk, path, curatorLock, options, predecessor(curatorLock, kazooLock, kazooReadLock))
 }
