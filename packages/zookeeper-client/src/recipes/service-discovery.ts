@@ -1,11 +1,12 @@
 import { type Deadline, deadlineNames, signalOf, withDeadline } from '../abortable.ts'
-import { checkName, checkPath, describe } from '../arguments.ts'
+import { checkName, checkNumber, checkPath, describe } from '../arguments.ts'
 import { warnOfUnknownOptions } from '../option-names.ts'
 import { childPath } from '../subtrees.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { Presence } from './presence.ts'
 import { isReceipt } from './receipts.ts'
-import { decodeInstance, encodeInstance, type ServiceInstance } from './service-entries.ts'
+import { enabledInstances, encodeInstance, type ServiceInstance } from './service-entries.ts'
+import { ServiceProvider } from './service-provider.ts'
 import { followChildTexts } from './watched-children.ts'
 import { namesBelow, uniqueId } from './znodes.ts'
 
@@ -68,7 +69,8 @@ export class ServiceDirectory<Payload = unknown> {
   }
 
   /**
-   * Returns a random enabled instance of a service. Waits until an instance is available.
+   * Returns the enabled instances of a service in turn (round robin), and waits if there is none. After the
+   * first call it answers from a cache, also while ZooKeeper is down.
    *
    * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
    * @example const { address, port } = await services.find('billing', { timeoutMs: 5_000 })
@@ -77,11 +79,31 @@ export class ServiceDirectory<Payload = unknown> {
     const zk = this.#zk
     const limits = { signal: signalOf(zk, 'find', options, deadlineNames), timeoutMs: options.timeoutMs }
     return await withDeadline(zk, `an instance in ${this.#pathOf(name)}`, limits, async signal => {
-      for await (const instances of this.follow(name, signal && { signal }))
-        if (instances.length > 0) return instances[zk.runtime.random.below(instances.length)]!
+      signal?.throwIfAborted()
+      const next = () => ServiceProvider.of(zk, this.#pathOf(name)).next(signal)
+      const cached = await next()
+      if (cached !== null) return cached as ServiceInstance<Payload>
+      for await (const instances of this.follow(name, signal && { signal })) {
+        const found = instances.length > 0 ? await next() : null
+        if (found !== null) return found as ServiceInstance<Payload>
+      }
       signal?.throwIfAborted()
       throw new Error(`no instance of ${name} was found before the client was closed`)
     })
+  }
+
+  /**
+   * Reports that a call to an instance has failed. `find` avoids that instance for `pauseMs`, 30 s by default,
+   * unless all instances have failed.
+   *
+   * @example services.noteError(await services.find('billing'))
+   */
+  noteError(
+    { name, id }: Pick<ServiceInstance, 'name' | 'id'>,
+    { pauseMs = 30_000 }: { pauseMs?: number } = {},
+  ): void {
+    checkNumber(pauseMs, 0, 'the option pauseMs')
+    ServiceProvider.pause(this.#zk, this.#pathOf(name), id, pauseMs)
   }
 
   /**
@@ -94,20 +116,8 @@ export class ServiceDirectory<Payload = unknown> {
     options: { signal?: AbortSignal } = {},
   ): AsyncGenerator<ServiceInstance<Payload>[], void, void> {
     const path = this.#pathOf(name)
-    for await (const entries of followChildTexts(this.#zk, path, signalOf(this.#zk, 'follow', options))) {
-      const instances: ServiceInstance<Payload>[] = []
-      for (const [id, text] of entries) {
-        const entry = decodeInstance<Payload>(text)
-        // Skip an invalid entry with a warning, so that clients can still find the other instances of the
-        // service.
-        if (entry === null)
-          this.#zk.runtime.log.warn(
-            `${childPath(path, id)} is left out: its data is not valid JSON for a service instance`,
-          )
-        else if (entry.enabled) instances.push(entry.instance)
-      }
-      yield instances
-    }
+    for await (const entries of followChildTexts(this.#zk, path, signalOf(this.#zk, 'follow', options)))
+      yield enabledInstances<Payload>(path, entries, this.#zk.runtime.log)
   }
 
   /**

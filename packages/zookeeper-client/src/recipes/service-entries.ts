@@ -2,6 +2,7 @@
 // `JsonInstanceSerializer`. That serializer uses Jackson, which also stores the payload's Java class. An
 // object gets the property `@class`, and a list or a long is written as `[class, value]`.
 import { isJsonObject, tryParseJson } from '@vivarium/platform/internal/base'
+import { childPath } from '../subtrees.ts'
 
 /** A running instance of a service. */
 export interface ServiceInstance<Payload = unknown> {
@@ -19,6 +20,11 @@ export interface ServiceInstance<Payload = unknown> {
  */
 const wrapperClass = /^(java\.(util|lang|math)\.[\w.$]+|\[+(L[\w.$]+;|[BCDFIJSZ]))(<.*>)?$/
 
+/** The template `{scheme}://{address}:{port}`, from which Spring Cloud's `getUri()` builds its result. */
+const uriSpec = {
+  parts: ['scheme', '://', 'address', ':', 'port'].map((value, i) => ({ value, variable: i % 2 === 0 })),
+}
+
 export function encodeInstance(
   instance: ServiceInstance,
   extras: { enabled: boolean; payloadClass: string | null | undefined; nowMs: number },
@@ -33,7 +39,7 @@ export function encodeInstance(
     payload: extras.payloadClass === null ? payload : withJavaClass(payload, extras.payloadClass),
     registrationTimeUTC: extras.nowMs,
     serviceType: 'DYNAMIC',
-    uriSpec: null,
+    uriSpec,
     // Old versions of Curator reject the `enabled` property, so it is written only for disabled instances.
     ...(!extras.enabled && { enabled: false }),
   })
@@ -49,15 +55,40 @@ function withJavaClass(payload: unknown, payloadClass: string | undefined): unkn
   return { '@class': payloadClass ?? 'java.util.LinkedHashMap', ...plain }
 }
 
+/** Decodes the children of a service's znode. An invalid entry must not hide the other instances. */
+export function enabledInstances<Payload>(
+  path: string,
+  texts: ReadonlyMap<string, string>,
+  log: { warn(message: string): void },
+): ServiceInstance<Payload>[] {
+  const instances: ServiceInstance<Payload>[] = []
+  for (const [id, text] of texts) {
+    const entry = decodeInstance<Payload>(text)
+    if (entry === null)
+      log.warn(`${childPath(path, id)} is left out: its data is not valid JSON for a service instance`)
+    else if (entry.enabled) instances.push(entry.instance)
+  }
+  return instances
+}
+
 /** Returns null if the text does not describe an instance. */
-export function decodeInstance<Payload>(
+function decodeInstance<Payload>(
   text: string,
 ): { instance: ServiceInstance<Payload>; enabled: boolean } | null {
   const entry = tryParseJson(text)
   if (!isJsonObject(entry) || typeof entry.name !== 'string') return null
   const { name, id, address, port, sslPort, payload, enabled } = entry
   const instance = { name, id, address, port: port ?? sslPort, payload: withoutJavaClass(payload ?? null) }
-  return { instance: instance as ServiceInstance<Payload>, enabled: enabled !== false }
+  return {
+    instance: instance as ServiceInstance<Payload>,
+    enabled: enabled !== false && isUpForSpring(payload),
+  }
+}
+
+/** Spring Cloud leaves out an instance whose metadata has a status other than `UP`. */
+function isUpForSpring(payload: unknown): boolean {
+  const status = isJsonObject(payload) && isJsonObject(payload.metadata) && payload.metadata.instance_status
+  return typeof status !== 'string' || status === '' || status.toUpperCase() === 'UP'
 }
 
 function withoutJavaClass(payload: unknown): unknown {

@@ -16,6 +16,10 @@ export async function* followChildTexts(
   for await (const changes of follow(zk, mirror, signal)) {
     if (!isFirst && changes.every(change => change.path === path)) continue
     isFirst = false
-    yield new Map([...mirror.childrenOf(path)].map(([name, { data }]) => [name, data?.toString() ?? '']))
+    yield childTexts(mirror, path)
   }
+}
+
+export function childTexts(mirror: TreeMirror, path: string): Map<string, string> {
+  return new Map([...mirror.childrenOf(path)].map(([name, { data }]) => [name, data?.toString() ?? '']))
 }
