@@ -135,7 +135,7 @@ export const queries = {
           top(1, ({ price }) => price, { withTies }),
         )
         .toStream()
-        .flatMap((found, { end }) => found.map(bid => [`${end}`, { ...bid, end }] as const))
+        .flatMap((found, { end }) => found.map(bid => [String(end), { ...bid, end }] as const))
     return highest('overall', highest('of-bidder', site.stream(bids).mapValues(briefBid)))
   },
 
