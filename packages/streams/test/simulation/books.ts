@@ -1,6 +1,18 @@
-import { type OutgoingRecord, Producer, readTopics } from '@vivarium/kafka-client'
+import { type OutgoingRecord, Producer } from '@vivarium/kafka-client'
 import type { Program } from '../../../test-support/src/simulation/host.ts'
-import { homes, type Order, type OutputName, orders, outputs, payments, shortMs, windowMs } from './shop.ts'
+import {
+  homes,
+  inputs,
+  type Order,
+  type OutputName,
+  orders,
+  outputs,
+  payments,
+  shop,
+  shortMs,
+  windowMs,
+} from './shop.ts'
+import { type Demand, type Results, readingInto, senderOf, type Workload } from './workload.ts'
 
 const customers = Array.from({ length: 40 }, (_, i) => `customer-${i}`)
 const products = ['tea', 'jam', 'oil', 'rye', 'fig']
@@ -11,15 +23,17 @@ interface Placed extends Order {
   readonly timeMs: number
 }
 
-/** `exact`: no result is missing or doubled. `complete`: none is missing or too low. */
-export type Demand = 'exact' | 'complete'
-
 /** The input and the results of the application, and their comparison. */
-export class Books {
+export class Books implements Workload {
+  readonly topics = [
+    ...inputs.map(name => ({ name, partitions: 2 })),
+    ...outputs.map(name => ({ name, partitions: 1 })),
+  ]
+  readonly build = shop
   readonly #placed: Placed[] = []
   readonly #paid = new Set<number>()
   readonly #homes = new Map<string, string>()
-  readonly #results = new Map<string, { key: string; value: number }[]>(outputs.map(name => [name, []]))
+  readonly #results: Results = new Map(outputs.map(name => [name, []]))
   /** Windows that begin at this time or later stay open. */
   #lastWindowMs = 0
 
@@ -55,12 +69,7 @@ export class Books {
       else this.#homes.set(customer, city)
       return { topic: homes.name, key: customer, value: city }
     }
-    // Metadata that is out of date could not be read again during a long fault.
-    const send = async (records: readonly OutgoingRecord[]) => {
-      while (!(await Promise.allSettled(records.map(({ topic }) => cluster.topic(topic)))).every(isFulfilled))
-        await process.pause(100)
-      await producer.send(records)
-    }
+    const send = senderOf(process, cluster, producer)
     while (!process.isStopping) {
       const timeMs = cluster.clock.wallMs()
       const some = Array.from({ length: chance.between(1, 4) }, () => chance.pick(customers))
@@ -72,15 +81,7 @@ export class Books {
   }
 
   /** Reads the committed results. */
-  readonly reading: Program = async process => {
-    await using cluster = process.connect()
-    const end = new AbortController()
-    void process.stopping.then(() => end.abort())
-    const from = outputs.map(topic => ({ topic, last: Number.POSITIVE_INFINITY }))
-    for await (const records of readTopics(cluster, from, { isReadCommitted: true, signal: end.signal }))
-      for (const { topic, key, value } of records)
-        this.#results.get(topic)!.push({ key: `${key}`, value: Number(`${value}`) })
-  }
+  readonly reading = readingInto(this.#results)
 
   /** Describes the results that violate the guarantee. */
   mistakes(demand: Demand): string[] {
@@ -149,8 +150,4 @@ function tally(keys: Iterable<string>): Tally {
 
 function windowOf(timeMs: number): number {
   return timeMs - (timeMs % windowMs)
-}
-
-function isFulfilled({ status }: PromiseSettledResult<unknown>): boolean {
-  return status === 'fulfilled'
 }

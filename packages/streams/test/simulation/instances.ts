@@ -4,6 +4,7 @@ import type { StartOptions } from '../../src/index.ts'
 import { Instance } from '../../src/runtime/instance.ts'
 import { type Disk, foldersOn } from './disk.ts'
 import { shop } from './shop.ts'
+import type { Workload } from './workload.ts'
 
 // Without a subscriber, clients print a warning whenever the simulated brokers are down.
 subscribe('vivarium:kafka-client:warning', () => {})
@@ -24,12 +25,13 @@ export interface Service {
   downUntilMs: number | null
 }
 
-/** A program that runs one instance of the shop. */
+/** A program that runs one instance of an application. */
 export function running(
   { hasCalls, hasBreaker, isStatic, diskMs, ...options }: Variant,
   disk: Disk,
   service: Service,
   onAssigned: () => void,
+  build: Workload['build'] = shop,
 ): Program {
   return async process => {
     const { site, name, address } = process
@@ -48,7 +50,7 @@ export function running(
         if (type === 'assigned') onAssigned()
       },
     }
-    const { topology } = shop(hasCalls ? check : null, hasBreaker)
+    const { topology } = build(hasCalls ? check : null, hasBreaker)
     const instance = new Instance(topology, settings, foldersOn(disk, diskMs, process))
     try {
       await instance.start()

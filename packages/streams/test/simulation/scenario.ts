@@ -4,11 +4,12 @@ import { World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process } from '../../../test-support/src/simulation/host.ts'
 import { recoveryMs, Site } from '../../../test-support/src/simulation/site.ts'
-import { Books, type Demand } from './books.ts'
+import { BatchModel } from './batch-model.ts'
+import { Books } from './books.ts'
 import { Disk } from './disk.ts'
 import { disturb, type Scene } from './faults.ts'
 import { running, type Service, type Variant } from './instances.ts'
-import { inputs, outputs } from './shop.ts'
+import type { Demand, Workload } from './workload.ts'
 
 export interface Outcome {
   steps: number
@@ -27,8 +28,12 @@ const settledMs = 2_000
 export async function live(seed: number): Promise<Outcome> {
   const world = new World(seed)
   const { chance } = world
-  const site = new Site(world, [...inputs, ...outputs])
-  const books = new Books()
+  const isBatch = process.env.ONLY === 'batch' || seed % 7 >= 4
+  const books = isBatch ? new BatchModel(chance) : new Books()
+  const site = new Site(
+    world,
+    books.topics.map(({ name }) => name),
+  )
   const isCalm = seed % 5 === 0
   const variant: Variant = {
     guarantee: seed % 3 === 0 ? 'at-least-once' : 'exactly-once',
@@ -45,7 +50,7 @@ export async function live(seed: number): Promise<Outcome> {
   await using cleanup = new AsyncDisposableStack()
   const disks = [1, 2, 3].map(() => cleanup.use(new Disk(seed % 4 === 0 ? 'rocksdb' : 'memory')))
   try {
-    const scene = await begin(site, variant, disks)
+    const scene = await begin(site, books, variant, disks)
     const writer = new Host('writer', '10.0.5.2', site, books.writing)
     writer.start()
     for (let round = chance.between(4, 12); round > 0; round--) {
@@ -67,21 +72,28 @@ export async function live(seed: number): Promise<Outcome> {
   return { steps: world.steps, events: site.events, acknowledged: books.acknowledged }
 }
 
-/** Starts the brokers, and creates the topics of the shop. */
-export async function startWithTopics(site: Site): Promise<void> {
+/** Starts the brokers, and creates the topics of a workload. */
+export async function startWithTopics(site: Site, { topics }: Workload = new Books()): Promise<void> {
   const { world, cluster } = site
   await start(cluster)
   const admin = new Process('admin', '10.0.5.1', site).connect()
-  const topics = [
-    ...inputs.map(name => ({ name, partitions: 2 })),
-    ...outputs.map(name => ({ name, partitions: 1 })),
-  ]
   await during(world, 'the topics are there', new Admin(admin).createTopics(topics))
 }
 
 /** Starts the brokers, and one or two of three instances. */
-async function begin(site: Site, variant: Variant, disks: readonly Disk[]): Promise<Scene> {
-  await startWithTopics(site)
+async function begin(
+  site: Site,
+  workload: Workload,
+  variant: Variant,
+  disks: readonly Disk[],
+): Promise<Scene> {
+  await startWithTopics(site, workload)
+  if (workload.filling)
+    await during(
+      site.world,
+      'the backlog is written',
+      workload.filling(new Process('filler', '10.0.5.4', site)),
+    )
   const assigned = { atMs: 0 }
   const onAssigned = () => {
     assigned.atMs = site.world.nowMs
@@ -89,7 +101,12 @@ async function begin(site: Site, variant: Variant, disks: readonly Disk[]): Prom
   const service: Service = { downUntilMs: null }
   const instances = disks.map((disk, i) => ({
     disk,
-    host: new Host(`i${i + 1}`, `10.0.5.${11 + i}`, site, running(variant, disk, service, onAssigned)),
+    host: new Host(
+      `i${i + 1}`,
+      `10.0.5.${11 + i}`,
+      site,
+      running(variant, disk, service, onAssigned, workload.build),
+    ),
   }))
   for (const { host } of instances.slice(0, site.world.chance.between(1, 2))) host.start()
   return { site, instances, service, assigned }
@@ -99,7 +116,7 @@ async function begin(site: Site, variant: Variant, disks: readonly Disk[]): Prom
  * Waits for the correct results and a stable group, stops the instances, and checks that nothing was added to
  * them meanwhile.
  */
-async function finish({ site, instances, assigned }: Scene, books: Books, demand: Demand): Promise<void> {
+async function finish({ site, instances, assigned }: Scene, books: Workload, demand: Demand): Promise<void> {
   const { world } = site
   const hosts = instances.map(({ host }) => host)
   const reader = new Host('reader', '10.0.5.3', site, books.reading)
