@@ -38,14 +38,10 @@ rest
   })
   .to(samples)
 
-/**
- * Lines per minute, by service and level. After a pause, the application reads the backlog of each partition at its own pace, so the lines
- * of one service arrive as far out of order as the pause was long. The grace period must cover that, or lines are dropped as late. A long
- * grace period delays no count.
- */
+/** Lines per minute, by service and level, for the last day. A shipper may deliver a line a minute late. */
 export const perMinute = all
   .groupBy(line => `${line.service} ${line.level}`)
-  .window(tumbling('1m', { grace: '1d' }))
+  .window(tumbling('1m', { grace: '1m', keep: '1d' }))
   .count('lines-per-minute')
 
 /** The newest problems that contain a word. */

@@ -16,13 +16,10 @@ export const guarantee = 'exactly-once'
 export const analysis = app('real-time-analysis')
 const all = analysis.stream(clicks)
 
-/**
- * The pages with the most clicks, for each minute. The grace period covers a pause of the application, after which the clicks of different
- * partitions arrive as far out of order as the pause was long.
- */
+/** The pages with the most clicks, for each minute. A click may arrive ten seconds late. */
 export const topPages = all
   .groupBy(click => click.page)
-  .window(tumbling('1m', { grace: '1d' }))
+  .window(tumbling('1m', { grace: '10s' }))
   .count('clicks-per-page')
   .toStream()
   .map((count, { key, start }) => [`${new Date(start).toISOString().slice(0, 16)}`, { page: key, count }])

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
-import { Admin, Cluster } from '@vivarium/kafka-client'
-import { app, int64, text, topic } from '@vivarium/streams'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { app, int64, text, topic, tumbling } from '@vivarium/streams'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { run } from '../src/commands/streams.ts'
@@ -13,10 +13,10 @@ async function output(...argv: string[]): Promise<[number, string]> {
   const stdout = new PassThrough()
   const io = { stdout, stderr: stdout, isTty: false } as unknown as CommandIo
   const code = await run(argv, io)
-  return [code, `${stdout.read() ?? ''}`]
+  return [code, (await stdout.end().toArray()).join('')]
 }
 
-test('`vivarium streams` lists applications with their tasks and lag', async () => {
+test('`vivarium streams` lists applications with their tasks, lag and watermarks', async () => {
   await using servers = await InspectableCluster.start(1)
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })
   await new Admin(cluster).createTopics([
@@ -30,8 +30,10 @@ test('`vivarium streams` lists applications with their tasks and lag', async () 
   site
     .stream(clicks)
     .groupByKey()
+    .window(tumbling('1h'))
     .count('total')
     .toStream()
+    .keyBy((_, { key }) => key)
     .to(topic('counts', { value: int64 }))
   await using running = await site.start({
     bootstrapServers: servers.bootstrap,
@@ -46,4 +48,9 @@ test('`vivarium streams` lists applications with their tasks and lag', async () 
   assert.equal(code, 0, table)
   assert.match(table, new RegExp(`site +│ Stable +│ ${running.address} +│ 0_0 0_1 +│ – +│ 0 +│ 0`))
   assert.equal(JSON.parse((await output('--json', ...server))[1])[0].id, 'site')
+  await using producer = new Producer(cluster)
+  const now = new Date()
+  await producer.send([{ topic: 'clicks', key: 'ann', value: '/', timestampMs: now.getTime() }])
+  const row = new RegExp(`site +│ 0_0 +│ ${now.toJSON()} +│ clicks-0`)
+  await until(async () => row.test((await output('--watermarks', ...server))[1]))
 })

@@ -7,6 +7,7 @@ export { ReplicationKeeper, replicationRecord } from './admin/replication-keeper
 export { ReplicationThrottles } from './admin/replication-throttles.ts'
 export { obstacleToUndelete, undelete } from './admin/undelete.ts'
 export { clusterOptionsOf } from './cluster/cluster-options.ts'
+export { confirmedEnds } from './cluster/confirmed-ends.ts'
 export {
   type Assignment,
   decodeAssignment,

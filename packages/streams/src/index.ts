@@ -2,7 +2,7 @@ export { type App, app } from './app.ts'
 export type { CalledRecord } from './calls/calls.ts'
 export type { CallOptions } from './calls/limits.ts'
 export { asMermaid, asText, type DescribedStep, type DescribedTopology, describe } from './describe.ts'
-export type { CommitReport, TaskProgress } from './diagnostics.ts'
+export type { CommitReport, TaskProgress, TaskWatermark } from './diagnostics.ts'
 export type { Cogrouped, CogroupedSessions, CogroupedWindows } from './dsl/cogrouped.ts'
 export type { ExpiryOptions } from './dsl/expiry.ts'
 export type {

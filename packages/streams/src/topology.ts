@@ -49,6 +49,8 @@ export interface Operator {
   readonly looksUpTable?: boolean
   /** @internal Whether the clock deletes rows, and must therefore wait for the streams that look them up. */
   readonly expiresRows?: boolean
+  /** @internal Whether both inputs are tables, and an update of one looks up the row of the other. */
+  readonly joinsTables?: boolean
   /** @internal Whether a record is forwarded only when its asynchronous call has finished. */
   readonly awaitsCalls?: boolean
   /** A handler for each input, in their order. Results given to `next` go to all child nodes. */

@@ -7,15 +7,22 @@ import { tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'vivarium streams',
-  about: 'Show running stream applications: instances, tasks, lag and restore progress.',
+  about: 'Show running stream applications: instances, tasks, lag, restore progress and watermarks.',
   words: '[application]',
   runsBare: true,
   defaultCluster: 'local',
   misuseExitCode: 2,
-  options: clusterOptions,
+  options: {
+    ...clusterOptions,
+    watermarks: {
+      about:
+        'List the watermark of each task, and the input that holds it back. On by default in a terminal.',
+    },
+  },
   examples: [
     'vivarium streams',
     'vivarium streams shop --json',
+    'vivarium streams shop --watermarks',
     'vivarium streams --bootstrap-server 127.0.0.1:9092',
   ],
 } as const
@@ -34,6 +41,7 @@ export const run = tool(spec, async (options, io, out) => {
   )
   for (const application of found) out.result(application, '')
   out.text(found.length === 0 ? 'No stream application is running.\n' : asTable(found, io))
+  if (out.isForTerminal || options.has('watermarks')) out.text(watermarkTable(found, io))
 })
 
 function asTable(applications: readonly ApplicationDetails[], io: CommandIo): string {
@@ -46,6 +54,24 @@ function asTable(applications: readonly ApplicationDetails[], io: CommandIo): st
     }),
   )
   return ownTable(['application', 'state', 'instance', 'tasks', 'standbys', 'lag', 'restoring'], rows, io)
+}
+
+/** Returns an empty text if no task has a watermark. */
+function watermarkTable(applications: readonly ApplicationDetails[], io: CommandIo): string {
+  const rows = applications.flatMap(({ id, tasks }) =>
+    tasks
+      .toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }))
+      .flatMap(({ id: task, watermark }) => {
+        if (!watermark) return []
+        const { timeMs, topic, partition, upstreamTask } = watermark
+        const time = timeMs < 0 ? '–' : (new Date(timeMs).toJSON() ?? `${timeMs}`)
+        const writer = upstreamTask === null ? '' : ` from task ${upstreamTask}`
+        return [[id, task, time, `${topic}-${partition}${writer}`]]
+      }),
+  )
+  return rows.length === 0
+    ? ''
+    : `\n${ownTable(['application', 'task', 'watermark', 'held back by'], rows, io)}`
 }
 
 function total(tasks: readonly ApplicationTask[], what: 'lag' | 'restoring'): number {

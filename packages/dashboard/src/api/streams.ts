@@ -15,6 +15,8 @@ export interface StreamsTask {
   restoring: number | null
   /** Records that it has dropped, by reason: `late`, `future`, `no-key` and `no-value`. */
   dropped?: Record<string, number> | undefined
+  /** Its watermark (−1 at first) and the input that holds it back. Missing if the task uses no watermarks. */
+  watermark?: { timeMs: number; topic: string; partition: number; upstreamTask: string | null } | undefined
   /** Instances with a standby replica of its state. */
   copies: string[]
 }

@@ -49,6 +49,7 @@ export class Streams {
               lag: task.lag,
               restoring: isComplete ? task.restoring : null,
               dropped: { ...task.dropped },
+              watermark: task.watermark ?? undefined,
               copies: instances.filter(({ standby }) => standby.includes(task.id)).map(nameOf),
             })),
         }

@@ -11,8 +11,10 @@ import { checkArguments } from './arguments.ts'
 import { type Flow, plainJson, valueFormat } from './builder.ts'
 import { Cogrouped } from './cogrouped.ts'
 import { type ExpiryOptions, expiring } from './expiry.ts'
+import { lateStream } from './late.ts'
 import { repartitionIfNeeded } from './repartition.ts'
 import type { Statistic } from './statistics.ts'
+import type { Stream } from './stream.ts'
 import type { Table } from './table.ts'
 
 export interface Aggregation<K, V, R> {
@@ -136,6 +138,7 @@ export class Grouped<K, V> {
 export class WindowGrouped<K, V> {
   readonly #flow: Flow
   readonly #windows: WindowSpec
+  readonly #aggregations: string[] = []
 
   constructor(flow: Flow, windows: WindowSpec) {
     this.#flow = flow
@@ -164,7 +167,22 @@ export class WindowGrouped<K, V> {
     return this.#aggregate(name, folding(aggregation), aggregation.value)
   }
 
+  /**
+   * Returns the records that the aggregation `name` drops as late, with their timestamps and headers. A record
+   * appears once if it has missed any of its hopping windows, or all of its sliding windows.
+   *
+   * @throws {TypeError} If `name` is not an aggregation of this object.
+   * @example
+   * const hours = orders.groupByKey().window(tumbling('1h', { grace: '5m' }))
+   * hours.count('hourly')
+   * hours.late('hourly').to(topic('late-orders', { value: json<Order>() }))
+   */
+  late(name: string): Stream<K, V> {
+    return lateStream(this.#flow, this.#aggregations, name)
+  }
+
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<Windowed<K>, R, never> {
+    this.#aggregations.push(name)
     return aggregatedByWindow(this.#flow, this.#windows, name, value, how)
   }
 }
@@ -173,6 +191,7 @@ export class WindowGrouped<K, V> {
 export class SessionGrouped<K, V> {
   readonly #flow: Flow
   readonly #windows: WindowSpec
+  readonly #aggregations: string[] = []
 
   constructor(flow: Flow, windows: WindowSpec) {
     this.#flow = flow
@@ -214,7 +233,13 @@ export class SessionGrouped<K, V> {
     return this.#aggregate(name, { ...folding(aggregation), merge }, aggregation.value)
   }
 
+  /** Like `WindowGrouped.late`: returns the records that arrive after their session has closed. */
+  late(name: string): Stream<K, V> {
+    return lateStream(this.#flow, this.#aggregations, name)
+  }
+
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<Windowed<K>, R> {
+    this.#aggregations.push(name)
     return aggregatedByWindow(this.#flow, this.#windows, name, value, how)
   }
 }

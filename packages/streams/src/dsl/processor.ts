@@ -13,7 +13,7 @@ export interface ProcessorOptions<K, V, K2, W, S extends AnyStores> {
   process: (value: V, key: K, context: ProcessorContext<S>, record: RecordInfo) => Results<K2, W>
   timers?: readonly {
     every: Duration
-    /** Stream time advances with record timestamps, wall-clock time with the system clock. */
+    /** A stream-time timer follows the watermark, and a wall-clock timer follows the system clock. */
     by: 'stream-time' | 'wall-clock'
     run: (context: ProcessorContext<S>, nowMs: number) => Results<K2, W>
   }[]

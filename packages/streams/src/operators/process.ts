@@ -5,7 +5,7 @@ import { type AnyStores, type OpenStores, openStore } from './processor-stores.t
 
 export interface ProcessorContext<S extends AnyStores> {
   readonly stores: OpenStores<S>
-  /** Stream time: the largest timestamp this task has seen. */
+  /** Stream time: the largest timestamp this task has seen. Earlier records may still follow. */
   readonly streamTimeMs: number
   readonly wallClockMs: number
 }

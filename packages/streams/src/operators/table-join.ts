@@ -63,6 +63,7 @@ export function joinTables(kind: JoinKind, combine: Combine): Operator {
   }
   return {
     type: `${kind} join of tables`,
+    joinsTables: true,
     build: (task, next, node) => {
       const [left, right] = node.inputs.map(input => task.view(input)) as [View, View]
       const handler = (other: View, isLeft: boolean) => (key: unknown, value: unknown, old: unknown) => {

@@ -33,7 +33,7 @@ export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Fold
       const clock = task.clock(node)
       const closing = emit === 'close' ? new Closing(task, spec, windows, clock, next) : null
       task.onFlush(() => {
-        const expiredMs = clock.nowMs - windows.retentionMs
+        const expiredMs = clock.expiryMs - windows.retentionMs
         if (expiredMs > 0) rows.expireBefore(Math.floor(expiredMs / advanceMs) * advanceMs)
       })
       return [

@@ -1,9 +1,11 @@
 import { Admin, type Cluster, type PartitionOffset } from '@vivarium/kafka-client'
 import type { DescribedTopology } from '../describe.ts'
+import type { TaskWatermark } from '../diagnostics.ts'
 import { type DropReason, droppedNote, dropReasons } from '../drops.ts'
-import { readNotes } from '../runtime/notes.ts'
+import { type Notes, readNotes } from '../runtime/notes.ts'
 import type { QueryClientOptions } from '../runtime/options.ts'
 import type { RestoreProgress } from '../runtime/state-reader.ts'
+import { watermarkIn } from '../runtime/watermark-notes.ts'
 import { accessTo, queryServer } from './http-client.ts'
 import { type ApplicationState, describeGroupOf } from './owners.ts'
 
@@ -15,6 +17,8 @@ export interface ApplicationTask {
   readonly restoring: number
   /** Records dropped up to its last commit, by reason, across all its owners. */
   readonly dropped?: Readonly<Record<DropReason, number>>
+  /** The watermark that it has last reported. Missing if the task uses no watermarks. */
+  readonly watermark?: TaskWatermark
 }
 
 export interface ApplicationDetails extends ApplicationState {
@@ -57,10 +61,13 @@ export async function inspectApplication(
     const [sub, partition] = task.split('_').map(Number) as [number, number]
     const { keeps = [] } = state.parts[sub] ?? {}
     const reads = (inputs[sub] ?? []).map(topic => `${topic} ${partition}`)
+    const notes = readNotes(reads.map(name => offsetOf.get(name)?.metadata).find(Boolean))
+    const watermark = watermarkIn(notes, inputs[sub] ?? [], partition)
     return {
       id: task,
       lag: sum(reads.map(name => lagOf.get(name) ?? 0)),
-      dropped: droppedIn(reads.flatMap(name => offsetOf.get(name) ?? [])),
+      dropped: droppedIn(notes),
+      ...(watermark && { watermark }),
       restoring: sum(
         restoring
           .filter(progress => progress.partition === partition && keeps.includes(progress.store))
@@ -87,8 +94,7 @@ async function lags(cluster: Cluster, committed: readonly PartitionOffset[]): Pr
 }
 
 /** Dropped records of a task by reason, from the notes in its committed offsets. */
-function droppedIn(offsets: readonly PartitionOffset[]): Record<DropReason, number> {
-  const notes = readNotes(offsets.find(({ metadata }) => metadata)?.metadata)
+function droppedIn(notes: Notes): Record<DropReason, number> {
   const counts = dropReasons.map(reason => [reason, notes.get(droppedNote(reason)) ?? 0])
   return Object.fromEntries(counts)
 }

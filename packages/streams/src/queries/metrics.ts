@@ -29,6 +29,22 @@ export const instanceMetrics: readonly Metric<Instance>[] = [
   metric('stream_time_ms', 'gauge', 'Largest timestamp seen.', ({ tasks }) =>
     Array.from(tasks.running.values(), ({ id, task }) => [{ task: id }, task.streamTimeMs]),
   ),
+  metric('watermark_ms', 'gauge', 'Watermark of a task: the lowest watermark of its inputs.', ({ tasks }) =>
+    [...tasks.running.values()].flatMap(({ id, time: { watermark } }): Sample[] =>
+      watermark === null ? [] : [[{ task: id }, watermark.timeMs]],
+    ),
+  ),
+  metric(
+    'watermark_held_by',
+    'gauge',
+    'Always 1. The labels name the input that holds back the watermark of a task.',
+    ({ tasks }) =>
+      [...tasks.running.values()].flatMap(({ id, time: { watermark } }): Sample[] =>
+        watermark === null
+          ? []
+          : [[{ task: id, topic: watermark.topic, upstream_task: watermark.upstreamTask ?? '' }, 1]],
+      ),
+  ),
   metric('commits_total', 'counter', 'Commits.', ({ commits }) => [[{}, commits]]),
   metric('restored_records_total', 'counter', 'Records read to restore state.', ({ states }) => [
     [{}, states.restoredRecords],

@@ -8,7 +8,8 @@ import type { PartitionQueue } from './partition-queue.ts'
  * slow down a backlog that has few records in a long period.
  */
 export const maxRecordsAhead = 100_000
-const sampleEvery = 1_000
+/** A task checks whether an input is ahead after this many of the input's records. */
+export const sampleEvery = 1_000
 const maxTargets = 10_000
 
 /** Ties the watermark of an input to the offsets of its partition. */

@@ -10,6 +10,7 @@ import type { SubTopology } from '../topology.ts'
 import type { TimeDomain } from '../watermarks/domains.ts'
 import { type ChangeKind, ChangelogWriter } from './changelog-writer.ts'
 import { epochNote, nextEpoch } from './epochs.ts'
+import { sampleEvery } from './input-progress.ts'
 import { type Notes, notesText, readNotes } from './notes.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 import { isRecoverable } from './record-errors.ts'
@@ -166,6 +167,7 @@ export class RunningTask {
       queue.taken++
       this.#attempt(() => this.task.take(queue.topic, queue.partition, queue.head!))
       queue.advance()
+      if (queue.taken % sampleEvery === 0) this.time.holdBack()
     }
     return maxRecords
   }
@@ -241,8 +243,9 @@ export class RunningTask {
 
   /** Adds the state changes since the last commit to their changelogs. The task must be flushed first. */
   writeChangelogs(producer: Producer, kind: ChangeKind): void {
-    for (const changelog of this.#changelogs.values())
-      changelog.write(producer, kind, Math.max(0, this.task.streamTimeMs))
+    // A watermark can change the state before the task has taken any record.
+    const timestampMs = Math.max(0, this.task.streamTimeMs, this.time.watermark?.timeMs ?? 0)
+    for (const changelog of this.#changelogs.values()) changelog.write(producer, kind, timestampMs)
   }
 
   /**

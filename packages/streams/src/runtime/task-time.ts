@@ -60,6 +60,11 @@ export class TaskTime {
   /** Advances the watermarks of the inputs, and holds back the inputs that are too far ahead. */
   advance(): void {
     for (const progress of this.inputs) progress.advance()
+    this.holdBack()
+  }
+
+  /** Decides which inputs must wait for the slowest source. */
+  holdBack(): void {
     const ahead = this.inputs.filter(progress => progress.checkIfAhead()).map(({ queue }) => queue!)
     for (const queue of this.#queues) queue.isHeldBack = ahead.includes(queue)
     if (ahead.length === 0) this.#warnAtMs = null

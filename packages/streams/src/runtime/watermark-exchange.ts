@@ -1,5 +1,5 @@
 import { Admin, type Cluster } from '@vivarium/kafka-client'
-import { offsetsOf } from '@vivarium/kafka-client/internal'
+import { confirmedEnds } from '@vivarium/kafka-client/internal'
 import { sleep } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Node, Topology } from '../topology.ts'
@@ -110,17 +110,18 @@ export class WatermarkExchange {
 
   /** Schedules watermarks for the current ends of their partitions, which include open transactions. */
   async #schedule(targets: readonly Target[]): Promise<void> {
+    const { cluster, topology, wake } = this.#parts
     const queues = new Set(targets.flatMap(({ progress }) => progress.queue ?? []))
     const partitions = Array.from(queues, ({ topic, partition }) => ({ topic, partition }))
     for (const { progress } of targets) progress.isAsking = true
     await this.#attempt(async () => {
-      const ends = await offsetsOf(this.#parts.cluster, partitions, 'latest')
+      const ends = await confirmedEnds(cluster, topology.applicationId, partitions)
       const endOf = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
       for (const { progress, timeMs } of targets) {
         const { queue } = progress
         progress.expect(timeMs, queue === null ? 0 : endOf.get(`${queue.topic} ${queue.partition}`)!)
       }
-      this.#parts.wake()
+      wake()
     })
     for (const { progress } of targets) progress.isAsking = false
   }

@@ -79,10 +79,13 @@ export class SeriesStore {
 
   add(key: Id, item: Item): void {
     const { items } = this.#seriesOf(key)
-    let at = items.length
-    while (at > 0 && isBehind(items[at - 1]!, item)) at--
-    if (at === items.length) items.push(item)
-    else items.splice(at, 0, item)
+    if (items.length === 0 || !isBehind(items.at(-1)!, item)) items.push(item)
+    else
+      items.splice(
+        partitionPoint(items.length, i => !isBehind(items[i]!, item)),
+        0,
+        item,
+      )
     this.#cached++
     this.#dirty.set(item, key)
   }

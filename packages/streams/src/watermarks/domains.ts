@@ -49,10 +49,21 @@ export function timeInputsOf({ inputs, operator }: Node): readonly Node[] {
   return operator.looksUpTable ? inputs.slice(0, 1) : inputs
 }
 
+/**
+ * Returns the windowed aggregations on both sides of a join of tables. Their windows must not expire before
+ * the slower side has looked them up, so such a join has a clock.
+ */
+export function joinedWindowsOf({ operator, inputs }: Node): Node[] {
+  if (!operator.joinsTables) return []
+  const hasWindows = (node: Node) => node.operator.stores?.some(({ kind }) => kind === 'window')
+  const sides = inputs.map(input => [...withUpstream([input])].filter(hasWindows))
+  return sides.every(side => side.length > 0) ? sides.flat() : []
+}
+
 /** Groups the steps of a topology that depend on event time. */
 export function timeDomainsOf(all: readonly Node[]): TimeDomain[] {
   let domains: TimeDomain[] = []
-  for (const step of all.filter(({ operator }) => operator.time !== undefined)) {
+  for (const step of all.filter(node => node.operator.time || joinedWindowsOf(node).length > 0)) {
     const own = domainOf([step], all)
     // A step that delays results must advance with the later steps, or it would hold their windows open.
     const feeding = domains.filter(({ steps }) =>
@@ -90,17 +101,19 @@ function domainOf(members: readonly Node[], all: readonly Node[]): TimeDomain {
 /** Returns the nodes whose records use the state of `step` in other steps. The state must wait for them. */
 function stateUsersOf(step: Node, all: readonly Node[]): Node[] {
   const { stores = [], keepsHistory, expiresRows } = step.operator
+  // A delaying step may itself wait for `step`. It would also join the domain of `step`, whose timestamps would
+  // then close its windows.
+  const isUndelayed = (node: Node) => !withUpstream([node], all).values().some(delays)
   if (keepsHistory || expiresRows) {
     const joins = all.filter(
       ({ operator, inputs }) => operator.looksUpTable && withUpstream([inputs[1]!]).has(step),
     )
-    // The table must not share a domain with the stream's windows, because its timestamps would close them.
-    return joins.flatMap(timeInputsOf).filter(stream => !withUpstream([stream], all).values().some(delays))
+    return joins.flatMap(timeInputsOf).filter(isUndelayed)
   }
   const sharing = all.filter(
     node => node !== step && node.operator.stores?.some(spec => stores.includes(spec)),
   )
-  return [...withUpstream(sharing)].filter(({ source }) => source !== null)
+  return [...withUpstream(sharing)].filter(node => node.source !== null && isUndelayed(node))
 }
 
 /** Adds the nodes that feed `nodes`. Follows a repartition topic if its writer is among `writers`. */

@@ -12,6 +12,8 @@ export interface ClockSource {
 export class StepClock {
   /** The highest timestamp that has reached the step. It can be far ahead of `nowMs`. */
   newestMs: number
+  /** The clocks of later steps that look up this step's state. */
+  readonly readers: StepClock[] = []
   readonly #time: { value: number }
   readonly #source: ClockSource
   readonly #listeners: (() => void)[] = []
@@ -30,6 +32,11 @@ export class StepClock {
   /** The step's watermark; −1 at first. */
   get nowMs(): number {
     return this.#time.value
+  }
+
+  /** The time by which the step's state may expire. */
+  get expiryMs(): number {
+    return Math.min(this.nowMs, ...this.readers.map(({ nowMs }) => nowMs))
   }
 
   /** The watermark of the step's results. */

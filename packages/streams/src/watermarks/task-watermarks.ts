@@ -3,7 +3,7 @@ import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Calls } from '../calls/calls.ts'
 import type { Node } from '../topology.ts'
 import { CallBarrier } from './call-barrier.ts'
-import { type TimeDomain, timeInputsOf } from './domains.ts'
+import { joinedWindowsOf, type TimeDomain, timeInputsOf } from './domains.ts'
 import { reportNotes } from './reports.ts'
 import { StepClock } from './step-clock.ts'
 
@@ -55,6 +55,8 @@ export class TaskWatermarks {
         nodes.filter(node => domain.nodes.has(node)),
       )
     this.#stages.sort((a, b) => a.node.id - b.node.id)
+    for (const [node, clock] of this.#clocks)
+      for (const windows of joinedWindowsOf(node)) this.clockOf(windows).readers.push(clock)
   }
 
   #connect(domain: TimeDomain, nodes: readonly Node[]): void {

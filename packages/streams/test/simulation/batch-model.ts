@@ -8,11 +8,10 @@ import { type Demand, type Results, readingInto, senderOf, type Workload } from 
 const products = ['tea', 'tea', 'tea', 'jam', 'oil', 'rye']
 /** The application filters this product out. */
 const ignored = 'air'
-const firstMs = 1_000_000
 
 /** Prices are written in euros. The schema converts them, which must happen only once. */
 const tradeFormat = json<Trade>({
-  '~standard': { validate: read => ({ value: { ...(read as Trade), cents: (read as Trade).cents * 100 } }) },
+  '~standard': { version: 1, vendor: 'test', validate: read => ({ value: { ...(read as Trade), cents: (read as Trade).cents * 100 } }) },
 })
 const sales = topic('sales', { value: tradeFormat })
 const refunds = topic('refunds', { value: tradeFormat })
@@ -40,7 +39,7 @@ export class BatchModel implements Workload {
   readonly #results: Results = new Map([[answers.name, []]])
   readonly reading = readingInto(this.#results)
   acknowledged = 0
-  #newestMs = firstMs
+  #newestMs = 0
   #expected: ReadonlyMap<string, number> | null = null
 
   constructor(chance: Chance) {
@@ -71,6 +70,8 @@ export class BatchModel implements Workload {
     const chance = this.#chance
     await using cluster = process.connect()
     await using producer = new Producer(cluster)
+    const firstMs = Math.floor(cluster.clock.wallMs()) - 3_600_000
+    this.#newestMs = firstMs
     for (const place of this.#places) {
       const offered = chance.happens(0.15) ? [ignored] : products
       const maxStepMs = chance.pick([10, 50, 300])

@@ -120,6 +120,25 @@ export const queries: Readonly<Record<string, Query>> = {
         ].map(({ timeMs, cents }) => [timeMs, cents]),
       ),
   },
+  'joined windows': {
+    stream: (sales, refunds) => {
+      const counts = (name: string, trades: Trades) =>
+        trades.groupBy(productOf).window(tumbling(sizeMs, { grace })).count(name)
+      const products = rowsOf(counts('sold', sales).join(counts('refunded', refunds), (a, b) => a * b))
+      const highest = products
+        .groupByKey()
+        .window(tumbling(sizeMs, final))
+        .reduce('highest', (a, b) => Math.max(a, b))
+      return highest.toStream().keyBy((_, { key }) => key)
+    },
+    batch: (sales, refunds) => {
+      const windowOf = ({ product, timeMs }: Trade) => `${product} ${startOf(timeMs, sizeMs)}`
+      const refunded = Map.groupBy(refunds, windowOf)
+      return sums(sales.map(windowOf).map(key => [key, refunded.get(key)?.length ?? 0])).filter(
+        ([, pairs]) => pairs > 0,
+      )
+    },
+  },
   suppression: {
     stream: sales =>
       totalsOf(

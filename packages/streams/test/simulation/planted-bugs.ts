@@ -71,6 +71,26 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'else db.putSync(keyOf(store, id), packValue(id, value))',
     wrong: '',
   },
+  'closes windows by the highest timestamp instead of the watermark': {
+    file: 'streams/src/watermarks/step-clock.ts',
+    right: 'Math.min(timestampMs, this.#source.watermarkMs() ?? timestampMs)',
+    wrong: 'timestampMs',
+  },
+  'adopts a watermark before the records that precede it': {
+    file: `${runtime}/input-progress.ts`,
+    right: ' && targets.peek()!.offset <= position',
+    wrong: '',
+  },
+  'lets a watermark overtake the results of open windows': {
+    file: 'streams/src/watermarks/step-clock.ts',
+    right: 'return this.#earliestResultAt(this.#settledMs)',
+    wrong: 'return this.#settledMs',
+  },
+  'converts a value again after a repartition': {
+    file: 'streams/src/serdes/converted-json.ts',
+    right: 'lineFeed ? unchecked : restoring',
+    wrong: 'lineFeed ? format : restoring',
+  },
   'opens the state of a task before it is closed': {
     file: `${runtime}/task-set.ts`,
     right: 'this.#closed.get(id) ?? Promise.resolve()',

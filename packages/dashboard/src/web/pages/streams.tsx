@@ -2,7 +2,7 @@ import type { StreamsDetails, StreamsPart, StreamsStep, StreamsTask } from '../.
 import { api, ask, useAnswer } from '../client.ts'
 import { Empty, PageHead, Problem } from '../components/page.tsx'
 import { RowLink, Table } from '../components/table.tsx'
-import { count, counted } from '../format.ts'
+import { count, counted, dateTime } from '../format.ts'
 import { href } from '../location.ts'
 
 /** All running stream applications. */
@@ -82,6 +82,20 @@ function droppedText({ dropped = {} }: StreamsTask): string {
     .join(', ')
 }
 
+function watermarkText({ watermark }: StreamsTask): string {
+  if (watermark === undefined || watermark.timeMs < 0) return ''
+  const { timeMs } = watermark
+  // A timestamp given in nanoseconds by mistake is outside the range of `Date`.
+  return Number.isNaN(new Date(timeMs).getTime()) ? `${timeMs}` : dateTime(timeMs, Date.now())
+}
+
+/** The input with the lowest watermark, such as `orders-3`. */
+function slowestInputText({ watermark }: StreamsTask): string {
+  if (watermark === undefined) return ''
+  const { topic, partition, upstreamTask } = watermark
+  return `${topic}-${partition}${upstreamTask === null ? '' : ` from task ${upstreamTask}`}`
+}
+
 function Part({ part }: { part: StreamsPart }) {
   const { id, reads, keeps, steps, tasks } = part
   return (
@@ -105,6 +119,8 @@ function Part({ part }: { part: StreamsPart }) {
           ['Task', task => task.id],
           ['Instance', task => task.instance, 'mono'],
           ['Lag', task => count(task.lag), 'number'],
+          ['Watermark', task => watermarkText(task) || <span class="soft">none</span>],
+          ['Held back by', task => slowestInputText(task) || <span class="soft">none</span>],
           ['Dropped', task => droppedText(task) || <span class="soft">none</span>],
           ['To restore', task => count(task.restoring), 'number'],
           ['Standby replicas', task => task.copies.join(', ') || <span class="soft">none</span>, 'mono wide'],

@@ -1,0 +1,139 @@
+// How watermarks pass through the steps of an application. simulation/watermarks.slow.test.ts adds partitions.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  type App,
+  app,
+  hopping,
+  int64,
+  type Stream,
+  session,
+  sliding,
+  store,
+  testDriver,
+  text,
+  topic,
+  tumbling,
+  within,
+} from '../src/index.ts'
+
+const left = topic('left', { value: text })
+const right = topic('right', { value: text })
+const out = topic('out', { value: text })
+
+function drive(build: (application: App) => Stream<string, string>) {
+  const application = app('app')
+  build(application).to(out)
+  const driver = testDriver(application)
+  return { driver, results: () => driver.read(out).map(({ value }) => value) }
+}
+
+/** Counts all records in windows of 10 ms, as `start:count`. */
+function counted<K, V>(records: Stream<K, V>, name = 'counts'): Stream<string, string> {
+  return records
+    .groupBy(() => 'all')
+    .window(tumbling(10, { emit: 'close' }))
+    .count(name)
+    .toStream()
+    .map((count, { key, start }) => [key, `${start}:${count}`])
+}
+
+test('the final results of a window are not late for the next window', () => {
+  const { driver, results } = drive(shop =>
+    counted(
+      shop
+        .stream(left)
+        .groupByKey()
+        .window(tumbling(100, { emit: 'close' }))
+        .count('long')
+        .toStream(),
+    ),
+  )
+  driver.send(left, 'b', '', 5)
+  driver.send(left, 'a', '', 95)
+  driver.restart()
+  driver.send(left, 'a', '', 100)
+  assert.deepEqual(results(), ['0:1', '90:1'])
+})
+
+test('a record that is filtered out closes windows, unless it is dated far in the future', () => {
+  const { driver, results } = drive(shop => counted(shop.stream(left).filter(value => value === 'good')))
+  driver.send(left, 'a', 'good', 1)
+  driver.send(left, 'a', 'bad', Date.UTC(2999, 0))
+  driver.send(left, 'a', 'good', 2)
+  driver.send(left, 'a', 'bad', 10)
+  assert.deepEqual(results(), ['0:2'])
+})
+
+test('the timestamps of a table do not close the windows of a stream that looks it up', () => {
+  const { driver, results } = drive(shop =>
+    counted(shop.stream(left).join('known', shop.table(right), value => value)),
+  )
+  driver.send(right, 'a', '', 1_000)
+  for (const atMs of [1, 2, 10]) driver.send(left, 'a', '', atMs)
+  assert.deepEqual(results(), ['0:2'])
+})
+
+test('a stream that is ahead does not close the windows that only its join partner feeds', () => {
+  const { driver, results } = drive(shop => {
+    const records = shop.stream(left)
+    records.join('pairs', shop.stream(right), within(5), value => value)
+    return counted(records)
+  })
+  driver.send(right, 'a', '', 1_000)
+  for (const atMs of [1, 2, 10]) driver.send(left, 'a', '', atMs)
+  assert.deepEqual(results(), ['0:2'])
+})
+
+test('a watermark waits for the calls of an asynchronous step', async () => {
+  const { driver, results } = drive(shop => counted(shop.stream(left).mapValuesAsync(async value => value)))
+  for (const atMs of [1, 2, 10, 20]) driver.send(left, 'a', '', atMs)
+  await driver.settle()
+  assert.deepEqual(results(), ['0:2', '10:1'])
+})
+
+test('a left join waits for the partner of a record that arrives within the grace period', () => {
+  const { driver, results } = drive(shop =>
+    shop.stream(left).leftJoin('pairs', shop.stream(right), within(5, { grace: 50 }), (a, b) => `${a} ${b}`),
+  )
+  driver.send(right, 'other', '', 100)
+  driver.send(left, 'a', 'order', 60)
+  driver.send(right, 'a', 'payment', 61)
+  assert.deepEqual(results(), ['order payment'])
+})
+
+test('the timers of a processor run although a later processor shares its store', () => {
+  const { driver, results } = drive(shop => {
+    const stores = { shared: shop.store('shared', store(text, int64)) }
+    return shop
+      .stream(left)
+      .process('first', {
+        stores,
+        process: () => [],
+        timers: [{ every: 10, by: 'stream-time', run: (_, nowMs) => [['a', `${nowMs}`] as [string, string]] }],
+      })
+      .process('second', { stores, process: (value, key) => [[key, value] as const] })
+  })
+  for (const atMs of [1, 2, 10]) driver.send(left, 'a', '', atMs)
+  assert.deepEqual(results(), ['1', '10'])
+})
+
+for (const windows of [tumbling(10), hopping(10, 5), sliding(10), session(10)])
+  test(`a record that is late for ${windows.type} windows appears once in the stream of late records`, () => {
+    const { driver } = drive(shop => {
+      const grouped = shop.stream(left).groupBy(value => value)
+      const windowed = windows.type === 'session' ? grouped.window(windows) : grouped.window(windows)
+      windowed.count('counts')
+      return windowed.late('counts')
+    })
+    const headers = [['trace', Buffer.from('7')]] as const
+    driver.send(left, 'a', 'tea', 100)
+    driver.send(left, 'a', 'jam', 17, headers)
+    assert.deepEqual(driver.read(out), [{ key: 'jam', value: 'jam', timestampMs: 17, headers }])
+  })
+
+test('late records need the name of an aggregation of the same windows', () => {
+  const windowed = app('app').stream(left).groupByKey().window(tumbling(10))
+  windowed.count('counts')
+  assert.throws(() => windowed.late('sums'), /late\('sums'\) .* 'counts'/)
+})
