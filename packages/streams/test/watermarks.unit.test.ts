@@ -110,7 +110,9 @@ test('the timers of a processor run although a later processor shares its store'
       .process('first', {
         stores,
         process: () => [],
-        timers: [{ every: 10, by: 'stream-time', run: (_, nowMs) => [['a', `${nowMs}`] as [string, string]] }],
+        timers: [
+          { every: 10, by: 'stream-time', run: (_, nowMs) => [['a', `${nowMs}`] as [string, string]] },
+        ],
       })
       .process('second', { stores, process: (value, key) => [[key, value] as const] })
   })

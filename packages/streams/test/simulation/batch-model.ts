@@ -11,7 +11,11 @@ const ignored = 'air'
 
 /** Prices are written in euros. The schema converts them, which must happen only once. */
 const tradeFormat = json<Trade>({
-  '~standard': { version: 1, vendor: 'test', validate: read => ({ value: { ...(read as Trade), cents: (read as Trade).cents * 100 } }) },
+  '~standard': {
+    version: 1,
+    vendor: 'test',
+    validate: read => ({ value: { ...(read as Trade), cents: (read as Trade).cents * 100 } }),
+  },
 })
 const sales = topic('sales', { value: tradeFormat })
 const refunds = topic('refunds', { value: tradeFormat })
