@@ -51,8 +51,8 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'trusts local state without reading the rest of its changelog': {
     file: `${runtime}/state-reader.ts`,
-    right: 'position < end!',
-    wrong: 'position < end! && position === 0',
+    right: '=> position < end!',
+    wrong: '=> position < end! && position === 0',
   },
   'moves a task back while its new owner reads the last records': {
     file: `${runtime}/instance.ts`,
