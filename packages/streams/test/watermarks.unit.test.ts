@@ -65,6 +65,22 @@ test('a record that is filtered out closes windows, unless it is dated far in th
   assert.deepEqual(results(), ['0:2'])
 })
 
+test('a record that is filtered out makes no record late for a window that emits updates', () => {
+  const { driver, results } = drive(shop =>
+    shop
+      .stream(left)
+      .filter(value => value === 'good')
+      .groupByKey()
+      .window(tumbling(10))
+      .count('counts')
+      .toStream()
+      .map((count, { key }) => [key, `${count}`]),
+  )
+  driver.send(left, 'a', 'bad', 100)
+  driver.send(left, 'a', 'good', 1)
+  assert.deepEqual(results(), ['1'])
+})
+
 test('the timestamps of a table do not close the windows of a stream that looks it up', () => {
   const { driver, results } = drive(shop =>
     counted(shop.stream(left).join('known', shop.table(right), value => value)),

@@ -1,5 +1,10 @@
 /** Connects a clock to the watermarks of its task. */
 export interface ClockSource {
+  /**
+   * Whether the clock stops at the step's own highest timestamp. If no result waits for the clock, going
+   * further would only make more records late.
+   */
+  readonly stopsAtNewest: boolean
   /** Returns the watermark of the step's inputs; null while the application runs without watermarks. */
   watermarkMs(): number | null
   /** Called when the current record reaches the step. */
@@ -72,7 +77,8 @@ export class StepClock {
 
   /** Catches up with the watermark of the inputs, and lets the step emit the results that are due. */
   settle(): void {
-    this.advanceTo(this.#source.watermarkMs() ?? -1)
+    const watermarkMs = this.#source.watermarkMs() ?? -1
+    this.advanceTo(this.#source.stopsAtNewest ? Math.min(watermarkMs, this.newestMs) : watermarkMs)
     if (this.#time.value === this.#settledMs) return
     for (const listener of this.#listeners) listener()
     this.#settledMs = this.#time.value

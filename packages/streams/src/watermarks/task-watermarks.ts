@@ -105,6 +105,7 @@ export class TaskWatermarks {
 
   #addClock(node: Node, input: Gauge): void {
     const clock = new StepClock(this.#note(node.operator.clockNote ?? `${node.name} time`), {
+      stopsAtNewest: node.operator.time === 'follows',
       watermarkMs: () => (this.isEnabled ? input() : null),
       onRecord: () => this.countRecord(),
       onAdvance: () => this.touch(),
