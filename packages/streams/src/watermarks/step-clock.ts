@@ -4,7 +4,7 @@ export interface ClockSource {
    * Whether the clock stops at the step's own highest timestamp. If no result waits for the clock, going
    * further would only make more records late.
    */
-  readonly stopsAtNewest: boolean
+  readonly stopsAtNewest?: boolean
   /** Returns the watermark of the step's inputs; null while the application runs without watermarks. */
   watermarkMs(): number | null
   /** Called when the current record reaches the step. */
