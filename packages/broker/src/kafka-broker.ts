@@ -352,7 +352,7 @@ export class KafkaBroker implements Broker {
     await this.features.start()
     await this.rebalancer.start()
     const ports = await this.#listeners.start()
-    const { losses } = this.replicas
+    const { losses, disks } = this.replicas
     const registration = new BrokerRegistration(this, {
       ports,
       mayLackRecords: () => losses.exist,
@@ -372,6 +372,9 @@ export class KafkaBroker implements Broker {
     await this.earlyRequests.start()
     await this.#registration.register()
     this.replicas.registered()
+    disks.everySecond('Announcing full disks', () =>
+      registration.announceFull(disks.workingReserves.every(({ isFull }) => isFull)),
+    )
   }
 
   async #takeRoles(): Promise<void> {

@@ -128,6 +128,11 @@ export class DiskReserve {
     return this.#waiting > 0 || (this.freeBytes < slackBytes && !this.#hasBallast)
   }
 
+  /** @internal Whether any write is waiting for space. */
+  get hasWaitingWrites(): boolean {
+    return this.#waiting > 0
+  }
+
   /**
    * Whether the free space is more than twice the size of the reserve.
    * @internal

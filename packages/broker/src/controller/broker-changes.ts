@@ -200,6 +200,24 @@ export function* replicasFailed(context: ControllerContext, replicas: readonly R
   yield* batch.flush()
 }
 
+/** Brings the failed replicas of a running broker back online, for example after its disk was full. */
+export function* replicasRecovered(
+  context: ControllerContext,
+  broker: number,
+  partitions: readonly ControlledPartition[],
+): Deciding<void> {
+  const replicas = partitions
+    .filter(partition => partition.replicas.includes(broker) && context.isOnline(partition, broker))
+    .map(partition => ({ partition, broker }))
+  const kept = replicas.filter(({ partition }) => !context.isDeleting(partition.topic))
+  const batch = new ControlBatch(context)
+  yield* moveReplicas(context, batch, kept, 'online')
+  yield* bringAllOnline(context, batch)
+  yield* batch.flush()
+  yield* resumeReassignments(context, new Set(kept.map(({ partition }) => partition)))
+  yield* retryDeletions(context, topicsBeingDeleted(context, replicas))
+}
+
 export function topicsBeingDeleted(context: ControllerContext, replicas: readonly Replica[]): Set<string> {
   return new Set(replicas.map(({ partition }) => partition.topic).filter(topic => context.isDeleting(topic)))
 }

@@ -1,5 +1,5 @@
 import { errorCode, type LeaderAndIsrResponse, type StopReplicaResponse } from '@vivarium/kafka-protocol'
-import { replicasFailed } from './broker-changes.ts'
+import { replicasFailed, replicasRecovered } from './broker-changes.ts'
 import type { ControlledPartition, ControllerContext, LiveBroker } from './controller-context.ts'
 import type { ControlRequest, Deciding } from './effects.ts'
 import { replicasRemoved } from './topic-deletion.ts'
@@ -24,12 +24,13 @@ export function* leaderAndIsrAnswered(
   const { id: broker } = run
   const known = context.failedReplicas.get(broker) ?? new Set()
   const fresh: ControlledPartition[] = []
+  const recovered: ControlledPartition[] = []
   for (const { topicId, partitionErrors } of answer.topics) {
     const topic = context.topicWithId(topicId)
     for (const { partitionIndex, errorCode: code } of partitionErrors) {
       const partition = topic?.partitions.get(partitionIndex)
       if (partition === undefined) continue
-      if (code === errorCode.NONE) known.delete(partition)
+      if (code === errorCode.NONE && known.delete(partition)) recovered.push(partition)
       else if (code === errorCode.KAFKA_STORAGE_ERROR && !known.has(partition)) fresh.push(partition)
     }
   }
@@ -42,6 +43,7 @@ export function* leaderAndIsrAnswered(
       fresh.map(partition => ({ partition, broker })),
     )
   }
+  if (recovered.length > 0) yield* replicasRecovered(context, broker, recovered)
 }
 
 /** Handles a broker's response to StopReplica. Only deletions of topics wait for it. */

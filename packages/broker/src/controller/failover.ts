@@ -14,7 +14,7 @@ import { adopt, bringAllOnline, bringOnline, cleanOnly } from './partition-state
 import { renewReassignments, resumeReassignments } from './reassignment.ts'
 import { moveReplicas, noteLosses, type Replica, removeFromIsr, replicasOf } from './replica-states.ts'
 import { loadTopics } from './topic-changes.ts'
-import { deletionsRequested, markForDeletion } from './topic-deletion.ts'
+import { deletionsRequested, markForDeletion, retryDeletions } from './topic-deletion.ts'
 
 /**
  * Controller failover: a newly elected controller reads the cluster from ZooKeeper and updates the brokers,
@@ -210,13 +210,18 @@ export function* logDirsFailed(context: ControllerContext): Deciding<void> {
   const notices = names.map(name => `${paths.logDirEvents}/${name}`)
   const znodes = yield* read(notices)
   const batch = new ControlBatch(context)
+  const deleting = new Set<string>()
   for (const [at, path] of notices.entries()) {
     const znode = znodes[at]
     if (znode === null || znode === undefined) continue
     try {
       const broker = readLogDirEvent(path, znode.data)
       for (const partition of context.partitionsOn(broker)) {
-        if (partition.leadership !== null && !context.isDeleting(partition.topic)) {
+        if (context.isDeleting(partition.topic)) {
+          // This replica gets no role, so only another attempt to delete it can show whether it has recovered.
+          context.failedReplicas.get(broker)?.delete(partition)
+          deleting.add(partition.topic)
+        } else if (partition.leadership !== null) {
           batch.addLeaderAndIsr([broker], partition, false)
         }
       }
@@ -225,5 +230,6 @@ export function* logDirsFailed(context: ControllerContext): Deciding<void> {
     }
   }
   yield* batch.flush()
+  if (deleting.size > 0) yield* retryDeletions(context, deleting)
   yield* write(notices.map(path => ({ op: 'delete', path, version: -1 })))
 }

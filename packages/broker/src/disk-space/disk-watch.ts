@@ -31,6 +31,7 @@ export class DiskWatch {
   readonly #reclaimers: ((directory: LogDirectory) => void | Promise<void>)[] = []
   readonly #checks: NamedTask[] = []
   readonly #stopping = new AbortController()
+  #directories: readonly LogDirectory[] = []
 
   constructor({ settings, disk, clock, log, tasks }: DiskWatchHost) {
     this.#clock = clock
@@ -43,6 +44,13 @@ export class DiskWatch {
     this.reserves = new Map(
       settings.logDirs.map(path => [path, new DiskReserve(world, { path, ...options })]),
     )
+  }
+
+  /** The reserves of the log directories that have not failed. */
+  get workingReserves(): DiskReserve[] {
+    return this.#directories
+      .filter(({ failure }) => failure === null)
+      .map(({ path }) => this.reserves.get(path)!)
   }
 
   get stopping(): AbortSignal {
@@ -58,6 +66,7 @@ export class DiskWatch {
   }
 
   start(directories: readonly LogDirectory[]): void {
+    this.#directories = directories
     for (const directory of directories) {
       const reserve = this.reserves.get(directory.path)!
       this.everySecond(`Probing ${directory.path}`, () => directory.progress.probe())

@@ -15,6 +15,7 @@
  *
  * This file holds the decisions. `DiskReserve`, which ZooKeeper servers use too, measures the free space.
  * `disk-watch.ts` frees space while a disk is full, and `disks/resignations.ts` moves leadership away.
+ * `blocked-replicas.ts` takes a replica offline if its change of role has to wait for space.
  *
  * Invariants:
  * - A lack of space never takes a log directory offline, and writes resume without a restart.

@@ -96,7 +96,6 @@ async function grow(
   const tooMany = partitionCountProblem(count, present)
   if (tooMany !== null) return tooMany
   const first = topic.partitions.get(0)?.replicas ?? []
-  const brokers = assignableBrokers(broker)
   let lists: readonly (readonly number[])[]
   if (assignments !== null) {
     lists = assignments.map(({ brokerIds }) => brokerIds)
@@ -107,6 +106,7 @@ async function grow(
     const problem = assignmentProblem(broker, lists, first.length)
     if (problem !== null) return problem
   } else {
+    const brokers = await assignableBrokers(broker, first.length)
     const index = Math.max(
       0,
       brokers.findIndex(({ id }) => id >= first[0]!),

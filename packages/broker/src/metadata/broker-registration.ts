@@ -94,6 +94,9 @@ export class BrokerRegistration {
   /** Whether the registration znode, as last written, has the `isUnreached` flag set. */
   #isMarkedUnreached = false
   #isStopping = false
+  #isFull = false
+  /** The value of `#isFull` that the registration znode is known to have; null after a failed update. */
+  #isMarkedFull: boolean | null = false
   /** The reasons why the running broker is not registered in ZooKeeper. Empty while it is registered. */
   problems: readonly string[] = []
 
@@ -182,6 +185,18 @@ export class BrokerRegistration {
   }
 
   /**
+   * Tells the other brokers whether all disks of this broker are full. Call this periodically.
+   * @internal
+   */
+  async announceFull(isFull: boolean): Promise<void> {
+    if (isFull === this.#isMarkedFull || this.problems.length > 0) return
+    this.#isFull = isFull
+    this.#isMarkedFull = null
+    await this.update()
+    this.#isMarkedFull = isFull
+  }
+
+  /**
    * Replaces the registration with one of a new epoch, because this one was fenced.
    * @internal
    */
@@ -207,6 +222,7 @@ export class BrokerRegistration {
         features: featuresOf(settings),
         mayLackRecords: this.#mayLackRecords(),
         isStopping: this.#isStopping,
+        isFull: this.#isFull,
         isUnreached: this.#isMarkedUnreached,
       },
       clock.wallMs(),

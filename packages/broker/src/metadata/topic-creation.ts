@@ -1,6 +1,7 @@
 import { type CreateTopicsRequest, errorCode, randomUuid } from '@vivarium/kafka-protocol'
 import type { Clock, Log, Random } from '@vivarium/platform'
 import type { BrokerSettings } from '../settings.ts'
+import { fullBrokers } from './full-brokers.ts'
 import { partitionCountProblem, znodeSizeProblem } from './limits.ts'
 import type { MetadataCache } from './metadata-cache.ts'
 import { remoteStorageProblem } from './remote-storage-configs.ts'
@@ -79,7 +80,7 @@ export async function planTopic(
     given.set(key, value!)
   }
   const config = Object.fromEntries(given)
-  const assignment = assignmentFor(broker, wanted)
+  const assignment = await assignmentFor(broker, wanted)
   if ('code' in assignment) return assignment
   const configProblem = topicConfigProblem(config) ?? remoteStorageProblem(broker.settings, name, config)
   if (configProblem !== null) return { code: errorCode.INVALID_CONFIG, message: configProblem }
@@ -284,7 +285,10 @@ async function isTaken({ zookeeper, keptTopics }: TopicHost, name: string): Prom
   return topic !== null || deletion !== null || keptTopics?.reservations.has(name) === true
 }
 
-function assignmentFor(broker: TopicHost, wanted: WantedTopic): readonly (readonly number[])[] | Refusal {
+async function assignmentFor(
+  broker: TopicHost,
+  wanted: WantedTopic,
+): Promise<TopicPlan['assignment'] | Refusal> {
   const { replicationFactor, assignments } = wanted
   const { values } = broker.settings
   const count = partitionCountOf(broker, wanted)
@@ -299,12 +303,20 @@ function assignmentFor(broker: TopicHost, wanted: WantedTopic): readonly (readon
     return assignmentProblem(broker, lists, lists[0]!.length) ?? lists
   }
   const factor = replicationFactor === -1 ? values['default.replication.factor'] : replicationFactor
-  return assignOrReject(() => assignReplicas(assignableBrokers(broker), count, factor, broker.random))
+  const brokers = await assignableBrokers(broker, factor)
+  return assignOrReject(() => assignReplicas(brokers, count, factor, broker.random))
 }
 
-/** The live brokers that are not drained. */
-export function assignableBrokers({ metadata, rebalancer }: TopicHost) {
-  return metadata.liveBrokers().filter(({ id }) => !rebalancer?.goal.drained.includes(id))
+/**
+ * The live brokers that are not drained. Brokers with full disks are left out if the other brokers suffice for
+ * the replication factor.
+ */
+export async function assignableBrokers({ metadata, rebalancer, zookeeper }: TopicHost, factor: number) {
+  const live = metadata.liveBrokers()
+  const full = live.length > factor ? await fullBrokers(zookeeper, live) : []
+  const candidates = metadata.liveBrokers().filter(({ id }) => !rebalancer?.goal.drained.includes(id))
+  const withSpace = candidates.filter(({ id }) => !full.includes(id))
+  return withSpace.length >= factor ? withSpace : candidates
 }
 
 /** Returns the result of `place`, or an error if the replicas cannot be placed. */

@@ -203,6 +203,11 @@ export interface BrokerZnode {
    * @internal
    */
   isUnreached?: boolean
+  /**
+   * Set while all disks of this broker are full, so that new replicas are placed on other brokers.
+   * @internal
+   */
+  isFull?: boolean
 }
 
 export function writeBroker(broker: BrokerZnode, wallMs: number): string {
@@ -224,6 +229,7 @@ export function writeBroker(broker: BrokerZnode, wallMs: number): string {
     ...(broker.mayLackRecords ? { may_lack_records: true } : {}),
     ...(broker.isStopping ? { stopping: true } : {}),
     ...(broker.isUnreached ? { unreached: true } : {}),
+    ...(broker.isFull ? { disks_full: true } : {}),
   })
 }
 
@@ -270,6 +276,7 @@ export function readBroker(id: number, data: Buffer | null): BrokerZnode {
     mayLackRecords,
     ...(json.stopping === true && { isStopping: true }),
     ...(json.unreached === true && { isUnreached: true }),
+    ...(json.disks_full === true && { isFull: true }),
   }
 }
 

@@ -1,3 +1,6 @@
+import { paths, writeLogDirEvent } from '../metadata/zookeeper-layout.ts'
+import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
+
 const directoryFixes: ReadonlyMap<string | undefined, string> = new Map([
   ['ENOSPC', 'Free some space'],
   ['EDQUOT', 'Free some space'],
@@ -10,4 +13,15 @@ const directoryFixes: ReadonlyMap<string | undefined, string> = new Map([
 export function directoryFailureMessage(path: string, { code }: NodeJS.ErrnoException): string {
   const fix = directoryFixes.get(code) ?? 'Check that it is mounted and writable,'
   return `Stopping serving logs in dir ${path}. ${fix} and restart the broker`
+}
+
+/** Makes the controller send all roles again. The response tells the controller which replicas are offline. */
+export async function requestRoles({
+  id,
+  zookeeper,
+}: {
+  id: number
+  zookeeper: ZooKeeperSession
+}): Promise<void> {
+  await zookeeper.create(paths.logDirEventPrefix, writeLogDirEvent(id), { mode: 'persistent-sequential' })
 }

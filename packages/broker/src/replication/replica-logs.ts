@@ -18,6 +18,7 @@
  */
 import type { LogManager, PartitionLog } from '@vivarium/log-storage'
 import type { Log } from '@vivarium/platform'
+import type { BlockedReplicas } from '../disk-space/blocked-replicas.ts'
 import type { ReplicaRole } from './control-requests.ts'
 
 export class ReplicaLogs {
@@ -35,7 +36,7 @@ export class ReplicaLogs {
    * Sets aside the logs of all partitions that are not in `assigned`: closes each log, and keeps its files in
    * a directory with the suffix `-stray`.
    */
-  async setAsideUnassigned(assigned: ReadonlySet<string>): Promise<void> {
+  async setAsideUnassigned(assigned: ReadonlySet<string>, blocked: BlockedReplicas): Promise<void> {
     const unassigned = [...this.#logs.logs()].filter(({ name }) => !assigned.has(name))
     if (unassigned.length === 0) return
     const names = unassigned
@@ -46,8 +47,8 @@ export class ReplicaLogs {
       `[Broker id=${this.#brokerId}] has logs of partitions that it does not serve: ${names}${unassigned.length > 20 ? ', …' : ''}`,
     )
     for (const log of unassigned.filter(canBeKept)) {
-      await this.#logs
-        .keep(log, 'unassigned')
+      await blocked
+        .run(log.name, () => this.#logs.keep(log, 'unassigned'))
         .catch(error => this.#log.error(`Could not set ${log.name} aside`, error))
     }
   }

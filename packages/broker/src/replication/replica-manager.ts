@@ -11,10 +11,11 @@ import { background, type Clock, type Disk, type Log, type Random } from '@vivar
 import { isOutOfSpace } from '@vivarium/platform/internal'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
+import { BlockedReplicas } from '../disk-space/blocked-replicas.ts'
 import { DiskWatch } from '../disk-space/disk-watch.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
-import { paths, writeLogDirEvent } from '../metadata/zookeeper-layout.ts'
+import { paths } from '../metadata/zookeeper-layout.ts'
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import type { EarlyRequests } from '../requests/early-requests.ts'
@@ -22,7 +23,7 @@ import { logManagerSettings, minInSyncReplicas, topicLogConfig } from '../settin
 import type { BrokerSettings } from '../settings.ts'
 import { Appends } from './appends.ts'
 import { type ControlledReplicas, ControlRequests, type ReplicaRole } from './control-requests.ts'
-import { directoryFailureMessage } from './directory-failure.ts'
+import { directoryFailureMessage, requestRoles } from './directory-failure.ts'
 import { Isolation } from './isolation.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LedPartitions } from './led-partitions.ts'
@@ -100,6 +101,7 @@ export class ReplicaManager implements ControlledReplicas {
   readonly disks: DiskWatch
   /** Names of partitions whose log or log directory has failed. */
   readonly #offline = new Set<string>()
+  readonly #blocked: BlockedReplicas
   #logs!: LogManager
   #replicaLogs!: ReplicaLogs
   readonly #missing: MissingLogs
@@ -115,6 +117,12 @@ export class ReplicaManager implements ControlledReplicas {
     this.#onFailure = onFailure
     this.#missing = new MissingLogs(broker, this.#log)
     this.disks = new DiskWatch(broker)
+    this.#blocked = new BlockedReplicas({
+      clock: broker.clock,
+      log: this.#log,
+      reserves: () => this.disks.workingReserves,
+      requestRoles: () => requestRoles(broker),
+    })
     this.losses = new LostRecords(broker)
     this.losses.reserves = this.disks.reserves
     this.control = new ControlRequests(this, broker)
@@ -222,7 +230,6 @@ export class ReplicaManager implements ControlledReplicas {
    * brokers.
    */
   #stopFailedReplicas(): void {
-    const { id, zookeeper } = this.#broker
     for (const partition of [...this.#partitions.values()]) {
       if (partition.log.failure === null) continue
       const { topic, partition: index, leaderEpoch } = partition
@@ -232,10 +239,7 @@ export class ReplicaManager implements ControlledReplicas {
       partition.stop()
       this.#tell({ topic, partition: index, role: 'follower', leaderEpoch })
     }
-    const notified = zookeeper.create(paths.logDirEventPrefix, writeLogDirEvent(id), {
-      mode: 'persistent-sequential',
-    })
-    background(notified, reason => {
+    background(requestRoles(this.#broker), reason => {
       // An expired session needs no handling. Once this broker has registered again, the controller sends all
       // roles again, and learns of the failed directory from the response.
       if (!isCode(reason, zooKeeperErrorCode.SESSIONEXPIRED)) this.#onFailure(reason)
@@ -256,6 +260,7 @@ export class ReplicaManager implements ControlledReplicas {
     this.#broker.configs.onTopicChange(topic => this.#logs.configure(topic))
     this.#logs.start()
     this.disks.start(this.directories())
+    this.disks.everySecond('Recovering the replicas of a full disk', () => this.#blocked.recover())
   }
 
   async stop(): Promise<void> {
@@ -263,6 +268,7 @@ export class ReplicaManager implements ControlledReplicas {
     this.disks.stop()
     this.#fetchers.stop()
     await this.control.stop()
+    await this.#blocked.idle()
     // Undefined if the start failed early.
     await (this.#logs as LogManager | undefined)?.stop()
   }
@@ -349,7 +355,13 @@ export class ReplicaManager implements ControlledReplicas {
   // ---- roles ----------------------------------------------------------------------------------------------
 
   /** Returns an error code for the controller. */
-  async become(replica: ReplicaRole): Promise<number> {
+  become(replica: ReplicaRole): Promise<number> {
+    const { topic, index } = replica
+    const hasLog = this.#logs.get(topic, index) !== null
+    return this.#blocked.takeRole(`${topic}-${index}`, { hasLog }, () => this.#become(replica))
+  }
+
+  async #become(replica: ReplicaRole): Promise<number> {
     const { topic, topicId, index, state } = replica
     const { id, clock } = this.#broker
     if (!state.replicas.includes(id)) return errorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -360,6 +372,7 @@ export class ReplicaManager implements ControlledReplicas {
       if (topicId !== ZERO_UUID) await log.setTopicId(topicId)
       if (state.leaderEpoch < partition.leaderEpoch) return errorCode.STALE_CONTROLLER_EPOCH
       if (state.leaderEpoch > partition.leaderEpoch) await this.#fetchers.remove(partition)
+      if (this.#blocked.has(log.name)) return errorCode.KAFKA_STORAGE_ERROR
       const role = partition.become(state, clock.monotonicMs())
       if (role === 'unchanged') return errorCode.NONE
       const { leaderEpoch } = state
@@ -451,7 +464,11 @@ export class ReplicaManager implements ControlledReplicas {
    * Ends the role of a replica, and answers the requests that are waiting for the replica. With `isDelete`,
    * also removes the replica's log.
    */
-  async stopReplica(topic: string, index: number, isDelete: boolean): Promise<number> {
+  stopReplica(topic: string, index: number, isDelete: boolean): Promise<number> {
+    return this.#blocked.run(`${topic}-${index}`, () => this.#stopReplica(topic, index, isDelete))
+  }
+
+  async #stopReplica(topic: string, index: number, isDelete: boolean): Promise<number> {
     const partition = this.partition(topic, index)
     if (!isDelete) {
       if (partition !== null) await this.#endRole(partition)
@@ -478,8 +495,9 @@ export class ReplicaManager implements ControlledReplicas {
    */
   async keepOnly(names: ReadonlySet<string>): Promise<void> {
     for (const partition of [...this.#partitions.values()])
-      if (!names.has(partition.log.name)) await this.#forget(partition)
-    await this.#replicaLogs.setAsideUnassigned(names)
+      if (!names.has(partition.log.name))
+        await this.#blocked.run(partition.log.name, () => this.#forget(partition))
+    await this.#replicaLogs.setAsideUnassigned(names, this.#blocked)
   }
 
   async #endRole(partition: Partition): Promise<void> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { deleteTopics, errorCode, incrementalAlterConfigs, offsetCommit } from '@vivarium/kafka-protocol'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
-import { type ClusterWithTopic, clusterWithOrders } from './orders.ts'
+import { type ClusterWithTopic, clusterWithOrders, createTopic } from './orders.ts'
 import { isWhole } from './replicas.ts'
 
 const settings = {
@@ -155,4 +155,75 @@ test('a ZooKeeper server on a full disk keeps working by freeing its ballast fil
   disk.capacityBytes = disk.usedBytes
   for (let n = 0; n < 100; n++) await lowerRetention(made)
   assert.match(member!.server!.view.problems().join(), /is full/)
+})
+
+/** A cluster in which another program has just taken every byte of the first broker's disk. */
+async function sceneWithExhaustedDisk() {
+  const made = await scene()
+  const { world, cluster, client } = made
+  const disk = made.disks[0]!
+  disk.replace('/kafka/.disk-reserve')
+  disk.capacityBytes = disk.usedBytes
+  /** The partitions of the topic `payments`, as the broker with the full disk knows them. */
+  const payments = () => [
+    ...(cluster.brokers[0]!.broker!.metadata.topic('payments')?.partitions.values() ?? []),
+  ]
+  const assertWritable = async (count: number) => {
+    assert.equal(payments().length, count)
+    for (const [index, { leader }] of payments().entries())
+      assert.equal(
+        await during(world, 'it is written', client.write(leader, 'payments', index, 'x')),
+        errorCode.NONE,
+      )
+  }
+  return { ...made, disk, payments, assertWritable }
+}
+
+test('new replicas on a completely full disk go offline at once, and join the ISR when space returns', async () => {
+  const { world, cluster, client, disk, payments, assertWritable } = await sceneWithExhaustedDisk()
+  void client.create('payments', 30, 3)
+  await world.pass(1_000)
+  await assertWritable(30)
+  assert.ok(payments().every(({ isr }) => !isr.includes(1)))
+  disk.capacityBytes *= 100
+  await world.until('all are in sync', 5_000, () => isWhole(cluster))
+  await assertWritable(30)
+})
+
+test('new topics avoid a broker for as long as its disk is full', async () => {
+  const { world, cluster, client, disk, assertWritable } = await sceneWithExhaustedDisk()
+  await world.pass(2_100)
+  await during(world, 'it is created', client.create('payments', 6, 2))
+  await world.pass(500)
+  await assertWritable(6)
+  disk.capacityBytes *= 100
+  await world.pass(2_100)
+  await during(world, 'it is created', client.create('refunds', 3, 1))
+  await world.pass(500)
+  assert.ok([...cluster.brokers[0]!.broker!.replicas.partitions()].some(({ topic }) => topic === 'refunds'))
+})
+
+test('deleting a topic frees a completely full disk, and a sole replica that had no space then leads', async () => {
+  const made = await sceneWithExhaustedDisk()
+  const { world, cluster, client, payments } = made
+  await createTopic(made, 'payments', [[1]])
+  await world.until('it is offline', 1_000, () => payments()[0]!.leader === -1)
+  const controller = await during(world, 'it is known', client.controller())
+  void client.ask(controller!, deleteTopics, 4, { topicNames: ['orders'], timeoutMs: 1_000 })
+  await world.pass(4_000)
+  await made.assertWritable(1)
+  assert.deepEqual(cluster.brokers[0]!.broker!.problems(), [])
+})
+
+test('the deletion of a topic whose replica had no space finishes when space returns', async () => {
+  const made = await sceneWithExhaustedDisk()
+  const { world, cluster, client, disk } = made
+  await createTopic(made, 'payments', [[1, 2, 3]])
+  const id = await during(world, 'it is known', client.controller())
+  void client.ask(id!, deleteTopics, 4, { topicNames: ['payments'], timeoutMs: 1_000 })
+  await world.pass(2_000)
+  disk.capacityBytes *= 100
+  const { controller } = cluster.brokers[id! - 1]!.broker!
+  await world.until('it is deleted', 3_000, () => !controller.isDeleting('payments'))
+  assert.equal(cluster.brokers[0]!.broker!.replicas.partition('payments', 0), null)
 })

@@ -40,10 +40,8 @@ function membershipObstacle({ fleet }: Scene): string | undefined {
   const outsider = brokers.find(
     host =>
       !host.isServing ||
-      // A broker without any free space may be stuck in a request of the controller. It reports the full disk.
-      (!fleet.isExhausted(host) &&
-        (host.broker!.metadata.liveBrokers().length !== brokers.length ||
-          host.broker!.metadata.controllerId !== fleet.controller?.id)),
+      host.broker!.metadata.liveBrokers().length !== brokers.length ||
+      host.broker!.metadata.controllerId !== fleet.controller?.id,
   )
   return outsider && `broker ${outsider.id} does not know the controller and the live brokers`
 }

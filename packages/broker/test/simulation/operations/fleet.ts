@@ -112,10 +112,6 @@ export class Fleet {
     return isServing && broker!.replicas.disks.reserves.values().some(({ isFull }) => isFull)
   }
 
-  isExhausted({ broker }: SimulatedBroker): boolean {
-    return broker!.replicas.disks.reserves.values().some(({ isExhausted }) => isExhausted)
-  }
-
   /** Whether any log of a topic has a batch. A delayed request for an earlier topic may have written it. */
   hasBatches(name: string): boolean {
     return this.serving.some(({ broker }) =>
