@@ -16,6 +16,7 @@ import type { MetadataCache } from './metadata/metadata-cache.ts'
 import type { ZooKeeperSession } from './metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from './metrics/broker-metrics.ts'
 import type { Rebalancer } from './rebalance/rebalancer.ts'
+import type { Lease } from './replication/acknowledgements.ts'
 import type { FetchSessions } from './replication/fetch-sessions.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
 import type { EarlyRequests } from './requests/early-requests.ts'
@@ -74,6 +75,8 @@ export interface Broker extends BrokerWorld {
    * @internal
    */
   readonly reachability: Reachability
+  /** @internal */
+  readonly lease: Lease & { answering(clientId: string, connection: object): void }
   /** Features that are enabled because every live broker supports them. */
   readonly features: ClusterFeatures
   readonly replicas: ReplicaManager

@@ -31,6 +31,7 @@ import { Repairs } from './disks/repairs.ts'
 import { startScrubbing } from './disks/scrubber.ts'
 import { CrashDetector } from './failover/crash-detector.ts'
 import { IsolationWatch } from './failover/isolation-watch.ts'
+import { LeaderLease } from './failover/leader-lease.ts'
 import { PendingFailovers } from './failover/pending-failovers.ts'
 import { Reachability } from './failover/reachability.ts'
 import { Refutation } from './failover/refutation.ts'
@@ -101,6 +102,8 @@ export class KafkaBroker implements Broker {
   readonly failovers: PendingFailovers
   /** @internal */
   readonly reachability: Reachability
+  /** @internal */
+  readonly lease: LeaderLease = new LeaderLease(this)
   readonly features: ClusterFeatures
   readonly configs: EntityConfigs
   readonly security: Security
@@ -470,6 +473,7 @@ export class KafkaBroker implements Broker {
 
   async #closeParts(): Promise<void> {
     this.#refutation.stop()
+    this.lease.stop()
     this.#crashDetector.stop()
     this.earlyRequests.stop()
     this.security.stop()

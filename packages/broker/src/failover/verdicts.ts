@@ -39,7 +39,8 @@
  *   rules.
  *
  * This file does no I/O. `peer-watch.ts` acts for an observer, `refutation.ts` for a suspect, and
- * `isolation-watch.ts` for a suspect that cannot reach ZooKeeper.
+ * `isolation-watch.ts` for a suspect that cannot reach ZooKeeper. `leader-lease.ts` protects records with
+ * `acks=1` from a leader that does not know yet that it was fenced.
  */
 import { backoff } from '@vivarium/platform'
 import type { Suspicion } from '../metadata/suspicion-znode.ts'

@@ -7,9 +7,11 @@ export { permission } from './20003-trace-producers.ts'
  * Answers a heartbeat from another broker. The response waits for the disks, so that the other brokers treat
  * a hung disk like a frozen process (`failover/crash-detector.ts`).
  */
-const service = handler(peerHeartbeat, [0, 0], async (_request, { clientId }, { replicas, reachability }) => {
+const service = handler(peerHeartbeat, [0, 0], async (_request, { clientId, client }, broker) => {
+  const { replicas, reachability, lease } = broker
   reachability.heardFrom(clientId)
   await Promise.all(replicas.directories().map(({ progress }) => progress.probe()))
+  lease.answering(clientId, client)
   return {}
 })
 

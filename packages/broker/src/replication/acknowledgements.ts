@@ -16,9 +16,18 @@ export interface Appender {
   settled(errorCode: number): void
 }
 
+/** The time in which fast failover cannot have replaced this broker (`failover/leader-lease.ts`). */
+export interface Lease {
+  /** The end of the lease on the monotonic clock. */
+  readonly endMs: number
+  /** Tries to extend the lease, and then calls `onAttempt` once. */
+  renew(onAttempt: () => void): void
+}
+
 interface AppendedBatch {
   lastOffset: number
-  isForAll: boolean
+  acks: number
+  timeoutMs: number
   appender: Appender
   timer: Timer | null
   isSettled: boolean
@@ -29,16 +38,23 @@ interface AppendedBatch {
  * partition has one queue of batches that wait for the disk, and one of batches that wait for the in-sync
  * replicas. Both queues are in offset order, so that only the batches at the front need to be examined when a
  * write completes or the high watermark advances.
+ *
+ * A third queue holds the batches with `acks` 1 that were written after the lease had ended. Such a batch is
+ * acknowledged when the lease is renewed or when the in-sync replicas have the batch, whichever comes first.
  */
 export class Acknowledgements {
   readonly #partition: Partition
   readonly #clock: Clock
+  readonly #lease: Lease
   readonly #unwritten = new Fifo<AppendedBatch>()
   readonly #unreplicated = new Fifo<AppendedBatch>()
+  readonly #unleased = new Fifo<{ batch: AppendedBatch; writtenMs: number }>()
+  #stopWatchingUnleased: (() => void) | null = null
   #stopWatchingLog: (() => void) | null = null
   #stopListening: (() => void) | null = null
 
-  constructor(partition: Partition, clock: Clock) {
+  constructor(partition: Partition, clock: Clock, lease: Lease) {
+    this.#lease = lease
     this.#partition = partition
     this.#clock = clock
   }
@@ -55,13 +71,13 @@ export class Acknowledgements {
   ): void {
     const batch: AppendedBatch = {
       lastOffset,
-      isForAll: acks === -1,
+      acks,
+      timeoutMs,
       appender,
       timer: null,
       isSettled: false,
     }
-    if (batch.isForAll)
-      batch.timer = this.#clock.after(timeoutMs, () => settle(batch, errorCode.REQUEST_TIMED_OUT))
+    if (acks === -1) this.#startTimeout(batch)
     this.#unwritten.push(batch)
     const { log } = this.#partition
     this.#stopWatchingLog ??= log.onWritten(this.#onWritten)
@@ -69,24 +85,57 @@ export class Acknowledgements {
     if (lastOffset < log.writtenOffset) queueMicrotask(this.#onWritten)
   }
 
+  #startTimeout(batch: AppendedBatch): void {
+    batch.timer = this.#clock.after(batch.timeoutMs, () => settle(batch, errorCode.REQUEST_TIMED_OUT))
+  }
+
   readonly #onWritten = (): void => {
     const partition = this.#partition
     const { writtenOffset, failure } = partition.log
     if (failure !== null) return this.#fail()
+    const nowMs = this.#clock.monotonicMs()
     let batch = this.#unwritten.peek()
     while (batch !== undefined && batch.lastOffset < writtenOffset) {
       this.#unwritten.shift()
       batch.appender.written(false)
-      if (batch.isForAll) this.#unreplicated.push(batch)
-      else settle(batch, errorCode.NONE)
+      if (batch.acks === -1) this.#unreplicated.push(batch)
+      else if (batch.acks === 0 || this.#wasLeaderAt(nowMs)) settle(batch, errorCode.NONE)
+      else {
+        this.#startTimeout(batch)
+        this.#unleased.push({ batch, writtenMs: nowMs })
+      }
       batch = this.#unwritten.peek()
     }
     if (batch === undefined) this.#stopWatching()
     if (this.#unreplicated.length > 0) this.#stopListening ??= partition.onChange(this.#onChange)
+    if (this.#unleased.length > 0) this.#settleUnleased()
     const { highWatermark } = partition
-    partition.advance(this.#clock.monotonicMs())
+    partition.advance(nowMs)
     // Consumers wait for the high watermark, followers for new records.
     if (partition.highWatermark === highWatermark) partition.wake()
+  }
+
+  /** The only in-sync replica needs no lease, because fast failover never replaces it. */
+  #wasLeaderAt(timeMs: number): boolean {
+    const partition = this.#partition
+    return partition.isLeader && (timeMs < this.#lease.endMs || partition.isOnlyInSyncReplica)
+  }
+
+  readonly #settleUnleased = (): void => {
+    const partition = this.#partition
+    for (let next = this.#unleased.peek(); next !== undefined; next = this.#unleased.peek()) {
+      const { batch, writtenMs } = next
+      if (!partition.isLeader) settle(batch, errorCode.NOT_LEADER_OR_FOLLOWER)
+      else if (batch.lastOffset < partition.highWatermark || this.#wasLeaderAt(writtenMs))
+        settle(batch, errorCode.NONE)
+      else if (!batch.isSettled) {
+        this.#stopWatchingUnleased ??= partition.onChange(this.#settleUnleased)
+        return this.#lease.renew(this.#settleUnleased)
+      }
+      this.#unleased.shift()
+    }
+    this.#stopWatchingUnleased?.()
+    this.#stopWatchingUnleased = null
   }
 
   #stopWatching(): void {

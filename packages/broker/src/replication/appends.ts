@@ -2,7 +2,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { type Findings, LogError, type RecordError } from '@vivarium/log-storage'
 import type { Clock } from '@vivarium/platform'
 import { rejectsProducers } from '../disk-space/full-disks.ts'
-import { Acknowledgements, type Appender } from './acknowledgements.ts'
+import { Acknowledgements, type Appender, type Lease } from './acknowledgements.ts'
 import type { LedPartitions } from './led-partitions.ts'
 import type { Partition } from './partition.ts'
 
@@ -50,9 +50,11 @@ export class Appends {
   readonly closedTopicIds = new Set<string>()
   readonly #replicas: Replicas
   readonly #clock: Clock
+  readonly #lease: Lease
   readonly #acknowledgements = new WeakMap<Partition, Acknowledgements>()
 
-  constructor(replicas: Replicas, clock: Clock) {
+  constructor(replicas: Replicas, clock: Clock, lease: Lease) {
+    this.#lease = lease
     this.#replicas = replicas
     this.#clock = clock
   }
@@ -151,7 +153,7 @@ export class Appends {
   #acknowledgementsOf(partition: Partition): Acknowledgements {
     const known = this.#acknowledgements.get(partition)
     if (known !== undefined) return known
-    const made = new Acknowledgements(partition, this.#clock)
+    const made = new Acknowledgements(partition, this.#clock, this.#lease)
     this.#acknowledgements.set(partition, made)
     return made
   }

@@ -118,10 +118,11 @@ export class Isolation {
 
   /** Whether the controller may consider this broker dead. */
   get isPossible(): boolean {
-    return this.#possibleSuccessors.length > 0 || this.#hasLostRegistration
+    return this.#possibleSuccessors.length > 0 || this.hasLostRegistration
   }
 
-  get #hasLostRegistration(): boolean {
+  /** @internal Whether the registration for which this broker got its roles has ended. */
+  get hasLostRegistration(): boolean {
     return this.#options.zookeeper.mustHaveExpired || this.#epochOfRoles <= this.#endedEpoch
   }
 
@@ -129,7 +130,7 @@ export class Isolation {
   concerns({ isr, followers, log }: Partition): boolean {
     if (!this.isPossible) return false
     if (isr.some(id => this.#possibleSuccessors.includes(id))) return true
-    if (!this.#hasLostRegistration) return false
+    if (!this.hasLostRegistration) return false
     if (this.#epochOfRoles <= this.#fencedEpoch) return isr.length > 1
     const { broker, clock, lagLimitMs } = this.#options
     const others = isr.filter(id => id !== broker.id)

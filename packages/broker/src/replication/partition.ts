@@ -130,6 +130,11 @@ export class Partition {
     return this.isLeader && !this.#options.isCutOff(this)
   }
 
+  /** @internal Whether no other replica is in the ISR, or proposed for it. */
+  get isOnlyInSyncReplica(): boolean {
+    return this.isLeader && this.#maximalIsr.size === 1
+  }
+
   get state(): PartitionState {
     return this.#state
   }

@@ -21,6 +21,7 @@ import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import type { EarlyRequests } from '../requests/early-requests.ts'
 import { logManagerSettings, minInSyncReplicas, topicLogConfig } from '../settings/log-config.ts'
 import type { BrokerSettings } from '../settings.ts'
+import type { Lease } from './acknowledgements.ts'
 import { Appends } from './appends.ts'
 import { type ControlledReplicas, ControlRequests, type ReplicaRole } from './control-requests.ts'
 import { directoryFailureMessage, requestRoles } from './directory-failure.ts'
@@ -49,6 +50,8 @@ export interface ReplicationHost {
   readonly metadata: MetadataCache
   /** @internal */
   readonly features: { isOutdated(broker: number, epoch: number): boolean }
+  /** @internal */
+  readonly lease: Lease
   readonly earlyRequests: EarlyRequests
   readonly metrics: BrokerMetrics
   readonly zookeeper: ZooKeeperSession
@@ -162,7 +165,7 @@ export class ReplicaManager implements ControlledReplicas {
         sendsBrokerEpoch,
       }),
     })
-    this.appends = new Appends(this, clock)
+    this.appends = new Appends(this, clock, broker.lease)
   }
 
   /**

@@ -40,8 +40,8 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'lets the leader alone acknowledge': {
     file: `${replication}/acknowledgements.ts`,
-    right: 'if (batch.isForAll) this.#unreplicated.push(batch)',
-    wrong: 'if (batch.isForAll && batch.timer === null) this.#unreplicated.push(batch)',
+    right: 'if (batch.acks === -1) this.#unreplicated.push(batch)',
+    wrong: 'if (batch.acks === -1 && batch.timer === null) this.#unreplicated.push(batch)',
   },
   'elects a leader in the epoch of the last one': {
     file: `${controller}/partition-states.ts`,

@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { buildBatch, errorCode, produce } from '@vivarium/kafka-protocol'
+import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { clusterWithOrders, createTopic } from './orders.ts'
+
+/** Broker 1 leads a partition with three replicas, and a partition of which it has the only replica. */
+async function scene() {
+  const settings = {
+    'zookeeper.session.timeout.ms': 18_000,
+    'replica.lag.time.max.ms': 30_000,
+    'auto.leader.rebalance.enable': 'false',
+  }
+  const running = await clusterWithOrders(1, [[1, 2, 3]], settings, made => {
+    const { disk } = made.world.machine(made.ensemble.members[0]!.host)
+    disk.install('/zoo.cfg', `${disk.textOf('/zoo.cfg')}\nmaxSessionTimeout=18000`)
+  })
+  await createTopic(running, 'sole', [[1]])
+  const { world, cluster, client } = running
+  const send = async (name = 'orders') => {
+    const records = buildBatch({ records: [{ key: null, value: Buffer.from('x'), timestampMs: 1 }] })
+    const topicData = [{ name, partitionData: [{ index: 0, records }] }]
+    const answer = await client.ask(1, produce, 9, { acks: 1, timeoutMs: 5_000, topicData }, 30_000)
+    return answer!.responses[0]!.partitionResponses[0]!.errorCode
+  }
+  const assertWritable = async () => {
+    const beganMs = world.nowMs
+    assert.equal(await during(world, 'it is written', send()), errorCode.NONE)
+    assert.ok(world.nowMs - beganMs < 200, `the write took ${world.nowMs - beganMs} ms`)
+  }
+  await world.pass(2_000)
+  await assertWritable()
+  const machines = cluster.brokers.map(({ host }) => world.machine(host))
+  return { world, cluster, machines, send, assertWritable, zookeeper: cluster.ensemble.members[0]! }
+}
+
+for (const hasZooKeeper of [true, false])
+  test(`a leader that was replaced during a pause acknowledges no record, ${hasZooKeeper ? 'with' : 'without'} ZooKeeper`, async () => {
+    const { world, cluster, machines, send, zookeeper } = await scene()
+    machines[0]!.freeze()
+    const buffered = send()
+    await world.pass(3_000)
+    assert.equal(cluster.brokers[1]!.broker!.metadata.partition('orders', 0)!.leader, 2)
+    if (!hasZooKeeper) world.partition([cluster.brokers[0]!.host], [zookeeper.host], false)
+    machines[0]!.thaw()
+    const expected = hasZooKeeper ? errorCode.NOT_LEADER_OR_FOLLOWER : errorCode.REQUEST_TIMED_OUT
+    assert.equal(await during(world, 'it answers', buffered), expected)
+    // The heartbeats have resumed by now.
+    assert.equal(await during(world, 'it answers', send()), expected)
+    await world.pass(500)
+    assert.equal(await during(world, 'the sole replica answers', send('sole')), errorCode.NONE)
+  })
+
+test('writes with acks=1 go on without ZooKeeper, also after all brokers were paused', async () => {
+  const { world, machines, assertWritable, zookeeper } = await scene()
+  zookeeper.kill()
+  await world.pass(3_000)
+  await assertWritable()
+  for (const machine of machines) machine.freeze()
+  await world.pass(3_000)
+  for (const machine of machines) machine.thaw()
+  await assertWritable()
+})
+
+test('after a harmless pause, writes with acks=1 again need neither ZooKeeper nor every follower', async () => {
+  const { world, machines, assertWritable, zookeeper } = await scene()
+  for (const machine of machines) machine.freeze()
+  await world.pass(3_000)
+  for (const machine of machines) machine.thaw()
+  await world.pass(2_000)
+  zookeeper.kill()
+  machines[2]!.freeze()
+  await world.pass(3_000)
+  await assertWritable()
+})
+
+test('writes with acks=1 go on while both followers are frozen', async () => {
+  const { world, machines, assertWritable } = await scene()
+  for (const machine of machines.slice(1)) machine.freeze()
+  for (let count = 0; count < 10; count++) {
+    await world.pass(500)
+    await assertWritable()
+  }
+})
