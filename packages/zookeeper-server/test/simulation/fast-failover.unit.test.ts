@@ -227,6 +227,29 @@ test('one follower cannot depose a leader that the other follower still hears', 
   }
 })
 
+test('a network outage causes no election, even if the links of the leader resume last', async () => {
+  for (const voters of [3, 5]) {
+    const site = await Site.start(7, { voters })
+    const { world, leader, members } = site
+    for (const [outageMs, laterMs] of [
+      [700, 700],
+      [3_000, 0],
+      [3_000, 1_500],
+    ] as const)
+      await assertNoElection(site, async () => {
+        for (const member of members) site.cutOff(member, 'both')
+        await world.pass(outageMs)
+        world.network.heal()
+        site.cutOff(leader, 'both')
+        await world.pass(laterMs)
+        world.network.heal()
+        await world.pass(3_000)
+      })
+    leader.losePower()
+    await site.replaced(leader, failoverBudgetMs)
+  }
+})
+
 test('neither the members nor a client mistake a slow fsync for a silent server', async () => {
   const site = await Site.start(8)
   const client = await site.clientAt(site.leader)

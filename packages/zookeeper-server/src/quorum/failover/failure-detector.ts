@@ -12,6 +12,8 @@
  * - A leader is deposed only when a quorum suspects it. So one follower cannot depose a leader that the
  *   others hear. A voter that has long been looking for a leader counts towards that quorum, because it may
  *   have started after the leader failed.
+ * - After a network outage, every server suspects every other, and the connections resume one by one. So the
+ *   word of a member that was itself silent counts only when the other connections have had time to resume.
  * - If a deposed leader returns before Apache's timeout would have expired, the suspicion was false. For a
  *   while, that server may then stay silent twice as long as before.
  *
@@ -37,6 +39,11 @@ const freshIntervals = 3
  * doubles with each further false suspicion.
  */
 const falseSuspicionBackoff = { initialMs: 30_000, maxMs: 600_000 }
+
+/** The link to a member counts as interrupted after this many missed heartbeats. */
+const interruptedAfterMissed = 2
+/** The time within which silent connections are replaced after an outage, in heartbeat intervals. */
+const maxRecoveryIntervals = 4 * maxMissed
 
 export interface DetectorOptions {
   readonly myId: Sid
@@ -64,6 +71,8 @@ interface Watched {
   missed: number
   /** The number of consecutive heartbeat intervals for which the member has been in the LOOKING state. */
   looking: number
+  /** The number of intervals for which the member's word does not count, because its link was interrupted. */
+  recovering: number
   /** Whether a heartbeat in the current interval has confirmed that the member can hear this server. */
   isHeard: boolean
   /**
@@ -178,8 +187,22 @@ export class FailureDetector {
       const isExcused = isReset && !this.isSilent(sid)
       watched.missed = watched.isHeard || isExcused ? 0 : watched.missed + 1
       watched.isHeard = false
+      watched.recovering = Math.max(watched.recovering - 1, this.#recoveryIntervalsOf(watched))
       if (nowMs >= watched.backoffUntilMs && watched.missed === 0) watched.tolerance = 1
     }
+  }
+
+  /**
+   * Returns how much longer other connections may stay silent if this member's connection resumes now. TCP
+   * doubles its retransmission timeout, so that time grows with the length of the outage.
+   */
+  #recoveryIntervalsOf(watched: Watched): number {
+    if (watched.missed < this.#intervalsOf(watched, interruptedAfterMissed)) return 0
+    return Math.min(maxRecoveryIntervals, 2 * (watched.missed + 1))
+  }
+
+  #isRecovering(sid: Sid): boolean {
+    return (this.#watched.get(sid)?.recovering ?? 0) > 0
   }
 
   /** Records that this server has stopped following its leader because a quorum suspects that leader. */
@@ -243,7 +266,9 @@ export class FailureDetector {
    * server.
    */
   accusersOf(suspect: Sid): Sid[] {
-    const others = [...this.#watched.keys()].filter(sid => this.fresh(sid)?.suspects.includes(suspect))
+    const others = [...this.#watched.keys()].filter(
+      sid => !this.#isRecovering(sid) && this.fresh(sid)?.suspects.includes(suspect),
+    )
     return this.isSuspected(suspect) ? [this.#options.myId, ...others] : others
   }
 
@@ -270,7 +295,9 @@ export class FailureDetector {
   isReplaced(sid: Sid, leader: Sid, rule: QuorumRule): boolean {
     const suspects = leader === this.#options.myId ? this.suspects : (this.fresh(leader)?.suspects ?? [])
     if (!this.isEnabled || !suspects.includes(sid)) return false
-    return rule.isQuorum([...rule.voters].filter(voter => !suspects.includes(voter)))
+    return rule.isQuorum(
+      [...rule.voters].filter(voter => !suspects.includes(voter) && !this.#isRecovering(voter)),
+    )
   }
 
   /**
@@ -314,6 +341,7 @@ function newlyWatched(last: Heartbeat): Watched {
     age: 0,
     missed: 0,
     looking: 0,
+    recovering: 0,
     isHeard: true,
     deposedUntilMs: null,
     falseSuspicions: 0,
