@@ -133,12 +133,32 @@ test('a new client stops trying a dead server even if the live servers were paus
   assert.ok((await site.msUntilWritten(...clients)) < 1_000)
 })
 
-test('an observer disconnects from an unresponsive leader even without heartbeats from the followers', async () => {
+test('an observer disconnects from a replaced leader even if it hears only one voter', async () => {
   const site = await Site.start(19, { observers: 1 })
   const observer = site.members[3]!
+  const { lookings } = observer.server!.stats
+  site.world.partition([observer.host], [site.followers[0]!.host], false)
+  site.leader.losePower()
+  await site.world.until('it has left', failoverBudgetMs, () => observer.server!.stats.lookings > lookings)
+})
+
+test('an observer whose link stalls keeps its clients until syncLimit has passed', async () => {
+  const site = await Site.start(19, { observers: 1 })
+  const { world } = site
+  const observer = site.members[3]!
   const voters = site.except(observer).map(({ host }) => host)
-  site.world.partition([observer.host], voters, false)
-  await site.world.until('it has left', failoverBudgetMs, () => !observer.isServing)
+  const client = await site.clientAt(observer)
+  const states: string[] = []
+  client.onState(state => states.push(state))
+  for (const durationMs of [1_500, 3_000, 7_000])
+    await assertNoElection(site, async () => {
+      world.partition([observer.host], voters, false)
+      await world.pass(durationMs)
+      world.network.heal()
+    })
+  assert.deepEqual(states, [])
+  world.partition([observer.host], voters, false)
+  await world.until('it has left', 12_000, () => !observer.isServing)
 })
 
 test('an ensemble of five quickly replaces a leader that loses power, even if a follower is already down', async () => {

@@ -278,6 +278,14 @@ export class FailureDetector {
     return this.isEnabled && rule.isQuorum([...new Set([...this.accusersOf(leader), ...leaderless])])
   }
 
+  /** Whether this server suspects the leader, and some voter already has another leader. */
+  hasSuccessor(leader: Sid): boolean {
+    const namesSuccessor = (heartbeat: Heartbeat | null) =>
+      (heartbeat?.state === peerState.LEADING || heartbeat?.state === peerState.FOLLOWING) &&
+      heartbeat.leader !== leader
+    return this.isSuspected(leader) && this.#watched.keys().some(sid => namesSuccessor(this.fresh(sid)))
+  }
+
   /**
    * Returns the members that have been LOOKING for a leader for a whole failure timeout. These members count
    * towards the quorum that declares the leader failed. Such a member cannot always report the leader as a

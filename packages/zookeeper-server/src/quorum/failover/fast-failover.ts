@@ -305,11 +305,10 @@ export class FastFailover implements Greeter {
       if (this.#member.rules().every(rule => this.#detector.isDeposed(leader, rule))) this.#depose(leader)
       else if (master === null && this.#detector.isSuspected(leader))
         this.#leave(`the elected server ${leader} misses heartbeats`)
-      // An observer may disconnect from a suspected leader without waiting for a quorum to agree. Its
-      // disconnection cannot cause an election, and it may not receive heartbeats from enough voters to see a
-      // quorum.
-      else if (state === peerState.OBSERVING && master === leader && this.#detector.isSuspected(leader))
-        this.#member.leave(`this observer receives no heartbeats from the leader, server ${leader}`)
+      // An observer may not receive heartbeats from enough voters to see a quorum, so one voter with a new
+      // leader is enough. Silence alone is not: the observer would drop its clients, and have nowhere to go.
+      else if (state === peerState.OBSERVING && master === leader && this.#detector.hasSuccessor(leader))
+        this.#member.leave(`the leader, server ${leader}, misses heartbeats, and has been replaced`)
       else if (master !== null && this.#isReplacedUnder(leader, master))
         this.#member.leave(`the observer master, server ${master}, misses the leader's heartbeats`)
     }
