@@ -58,6 +58,11 @@ export interface Connection {
    */
   readonly peerName?: string | undefined
   /**
+   * Whether the peer has a trusted certificate that is valid for `host`.
+   * @internal
+   */
+  isCertifiedAs?(host: string): boolean
+  /**
    * The time, on the monotonic clock, after which callers should switch to a new connection, because this
    * connection's authentication is about to expire.
    */

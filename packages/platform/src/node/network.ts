@@ -18,6 +18,7 @@ import {
   contextOptions,
   dispatchByProtocol,
   explainServer,
+  isCertifiedAs,
   peerNameOf,
   tlsConnect,
   tlsServer,
@@ -144,6 +145,10 @@ class NodeConnection implements Connection {
       this.#error = error
     })
     socket.on('close', () => this.onClose(this.#error))
+  }
+
+  isCertifiedAs(host: string): boolean {
+    return isSecure(this.#socket) && isCertifiedAs(this.#socket, host)
   }
 
   receiveInto(receiver: Receiver): void {

@@ -162,6 +162,15 @@ export function peerNameOf(socket: TLSSocket): string | undefined {
   return certificate === undefined ? undefined : nameOf(certificate)
 }
 
+/** Checks a client's certificate against a host name, as a client checks the certificate of a server. */
+export function isCertifiedAs(socket: TLSSocket, host: string): boolean {
+  const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
+  return (
+    certificate !== undefined &&
+    nodeTls().checkServerIdentity(host, certificate.toLegacyObject()) === undefined
+  )
+}
+
 /** Empty if the certificate has no subject: Node then returns undefined, contrary to its type. */
 function nameOf({ subject = '' }: Pick<X509Certificate, 'subject'>): string {
   return subject

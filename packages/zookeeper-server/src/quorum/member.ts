@@ -30,7 +30,7 @@ export interface MemberContext extends RoleContext, MemberLimits {
   sessionGraceMs(): number
   /**
    * Lets a learner that cannot connect to its leader ask the leader to open the connection; null without fast
-   * failover.
+   * failover, and where that would be unsafe (`failover/call-back-trust.ts`).
    * @internal
    */
   readonly callBacks: { callBackDelayMs(leader: Sid): number; sendHeartbeats(): void } | null

@@ -31,6 +31,7 @@ import type { ServerWorld } from '../world.ts'
 import { CannotListen } from './addresses.ts'
 import { Elections, electionPorts, stateNames, type Voter } from './election/elections.ts'
 import { EpochFiles } from './epoch-files.ts'
+import { allowsCallBacks } from './failover/call-back-trust.ts'
 import { FastFailover, hasFastFailover } from './failover/fast-failover.ts'
 import { Following } from './following.ts'
 import { HistoryGuard } from './history/history-guard.ts'
@@ -377,7 +378,7 @@ export class QuorumPeer implements Voter {
         this.#needsDatabase = isNeeded
       },
       sessionGraceMs: () => failover?.sessionGraceMs ?? 0,
-      callBacks: failover,
+      callBacks: allowsCallBacks(this.#settings) ? failover : null,
       established: epoch => {
         if (this.#isDamaged) this.#replaced()
         this.#syncBackoff.succeeded()

@@ -415,20 +415,32 @@ function requireSasl(member: Member, world: World): void {
   member.configure(configFor(member.id, [1, 2, 3].map(serverLine), settings))
 }
 
+/** Fails the leader while only the third server, which accepts no connections, has the znode `/only`. */
+async function leaveOnlyCopyUnreachable(site: Site) {
+  const [first, second, third] = site.members as [Member, Member, Member]
+  await restartUnreachable(site, third)
+  const client = await site.clientAt(second)
+  site.world.partition([second.host], [first.host], false)
+  await during(site.world, client.create('/only'))
+  second.losePower()
+  return { first, second, third, client }
+}
+
 test('a server that accepts no connections but has the only copy of a write becomes leader, and connects to its followers itself', async () => {
-  for (const options of [{}, { prepare: requireSasl }]) {
-    const site = await Site.start(12, options)
-    const [first, second, third] = site.members as [Member, Member, Member]
-    await restartUnreachable(site, third)
-    const client = await site.clientAt(second)
-    site.world.partition([second.host], [first.host], false)
-    await during(site.world, client.create('/only'))
-    second.losePower()
-    await site.replaced(second, 2_000)
-    assert.equal(site.leader, third)
-    assert.ok(first.server!.tree.nodes.has('/only'))
-    assert.ok((await site.msUntilWritten(client)) < 1_000)
-  }
+  const site = await Site.start(12)
+  const { first, second, third, client } = await leaveOnlyCopyUnreachable(site)
+  await site.replaced(second, 2_000)
+  assert.equal(site.leader, third)
+  assert.ok(first.server!.tree.nodes.has('/only'))
+  assert.ok((await site.msUntilWritten(client)) < 1_000)
+})
+
+test('with SASL but without TLS, a follower accepts no call-back, and waits until it can connect to the leader', async () => {
+  const site = await Site.start(12, { prepare: requireSasl })
+  const { first, second } = await leaveOnlyCopyUnreachable(site)
+  await site.replaced(second, 60_000)
+  assert.doesNotMatch(first.log, /but it has connected to this server/)
+  assert.ok(first.server!.tree.nodes.has('/only'))
 })
 
 test('a restarted server is ready only when the running servers can connect to it', async () => {

@@ -12,6 +12,7 @@ import type { Sid } from '@vivarium/zab'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import { listenWithRetries } from '../../listen-with-retries.ts'
 import { connectToAny, listenOnAny } from '../addresses.ts'
+import { isTrustedCaller, type Protection } from '../failover/call-back-trust.ts'
 import {
   encodeGreeting,
   type Greeting,
@@ -51,6 +52,7 @@ const failoverConnectTimeoutMs = 2_000
 
 /** Accepts the fast failover connections that other members open. */
 export interface Greeter {
+  readonly protection: Protection
   isWelcome(greeting: Greeting): boolean
   /** Takes over a connection after the peer has been authenticated. */
   accept(greeting: Greeting, connection: Connection, received: Buffer): void
@@ -367,8 +369,12 @@ export class ElectionConnections {
           )
       },
     }
-    if (greeting.purpose === 'heartbeats') this.#logins.admit(connection, received, outcome)
-    else this.#logins.logIn(connection, this.#addresses.get(greeting.sid)![0]!.host, outcome)
+    if (greeting.purpose === 'heartbeats') return this.#logins.admit(connection, received, outcome)
+    const hosts = this.#addresses.get(greeting.sid)!.map(({ host }) => host)
+    if (isTrustedCaller(greeter.protection, connection, hosts))
+      return this.#logins.logIn(connection, hosts[0]!, outcome)
+    outcome.failed(new Error(`the caller has no certificate for ${hosts.join(' or ')}`))
+    connection.destroy()
   }
 
   #sendLog(connection: Connection, request: LogRequest): void {

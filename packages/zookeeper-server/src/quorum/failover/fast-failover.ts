@@ -26,6 +26,7 @@ import {
 import { peerState, type Sid } from '@vivarium/zab'
 import type { ServerSettings } from '../../settings.ts'
 import type { Greeter } from '../election/election-connections.ts'
+import type { Protection } from './call-back-trust.ts'
 import { FailoverMember, type MemberParts } from './failover-member.ts'
 import { FailureDetector, maxMissed } from './failure-detector.ts'
 import { type LinkHost, PeerLink } from './peer-link.ts'
@@ -68,6 +69,7 @@ function failoverTimeoutMs({ values }: ServerSettings): number {
 }
 
 export class FastFailover implements Greeter {
+  readonly protection: Protection
   readonly #clock: Clock
   readonly #log: Log
   readonly #myId: Sid
@@ -118,6 +120,7 @@ export class FastFailover implements Greeter {
     parts: MemberParts,
   ) {
     const member = new FailoverMember(parts)
+    this.protection = settings
     this.#clock = world.clock
     this.#log = world.log.named('FastFailover')
     this.#myId = myId
