@@ -17,7 +17,7 @@ export {
 export { commitOffsets } from './cluster/group-offsets.ts'
 export { logOf } from './cluster/internals.ts'
 export { partitionsOf } from './cluster/known-topics.ts'
-export { offsetsOf, type RemoteOffsets, remoteOffsets } from './cluster/log-offsets.ts'
+export { availableOffsets, offsetsOf, type RemoteOffsets, remoteOffsets } from './cluster/log-offsets.ts'
 export { TopicWatch } from './cluster/topic-watch.ts'
 export { RecordCursor } from './common/record-cursor.ts'
 export type { ReaderOptions } from './consumer/fetch-options.ts'

@@ -1,7 +1,8 @@
-import { errorCode, listOffsets as listOffsetsApi } from '@vivarium/kafka-protocol'
+import { errorCode, type ListOffsetsResponse, listOffsets as listOffsetsApi } from '@vivarium/kafka-protocol'
 import { byTopic } from '@vivarium/kafka-protocol/internal'
+import { backoff } from '@vivarium/platform'
 import { checkChoice } from '../common/checks.ts'
-import { type Refusal, ServerError } from '../common/errors.ts'
+import { isRetriable, KafkaError, type Refusal, ServerError } from '../common/errors.ts'
 import type { PartitionOffset, TopicPartition } from '../common/records.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -138,42 +139,135 @@ export function noLeader({ topic, partition }: TopicPartition): ServerError {
   return new ServerError(errorCode.LEADER_NOT_AVAILABLE, `the leader of ${topic}-${partition}`, detail)
 }
 
+interface ListOptions {
+  replicaId?: number
+  isReadCommitted?: boolean
+}
+
 /** Returns the offset at a time, or at one of the special timestamps; −1 if there is none. */
 async function listedOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   timestamp: number,
-  { replicaId = -1, isReadCommitted = false } = {},
+  options: ListOptions = {},
 ): Promise<PartitionOffset[]> {
   await needAll(cluster, partitions)
   return cluster.retry(async () => {
-    const topics = [...new Set(partitions.map(({ topic }) => topic))]
-    if (partitions.some(({ topic, partition }) => cluster.leaderOf(topic, partition) === null))
-      await cluster.refresh(topics)
-    const byLeader = Map.groupBy(partitions, ({ topic, partition }) => cluster.leaderOf(topic, partition))
-    const found = await Promise.all(
-      [...byLeader].map(async ([leader, list]) => {
-        if (leader === null) throw noLeader(list[0]!)
-        const answer = await cluster.broker(leader, listOffsetsApi, {
-          replicaId,
-          isolationLevel: isReadCommitted ? 1 : 0,
-          topics: byTopic('name', list, ({ topic, partition }) => ({
-            partitionIndex: partition,
-            currentLeaderEpoch: cluster.leaderEpochOf(topic, partition),
-            timestamp,
-          })),
-        })
-        return answer.topics.flatMap(({ name, partitions: parts }) =>
-          parts.map(({ partitionIndex, errorCode: code, offset }) => {
-            if (code !== 0) {
-              void cluster.refresh(topics).catch(() => {})
-              throw new ServerError(code, `offsets of ${name}-${partitionIndex}`)
-            }
-            return { topic: name, partition: partitionIndex, offset }
-          }),
-        )
-      }),
-    )
-    return found.flat()
+    const requests = await askLeaders(cluster, partitions, timestamp, options)
+    const complete = requests.map(async request => {
+      const { offsets, failures } = await request
+      if (failures.length > 0) throw failures[0]!.error
+      return offsets
+    })
+    return (await Promise.all(complete)).flat()
   })
+}
+
+/** The result of a lookup in which some partitions may be unavailable. */
+export interface AvailableOffsets {
+  /** An offset is −1 if no record is as recent as the timestamp. */
+  offsets: PartitionOffset[]
+  failures: (TopicPartition & { error: Error })[]
+}
+
+/** A partition counts as unavailable if its errors last longer than an ordinary leader election does. */
+const electionMs = 3_000
+
+/**
+ * Looks up the offsets of the partitions that are available, and names the others. Callers that need every
+ * partition use `offsetsOf`.
+ */
+export async function availableOffsets(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: OffsetSpec,
+  { isReadCommitted = false } = {},
+): Promise<AvailableOffsets> {
+  await needAll(cluster, partitions)
+  const deadlineMs = cluster.clock.monotonicMs() + Math.min(cluster.retryForMs, electionMs)
+  let found = await tryOffsets(cluster, partitions, at, { isReadCommitted })
+  // One attempt can take longer than the deadline, if it goes to a silent broker that has been replaced.
+  for (
+    let retries = 0;
+    found.failures.length > 0 && (retries === 0 || cluster.clock.monotonicMs() < deadlineMs);
+    retries++
+  ) {
+    await cluster.pause(backoff({ initialMs: 20, maxMs: 250 }, retries))
+    const { offsets, failures } = await tryOffsets(cluster, found.failures, at, { isReadCommitted })
+    found = { offsets: [...found.offsets, ...offsets], failures }
+  }
+  return found
+}
+
+/** Asks each leader once. Throws only errors that a retry cannot fix. */
+export async function tryOffsets(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: OffsetSpec,
+  options: ListOptions,
+): Promise<AvailableOffsets> {
+  if (cluster.isClosed) throw new KafkaError('the client is closed')
+  const timestamp = typeof at === 'string' ? specialTimes[at] : at
+  const results = await Promise.all(await askLeaders(cluster, partitions, timestamp, options))
+  const failures = results.flatMap(({ failures }) => failures)
+  for (const { error } of failures) if (!isRetriable(error)) throw error
+  return { offsets: results.flatMap(({ offsets }) => offsets), failures }
+}
+
+/** Sends one request to each leader, and returns the pending results. */
+async function askLeaders(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  timestamp: number,
+  { replicaId = -1, isReadCommitted = false }: ListOptions,
+): Promise<Promise<AvailableOffsets>[]> {
+  const topics = [...new Set(partitions.map(({ topic }) => topic))]
+  if (partitions.some(({ topic, partition }) => cluster.leaderOf(topic, partition) === null))
+    await cluster.refresh(topics)
+  const byLeader = Map.groupBy(partitions, ({ topic, partition }) => cluster.leaderOf(topic, partition))
+  return [...byLeader].map(async ([leader, list]) => {
+    if (leader === null) return allFailed(list, noLeader)
+    const request = {
+      replicaId,
+      isolationLevel: isReadCommitted ? 1 : 0,
+      topics: byTopic('name', list, ({ topic, partition }) => ({
+        partitionIndex: partition,
+        currentLeaderEpoch: cluster.leaderEpochOf(topic, partition),
+        timestamp,
+      })),
+    }
+    const found = await cluster
+      .broker(leader, listOffsetsApi, request)
+      .then(offsetsIn, error => allFailed(list, () => error))
+    // The next attempt reports a failure of this refresh.
+    if (found.failures.length > 0) void cluster.refresh(topics).catch(() => {})
+    return found
+  })
+}
+
+function allFailed(
+  list: readonly TopicPartition[],
+  errorOf: (failed: TopicPartition) => Error,
+): AvailableOffsets {
+  const failures = list.map(({ topic, partition }) => ({
+    topic,
+    partition,
+    error: errorOf({ topic, partition }),
+  }))
+  return { offsets: [], failures }
+}
+
+function offsetsIn({ topics }: ListOffsetsResponse): AvailableOffsets {
+  const found: AvailableOffsets = { offsets: [], failures: [] }
+  for (const { name: topic, partitions } of topics)
+    for (const { partitionIndex: partition, errorCode: code, offset } of partitions) {
+      if (code === errorCode.NONE) found.offsets.push({ topic, partition, offset })
+      else
+        found.failures.push({
+          topic,
+          partition,
+          error: new ServerError(code, `offsets of ${topic}-${partition}`),
+        })
+    }
+  return found
 }

@@ -7,7 +7,7 @@ import { type Batch, Inbox } from './inbox.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 import { PartitionReader } from './partition-reader.ts'
 import type { OffsetCommits } from './progress/offset-commits.ts'
-import { abortWork, type Position } from './progress/positions.ts'
+import { abortWork, type Position, unknownOffset } from './progress/positions.ts'
 
 /**
  * Fetches records from the assigned partitions and delivers them to the application. Advances the consumer's
@@ -56,7 +56,7 @@ export class Fetcher {
     return this.#context.positions.owned.flatMap(position => {
       const { topic, partition, done: offset } = position
       const endOffset = this.endOffsetOf(position)
-      return endOffset === null
+      return endOffset === null || offset === unknownOffset
         ? []
         : [{ topic, partition, offset, endOffset, lag: Math.max(0, endOffset - offset) }]
     })
@@ -194,8 +194,18 @@ export class Fetcher {
     position.next = offset
     position.endOffset = this.endOffsetOf(position)
     this.#inbox.remove(position)
-    this.#reader.add(position, offset, position.epochs)
+    if (offset === unknownOffset)
+      this.#reader.addLater(position, position.lateStart, found => this.#startLate(position, found))
+    else this.#reader.add(position, offset, position.epochs)
     this.updatePause(position)
+  }
+
+  #startLate(position: Position, offset: number): void {
+    if (position.state === 'gone') return
+    position.first = offset
+    position.done = offset
+    this.readFrom(position, offset)
+    if (this.#context.options.commits !== false) this.#commits.inBackground()
   }
 
   /**

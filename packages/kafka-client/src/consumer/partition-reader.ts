@@ -12,6 +12,7 @@ import type { TopicPartition } from '../common/records.ts'
 import { TimeSlicer } from '../common/time-slicer.ts'
 import { type ReaderOptions, withDefaults } from './fetch-options.ts'
 import { type FetchedPart, fetchFrom } from './fetch-request.ts'
+import { type LateStart, LateStarts } from './late-starts.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import {
   isOtherLog,
@@ -65,6 +66,7 @@ export class PartitionReader {
    */
   readonly #lane: Lane
   readonly #timeSlicer: TimeSlicer
+  readonly #lateStarts: LateStarts
   #isReadCommitted: boolean
   readonly #reading = new Map<string, Reading>()
   readonly #busyLeaders = new Set<number>()
@@ -85,6 +87,11 @@ export class PartitionReader {
     this.#options = withDefaults(options)
     this.#lane = internalsOf(cluster).pool.openLane('fetch')
     this.#isReadCommitted = this.#options.isReadCommitted
+    this.#lateStarts = new LateStarts({
+      cluster,
+      isReadCommitted: () => this.#isReadCommitted,
+      fail: error => this.#fail(error),
+    })
   }
 
   /**
@@ -99,6 +106,19 @@ export class PartitionReader {
     const start = { topic, partition, position: offset, epochs: epochs.before(offset) }
     this.#reading.set(`${topic} ${partition}`, newReading(start, this.#cluster.clock.monotonicMs()))
     this.#pumpSoon()
+  }
+
+  /**
+   * Waits in the background until a partition is available, and then calls `start` with the offset for `at`.
+   * @internal
+   */
+  addLater(
+    partition: TopicPartition,
+    at: LateStart,
+    start = (offset: number) => this.add(partition, offset),
+  ): void {
+    this.remove(partition)
+    this.#lateStarts.add(partition, at, start)
   }
 
   /** Reads a topic that was deleted and created again from its start. Returns whether it was. */
@@ -120,6 +140,7 @@ export class PartitionReader {
   }
 
   remove({ topic, partition }: TopicPartition): void {
+    this.#lateStarts.remove({ topic, partition })
     const reading = this.#reading.get(`${topic} ${partition}`)
     if (reading === undefined) return
     this.#reading.delete(`${topic} ${partition}`)
@@ -204,6 +225,7 @@ export class PartitionReader {
 
   close(): void {
     this.#isClosed = true
+    this.#lateStarts.close()
     this.#reading.clear()
     this.#ready.clear()
     this.#timer?.cancel()

@@ -1,6 +1,7 @@
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import { checkOptionNames } from '../cluster/internals.ts'
-import { offsetsOf } from '../cluster/log-offsets.ts'
+import { availableOffsets, offsetsOf } from '../cluster/log-offsets.ts'
 import { TopicWatch } from '../cluster/topic-watch.ts'
 import { checkList } from '../common/checks.ts'
 import { DamagedRecordsError, isRetriable } from '../common/errors.ts'
@@ -42,7 +43,8 @@ const readFromNames: OptionNames<ReadFrom> = { topic: true, last: true, offsets:
 
 /**
  * Reads all partitions of the given topics without a consumer group, and yields batches of records as they
- * arrive. The reader survives broker failures, and picks up partitions that are added later.
+ * arrive. The reader survives broker failures, and picks up partitions that are added later. A partition
+ * without a leader does not hold up the others, except with `untilEnd`, which needs the end of each partition.
  *
  * @throws {ServerError} UNKNOWN_TOPIC_OR_PARTITION if a topic does not exist when reading starts.
  * @throws {DamagedRecordsError} If a record cannot be read or decoded.
@@ -127,10 +129,15 @@ async function* readBytes(
     // Refresh the metadata first. The cache may lack recently added partitions, and the topic watch reports
     // only partitions that are added after its first metadata request.
     await (untilEnd ? cluster.refresh(names) : watch.counts())
-    const starts = await startingOffsets(cluster, from, readerOptions, signal)
+    const beganMs = Math.floor(cluster.clock.wallMs())
+    const all = await wantedPartitions(cluster, from)
+    for (const { topic, partition } of all) known.set(topic, Math.max(known.get(topic) ?? 0, partition + 1))
+    const wanted = all.filter(({ last, offset }) => !untilEnd || last > 0 || offset !== undefined)
+    const starts = await startingOffsets(cluster, wanted, readerOptions, { needsAll: untilEnd, signal })
+    const available = byPartition(starts)
+    for (const one of wanted) if (!available.has(partitionKey(one))) addUnavailable(reader, one, beganMs)
     const open = new Map<string, number>()
     for (const { topic, partition, offset, end } of starts) {
-      known.set(topic, Math.max(known.get(topic) ?? 0, partition + 1))
       if (untilEnd && offset >= end) continue
       open.set(`${topic} ${partition}`, end)
       reader.add({ topic, partition }, offset)
@@ -171,24 +178,46 @@ function addedPartitions(known: Map<string, number>, counts: ReadonlyMap<string,
   })
 }
 
-async function startingOffsets(
-  cluster: Cluster,
-  from: readonly ReadFrom[],
-  options: ReaderOptions,
-  signal: AbortSignal | undefined,
-): Promise<(PartitionOffset & { end: number })[]> {
+/** A partition with its part of a `ReadFrom`. */
+interface Wanted extends TopicPartition {
+  last: number
+  offset: number | undefined
+}
+
+async function wantedPartitions(cluster: Cluster, from: readonly ReadFrom[]): Promise<Wanted[]> {
   const wanted = await Promise.all(
     from.map(async ({ topic, last = 0, offsets }) => {
       const { partitions } = await cluster.topic(topic)
       return partitions.map((_, partition) => ({ topic, partition, last, offset: offsets?.get(partition) }))
     }),
   )
-  const partitions = wanted.flat()
-  if (partitions.length === 0) return []
-  const [starts, ends] = await Promise.all([
-    offsetsOf(cluster, partitions, 'earliest').then(byPartition),
-    offsetsOf(cluster, partitions, 'latest', options.isReadCommitted).then(byPartition),
-  ])
+  return wanted.flat()
+}
+
+/** Starts a partition that is unavailable now. `beganMs` is the time at which the reading began. */
+function addUnavailable(reader: PartitionReader, wanted: Wanted, beganMs: number): void {
+  const { offset, last } = wanted
+  reader.addLater(wanted, 'earliest', start => {
+    if (offset !== undefined || last === Number.POSITIVE_INFINITY)
+      reader.add(wanted, Math.max(start, offset ?? 0))
+    else reader.addLater(wanted, beganMs, end => reader.add(wanted, Math.max(start, end - last)))
+  })
+}
+
+/** Omits the partitions that are unavailable, unless `needsAll` is set. */
+async function startingOffsets(
+  cluster: Cluster,
+  wanted: readonly Wanted[],
+  options: ReaderOptions,
+  { needsAll, signal }: { needsAll: boolean; signal: AbortSignal | undefined },
+): Promise<(PartitionOffset & { end: number })[]> {
+  if (wanted.length === 0) return []
+  const lookUp = async (at: 'earliest' | 'latest', isReadCommitted = false) =>
+    needsAll
+      ? byPartition(await offsetsOf(cluster, wanted, at, isReadCommitted))
+      : byPartition((await availableOffsets(cluster, wanted, at, { isReadCommitted })).offsets)
+  const [starts, ends] = await Promise.all([lookUp('earliest'), lookUp('latest', options.isReadCommitted)])
+  const partitions = wanted.filter(one => starts.has(partitionKey(one)) && ends.has(partitionKey(one)))
   const ranges = partitions.map(({ topic, partition, offset, last }) => {
     const start = starts.get(`${topic} ${partition}`)!.offset
     const end = ends.get(`${topic} ${partition}`)!.offset

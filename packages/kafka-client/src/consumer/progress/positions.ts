@@ -2,8 +2,17 @@ import type { EpochOffset } from '../../cluster/group-offsets.ts'
 import { KafkaError } from '../../common/errors.ts'
 import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
 import { byPartition } from '../../common/records.ts'
+import type { LateStart } from '../late-starts.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
 import { decodeBeginning, encodeBeginning } from './beginnings.ts'
+
+/** The offsets of a position whose partition has been unavailable since it was assigned. */
+export const unknownOffset = -1
+
+/** The offset at which to start a partition. With `unknownOffset`, `lateStart` says how to look it up. */
+export interface Start extends PartitionOffset {
+  lateStart?: LateStart
+}
 
 /** Progress of a consumer in a partition. All offsets are those of the next record. */
 export interface Position extends TopicPartition {
@@ -17,7 +26,9 @@ export interface Position extends TopicPartition {
    * The offset at which this consumer began to read the partition. If records must be redelivered and the
    * group has no committed offset, reading restarts here.
    */
-  readonly first: number
+  first: number
+  /** Where to start, while the offsets are `unknownOffset`. */
+  readonly lateStart: LateStart
   /** The leader epochs of the records that were received. */
   epochs: LeaderEpochs
   /** The last known high watermark, for the time in which the reader has none; null if there is none. */
@@ -107,7 +118,7 @@ export class Positions {
 
   /** Starts a partition at an offset. Replaces its old position. */
   start(
-    { topic, partition, offset, metadata }: PartitionOffset,
+    { topic, partition, offset, metadata, lateStart }: Start,
     committed: number | null,
     epochs = new LeaderEpochs(),
   ): Position {
@@ -120,7 +131,8 @@ export class Positions {
     const position: Position = {
       topic,
       partition,
-      first: before?.first ?? offset,
+      first: before === undefined || before.first === unknownOffset ? offset : before.first,
+      lateStart: lateStart ?? before?.lateStart ?? 'earliest',
       next: offset,
       done: offset,
       committed,
@@ -171,7 +183,7 @@ export class Positions {
    */
   uncommitted(all = false): EpochOffset[] {
     return this.held
-      .filter(({ done, committed }) => all || done !== committed)
+      .filter(({ done, committed }) => done !== unknownOffset && (all || done !== committed))
       .map(position => offsetAt(position, position.done))
   }
 

@@ -1,9 +1,10 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import { committedOffsets } from '../../cluster/group-offsets.ts'
-import { offsetsOf } from '../../cluster/log-offsets.ts'
+import { availableOffsets } from '../../cluster/log-offsets.ts'
 import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
 import type { ConsumerContext } from '../context.ts'
 import { decodeBeginning, encodeBeginning } from './beginnings.ts'
+import { type Start, unknownOffset } from './positions.ts'
 
 /**
  * Chooses the start offsets of partitions for which the group has no committed offset.
@@ -17,27 +18,42 @@ export async function startsOf(
   context: ConsumerContext,
   partitions: readonly TopicPartition[],
   commitsAll: boolean,
-): Promise<PartitionOffset[]> {
+): Promise<Start[]> {
   const { earliest = [], latest = [] } = Object.groupBy(partitions, partition =>
     context.options.startOf(partition.topic),
   )
-  const firsts = await offsetsOf(context.cluster, earliest, 'earliest')
+  const firsts = await startsAt(context.cluster, earliest, 'earliest')
   return latest.length === 0 ? firsts : [...firsts, ...(await latestStarts(context, latest, commitsAll))]
+}
+
+/** An unavailable partition gets its offset later, so that it does not hold up the others. */
+async function startsAt(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: 'earliest' | 'latest',
+  isReadCommitted = false,
+): Promise<Start[]> {
+  const lateStart = at === 'earliest' ? at : Math.floor(cluster.clock.wallMs())
+  const { offsets, failures } = await availableOffsets(cluster, partitions, at, { isReadCommitted })
+  return [
+    ...offsets,
+    ...failures.map(({ topic, partition }) => ({ topic, partition, offset: unknownOffset, lateStart })),
+  ]
 }
 
 async function latestStarts(
   { cluster, options, topics, isReadCommitted }: ConsumerContext,
   partitions: readonly TopicPartition[],
   commitsAll: boolean,
-): Promise<PartitionOffset[]> {
+): Promise<Start[]> {
   const found = await beginnings(cluster, options.groupId, partitions, commitsAll)
   const began = (topic: string) => Math.min(found.get(topic)!, topics.firstCount(topic))
   const [added = [], others = []] = [true, false].map(isAdded =>
     partitions.filter(({ topic, partition }) => partition >= began(topic) === isAdded),
   )
   const starts = await Promise.all([
-    offsetsOf(cluster, added, 'earliest'),
-    offsetsOf(cluster, others, 'latest', isReadCommitted),
+    startsAt(cluster, added, 'earliest'),
+    startsAt(cluster, others, 'latest', isReadCommitted),
   ])
   return starts.flat().map(position => ({ ...position, metadata: encodeBeginning(began(position.topic)) }))
 }
