@@ -4,13 +4,14 @@ import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { bootstrapServerOrBrokerList, clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { metadataOf } from '../kafka-tools/cluster.ts'
 import {
+  availableOffsetsAt,
   byTopicAndPartition,
   earliest,
   earliestLocal,
+  failIfIncomplete,
   latest,
   latestTiered,
   maxTimestamp,
-  offsetsAt,
   partitionsOf,
 } from '../kafka-tools/offsets.ts'
 import { topicFilter } from '../kafka-tools/topic-names.ts'
@@ -82,14 +83,16 @@ export const run = tool<Name>(spec, async (options, io, out) => {
     const partitions = (await partitionsOf(cluster, names)).filter(isWanted).sort(byTopicAndPartition)
     if (partitions.length === 0)
       throw new ToolError('Could not match any topic-partitions with the specified filters')
-    const offsets = await offsetsAt(cluster, partitions, time)
+    const offsets = await availableOffsetsAt(cluster, partitions, time)
     for (const tp of partitions) {
-      const offset = offsets.get(partitionName(tp))!
+      const offset = offsets.get(partitionName(tp))
+      if (offset === undefined) continue
       out.result(
         { ...tp, offset: offset < 0 ? null : offset },
         `${tp.topic}:${tp.partition}:${offset < 0 ? '' : offset}\n`,
       )
     }
+    failIfIncomplete(partitions.filter(tp => !offsets.has(partitionName(tp))))
   })
 })
 

@@ -1,4 +1,5 @@
 import { Admin, type Cluster, type TopicPartition } from '@vivarium/kafka-client'
+import { availableOffsets } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { ToolError } from '../tool/tool.ts'
@@ -53,4 +54,23 @@ export async function offsetsAt(
   for (const { offset, ...tp } of await new Admin(cluster).listOffsets(partitions, timestamp))
     offsets.set(partitionName(tp), offset)
   return offsets
+}
+
+/** Like `offsetsAt`, but omits the partitions whose leader is unavailable, instead of waiting for them. */
+export async function availableOffsetsAt(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  timestamp: number,
+): Promise<Map<string, number>> {
+  const { offsets } = await availableOffsets(cluster, partitions, timestamp)
+  return new Map(offsets.map(found => [partitionName(found), found.offset]))
+}
+
+/** Fails a tool that has printed its result without the `unavailable` partitions, if there are any. */
+export function failIfIncomplete(unavailable: readonly TopicPartition[]): void {
+  if (unavailable.length === 0) return
+  const names = [...new Set(unavailable.map(partitionName))].join(', ')
+  throw new ToolError(
+    `The result is incomplete: no leader is available for ${names}. Start the brokers that have their replicas`,
+  )
 }

@@ -14,7 +14,13 @@ import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { nearest } from '@vivarium/platform'
 import type { CommandIo } from '../../io.ts'
 import { connectTo } from '../../kafka-tools/cluster.ts'
-import { earliest, latest, offsetsAt, partitionsOf } from '../../kafka-tools/offsets.ts'
+import {
+  availableOffsetsAt,
+  earliest,
+  failIfIncomplete,
+  latest,
+  partitionsOf,
+} from '../../kafka-tools/offsets.ts'
 import { topicFilter } from '../../kafka-tools/topic-names.ts'
 import { topicNames } from '../../kafka-tools/topics-by-broker.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
@@ -94,11 +100,16 @@ async function readAlone(
   )
   if (wanted.length === 0) throw new ToolError(`Topic ${topics[0]} has no partition ${settings.partition}`)
   if (settings.last !== null) return await printLast(cluster, wanted, settings, printing)
+  const lateStart = settings.sinceMs ?? (settings.start === earliest ? 'earliest' : Date.now())
   const offsets = await startingOffsets(cluster, wanted, settings)
   const outOfRange = settings.start === earliest ? 'earliest' : 'latest'
   const { isReadCommitted } = settings
   const reader = new PartitionReader(cluster, { isReadCommitted, outOfRange, awaitsPartitions: true })
-  for (const partition of wanted) reader.add(partition, offsets.get(partitionName(partition))!)
+  for (const partition of wanted) {
+    const offset = offsets.get(partitionName(partition))
+    if (offset === undefined) reader.addLater(partition, lateStart)
+    else reader.add(partition, offset)
+  }
   let lastProblem = ''
   const warn = (problem: string) => {
     if (problem !== lastProblem && !printing.isOver) io.stderr.write(`WARN ${problem}\n`)
@@ -121,19 +132,24 @@ async function readAlone(
   }
 }
 
+/** Omits the partitions that are unavailable. */
 async function startingOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   { start, sinceMs }: Settings,
 ): Promise<Map<string, number>> {
   if (start >= 0) return new Map(partitions.map(partition => [partitionName(partition), start]))
-  if (sinceMs === null) return offsetsAt(cluster, partitions, start)
+  if (sinceMs === null) return availableOffsetsAt(cluster, partitions, start)
   const [offsets, ends] = await Promise.all([
-    offsetsAt(cluster, partitions, sinceMs),
-    offsetsAt(cluster, partitions, latest),
+    availableOffsetsAt(cluster, partitions, sinceMs),
+    availableOffsetsAt(cluster, partitions, latest),
   ])
   // −1: all records are older.
-  return new Map([...offsets].map(([name, offset]) => [name, offset < 0 ? ends.get(name)! : offset]))
+  return new Map(
+    [...offsets]
+      .filter(([name]) => ends.has(name))
+      .map(([name, offset]) => [name, offset < 0 ? ends.get(name)! : offset]),
+  )
 }
 
 async function printLast(
@@ -143,15 +159,17 @@ async function printLast(
   printing: Printing,
 ): Promise<void> {
   const [starts, ends] = await Promise.all([
-    offsetsAt(cluster, partitions, earliest),
-    offsetsAt(cluster, partitions, latest),
+    availableOffsetsAt(cluster, partitions, earliest),
+    availableOffsetsAt(cluster, partitions, latest),
   ])
-  const extents = partitions.map(partition => {
+  const isAvailable = (tp: TopicPartition) => starts.has(partitionName(tp)) && ends.has(partitionName(tp))
+  const extents = partitions.filter(isAvailable).map(partition => {
     const name = partitionName(partition)
     return { ...partition, start: starts.get(name)!, end: ends.get(name)! }
   })
   const records = await printing.orEnd(lastRecords(cluster, extents, last!, isReadCommitted))
   for (const record of records ?? []) await printing.print({ ...record, timestamp: timeOf(record) })
+  failIfIncomplete(partitions.filter(tp => !isAvailable(tp)))
 }
 
 /**

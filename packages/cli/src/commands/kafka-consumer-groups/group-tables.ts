@@ -1,7 +1,7 @@
 import { Admin, type Cluster, type TopicPartition } from '@vivarium/kafka-client'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { committedOffsets, type GroupDescription } from '../../kafka-tools/groups.ts'
-import { byTopicAndPartition, latest, offsetsAt } from '../../kafka-tools/offsets.ts'
+import { availableOffsetsAt, byTopicAndPartition, latest } from '../../kafka-tools/offsets.ts'
 import { isFailure } from '../../kafka-tools/server-error.ts'
 import { columnWidth, paddedTable, printTable } from '../../kafka-tools/table.ts'
 import type { Output } from '../../tool/output.ts'
@@ -15,8 +15,15 @@ interface OffsetRow extends TopicPartition {
   clientId: string
 }
 
-/** Prints the committed offset, log end offset and lag of each partition that a group reads or has read. */
-export async function printOffsets(cluster: Cluster, group: GroupDescription, out: Output): Promise<void> {
+/**
+ * Prints the committed offset, log end offset and lag of each partition that a group reads or has read.
+ * Returns the partitions whose log end offset is missing because their leader is unavailable.
+ */
+export async function printOffsets(
+  cluster: Cluster,
+  group: GroupDescription,
+  out: Output,
+): Promise<TopicPartition[]> {
   const rows = new Map<string, OffsetRow>()
   for (const entry of await committedOffsets(cluster, group.id))
     rows.set(partitionName(entry), { ...entry, consumerId: '-', host: '-', clientId: '-' })
@@ -26,8 +33,8 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
       rows.set(partitionName(assigned), { ...assigned, offset, consumerId: memberId, host, clientId })
     }
   const sorted = [...rows.values()].sort(byTopicAndPartition)
-  if (sorted.length === 0) return
-  const ends = await endsOf(cluster, sorted)
+  if (sorted.length === 0) return []
+  const { ends, unavailable } = await endsOf(cluster, sorted)
   const items = sorted.map(({ consumerId, host, clientId, ...position }) => {
     const end = ends.get(partitionName(position)) ?? null
     const lag = end === null || position.offset === null ? null : end - position.offset
@@ -44,26 +51,30 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
     ['HOST', { min: 15 }, row => row.host],
     ['CLIENT-ID', 0, row => row.clientId],
   ])
+  return unavailable
 }
 
 /**
  * Returns the log end offset of each partition. The result omits partitions that have been deleted or have no
  * leader.
  */
-async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]): Promise<Map<string, number>> {
+async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]) {
+  const unavailable: TopicPartition[] = []
   const ends = new Map<string, number>()
   // Skip deleted topics: if we asked for their offsets, the client would keep retrying until the topics exist
   // again.
   const existing = new Set(await new Admin(cluster).listTopics({ listInternal: true }))
-  for (const [topic, list] of Map.groupBy(rows, row => row.topic)) {
-    if (!existing.has(topic)) continue
+  const lookUp = async ([topic, list]: [string, TopicPartition[]]) => {
+    if (!existing.has(topic)) return
     try {
-      for (const [name, end] of await offsetsAt(cluster, list, latest)) ends.set(name, end)
+      for (const [name, end] of await availableOffsetsAt(cluster, list, latest)) ends.set(name, end)
+      unavailable.push(...list.filter(row => !ends.has(partitionName(row))))
     } catch (error) {
       if (!isFailure(error)) throw error
     }
   }
-  return ends
+  await Promise.all([...Map.groupBy(rows, row => row.topic)].map(lookUp))
+  return { ends, unavailable }
 }
 
 export function printMembers(groups: readonly GroupDescription[], isVerbose: boolean, out: Output): void {

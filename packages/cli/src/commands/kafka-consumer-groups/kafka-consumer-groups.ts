@@ -22,7 +22,7 @@ import {
   groupsOf,
 } from '../../kafka-tools/groups.ts'
 import { parseCsv, type ResetTarget, resetOffsets } from '../../kafka-tools/offset-reset.ts'
-import { byTopicAndPartition } from '../../kafka-tools/offsets.ts'
+import { byTopicAndPartition, failIfIncomplete } from '../../kafka-tools/offsets.ts'
 import { resetOptions, resetScenarios, resetTargetOf } from '../../kafka-tools/reset-target.ts'
 import { errorText } from '../../kafka-tools/server-error.ts'
 import { paddedTable } from '../../kafka-tools/table.ts'
@@ -155,7 +155,11 @@ const handlers: Record<
     }
     if (options.has('members')) printMembers(found, options.has('verbose'), out)
     else if (options.has('state')) await printStates(cluster, found, out)
-    else for (const group of found) await printOffsets(cluster, group, out)
+    else {
+      const unavailable = []
+      for (const group of found) unavailable.push(await printOffsets(cluster, group, out))
+      failIfIncomplete(unavailable.flat())
+    }
     return exitCode
   },
 
