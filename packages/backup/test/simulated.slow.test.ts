@@ -28,6 +28,31 @@ test('a backup contains all or none of a transaction’s commit markers, even if
   assert.equal((await (await restored(source)).read('t')).length, 3)
 })
 
+test('a backup follows leaders that move during every attempt to take the cut', async () => {
+  const source = await stage()
+  const { cluster, admin } = source
+  await source.run(admin.createTopics([{ name: 't', partitions: 6, replicationFactor: 1 }]))
+  const records = [0, 1, 2, 3, 4, 5].map(partition => ({ topic: 't', partition, value: 'x' }))
+  await source.run(
+    new TransactionalProducer(cluster, { transactionalId: 'a' }).transaction(one => one.send(records)),
+  )
+  // As in a long drain, another partition has moved each time that the backup has described all topics.
+  const refresh = cluster.refresh.bind(cluster)
+  let moves = 0
+  cluster.refresh = async names => {
+    const topics = await refresh(names)
+    if (names !== null) return topics
+    const partition = moves++ % records.length
+    const replicas = [(cluster.leaderOf('t', partition)! % 3) + 1]
+    await admin.alterPartitionReassignments([{ topic: 't', partition, replicas }])
+    await cluster.pause(2_000)
+    return topics
+  }
+  await source.backUp()
+  assert.ok(moves > 1)
+  assert.deepEqual(await (await restored(source)).read('t'), await source.read('t'))
+})
+
 test('a backup that crashes while commits are paused delays them by at most half a second', async () => {
   const { cluster, run, world, ...rest } = await stage({ brokers: 1 })
   await run(rest.admin.createTopics([{ name: 't', partitions: 1 }]))

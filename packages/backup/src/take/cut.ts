@@ -11,13 +11,15 @@
  * - No answer comes from a deposed leader or coordinator. To ensure this, the leader epochs are compared with
  *   ZooKeeper afterwards.
  *
- * If the pause times out, or a leader or a topic changes, the cut is taken again.
+ * If the pause times out, or a leader or a topic changes, the cut is taken again. During a drain, some leader
+ * may change in every attempt. So later attempts compare the leader epochs after each stage, and repeat only the
+ * partitions whose leader has changed. The first attempt does not, because commits would pause for longer.
  */
-import { paths, readPartitionState } from '@vivarium/broker/metadata'
-import { Admin, type Cluster, KafkaError, type TopicInfo } from '@vivarium/kafka-client'
+import { paths } from '@vivarium/broker/metadata'
+import { Admin, type Cluster, type TopicInfo } from '@vivarium/kafka-client'
 import { brokersWith, checked } from '@vivarium/kafka-client/internal'
-import { errorCode, listOffsets } from '@vivarium/kafka-protocol'
-import { pauseCommits } from '@vivarium/kafka-protocol/internal'
+import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionName, pauseCommits } from '@vivarium/kafka-protocol/internal'
 import type { Connections } from '../connections.ts'
 import { inParallel } from '../parallel.ts'
 import {
@@ -29,18 +31,26 @@ import {
 } from '../repository/format.ts'
 import { activeMarkers, backupIdsOf, gateConfig, intentOf, type RestoreMarkers } from '../restore-markers.ts'
 import { ifMissing } from '../znodes/paths.ts'
+import {
+  changedLeaders,
+  changingLeader,
+  concurrentReads,
+  type LeaderOffset,
+  leadershipsOf,
+  readFollowingLeaders,
+  readOnce,
+  unsettled,
+} from './leader-offsets.ts'
 import { readTombstoneRetention } from './tombstones.ts'
 
 const transactionTopic = '__transaction_state'
 /** These internal topics are not backed up, because the target cluster of a restore creates its own. */
 export const unsavedTopics = new Set([transactionTopic, '__remote_log_metadata'])
-const specialTimestamps = { latest: -1, earliest: -2 }
 /**
  * Transaction commits are paused while the end offsets are read. The timeout of that pause includes this much
  * time for the commits in flight to finish.
  */
 const basePauseMs = 500
-const concurrentReads = 256
 
 export interface CutTopic extends Omit<SavedTopic, 'partitions'> {
   tombstones: TombstoneRetention
@@ -63,13 +73,12 @@ export interface Selection {
 export const isCompacted = ({ retention }: Pick<SavedTopic, 'retention'>): boolean =>
   retention['cleanup.policy']?.includes('compact') ?? false
 
-const unsettled = (problem: string) =>
-  new KafkaError(`Cannot take a consistent cut: ${problem}`, { isRetriable: true })
-
 export function takeCut(connections: Connections, selection: Selection): Promise<Cut> {
   const { cluster } = connections
   const { clock } = cluster
+  let attempts = 0
   return cluster.retry(async () => {
+    const followsLeaders = attempts++ > 0
     const timeMs = Math.floor(clock.wallMs())
     const all = await new Admin(cluster).describeTopics()
     const moves = await new Admin(cluster).listPartitionReassignments()
@@ -77,31 +86,16 @@ export function takeCut(connections: Connections, selection: Selection): Promise
     const backupsInUse = backupIdsOf(activeMarkers(selection.restores, all, timeMs))
     const tombstones = await readTombstoneRetention(connections, saved)
 
-    const askedMs = clock.monotonicMs()
-    const starts = await readOffsets(cluster, saved, 'earliest')
-    const roundTripMs = clock.monotonicMs() - askedMs
-
-    const ends = new Map<string, number>()
-    const stages = Object.values(Object.groupBy(saved, ({ name }) => stageOf(name)))
-    const readEnds = async () => {
-      for (const stage of stages)
-        for (const [key, offset] of await readOffsets(cluster, stage!, 'latest')) ends.set(key, offset)
-    }
-    const coordinated = all.find(({ name }) => name === transactionTopic)
-    // Commits must stay paused for one round trip per stage, plus one round trip to pause and resume. Double
-    // that time as a safety margin.
-    const pauseMs = Math.ceil(basePauseMs + 2 * (stages.length + 1) * roundTripMs)
-    if (coordinated === undefined) await readEnds()
-    else await withoutCommits(cluster, coordinated, pauseMs, readEnds)
+    const coordinated = all.filter(({ name }) => name === transactionTopic)
+    const ranges = await readRanges(connections, saved, {
+      hasTransactions: coordinated.length > 0,
+      followsLeaders,
+    })
 
     const described = new Set(all.map(({ name }) => name))
     const isAccountedFor = (name: string) =>
       described.has(name) || (name !== transactionTopic && selection.isExcluded(name))
-    await checkUnchanged(
-      connections,
-      coordinated === undefined ? saved : [...saved, coordinated],
-      isAccountedFor,
-    )
+    await checkUnchanged(connections, [...saved, ...coordinated], isAccountedFor)
     const targetCounts = new Map(
       moves.map(move => [`${move.topic}-${move.partition}`, move.replicas.length - move.removing.length]),
     )
@@ -116,14 +110,49 @@ export function takeCut(connections: Connections, selection: Selection): Promise
       configs,
       retention,
       tombstones: tombstones.get(name)!,
-      partitions: partitions.map(({ leaderEpoch }, index) => ({
-        startOffset: starts.get(`${name}-${index}`)!,
-        endOffset: ends.get(`${name}-${index}`)!,
-        leaderEpoch,
-      })),
+      partitions: partitions.map((_, index) => ranges.get(`${name}-${index}`)!),
     }))
     return { timeMs, topics, skipped, backupsInUse }
   })
+}
+
+/** Reads the start and end offsets of all partitions, by the partition's name. */
+async function readRanges(
+  connections: Connections,
+  topics: readonly TopicInfo[],
+  { hasTransactions, followsLeaders }: { hasTransactions: boolean; followsLeaders: boolean },
+): Promise<Map<string, CutTopic['partitions'][number]>> {
+  const { cluster } = connections
+  const read = followsLeaders ? readFollowingLeaders : readOnce
+  const askedMs = cluster.clock.monotonicMs()
+  const starts = await read(connections, leadershipsOf(topics), 'earliest')
+  const roundTripMs = cluster.clock.monotonicMs() - askedMs
+
+  const ends = new Map<string, LeaderOffset>()
+  const stages = Object.values(Object.groupBy(starts, ({ topic }) => stageOf(topic)))
+  const readEnds = async () => {
+    for (const stage of stages)
+      for (const end of await read(connections, stage!, 'latest')) ends.set(partitionName(end), end)
+  }
+  const coordinated = hasTransactions ? await cluster.refresh([transactionTopic]) : []
+  // Commits must stay paused for one round trip per stage, plus one round trip to pause and resume. Double
+  // that time as a safety margin.
+  const pauseMs = Math.ceil(basePauseMs + 2 * (stages.length + 1) * roundTripMs)
+  if (!hasTransactions) await readEnds()
+  else if (coordinated[0]?.partitions.length) await withoutCommits(cluster, coordinated[0], pauseMs, readEnds)
+  else throw unsettled(`topic ${transactionTopic} is not ready`)
+
+  const unchecked = [...leadershipsOf(coordinated), ...(followsLeaders ? [] : starts)]
+  const [changed] = (await changedLeaders(connections, unchecked)).keys()
+  if (changed !== undefined) throw changingLeader(changed)
+  return new Map(
+    starts.map(start => {
+      const { offset: endOffset, leaderEpoch } = ends.get(partitionName(start))!
+      // An unclean election between the two reads can move the end before the start.
+      if (endOffset < start.offset && leaderEpoch !== start.leaderEpoch) throw changingLeader(start)
+      return [partitionName(start), { startOffset: start.offset, endOffset, leaderEpoch }]
+    }),
+  )
 }
 
 function stageOf(topic: string): number {
@@ -165,47 +194,6 @@ async function selectTopics(
 }
 
 /**
- * Reads the start or end offsets of all partitions, asking all leaders in parallel. Failed requests are not
- * retried, because transaction commits may be paused during this call.
- */
-async function readOffsets(
-  cluster: Cluster,
-  topics: readonly TopicInfo[],
-  at: keyof typeof specialTimestamps,
-): Promise<Map<string, number>> {
-  const timestamp = specialTimestamps[at]
-  const wanted = topics.flatMap(({ name, partitions }) =>
-    partitions.map(({ leader, leaderEpoch }, partitionIndex) => {
-      if (leader < 0)
-        throw unsettled(
-          `${name}-${partitionIndex} has no leader. Fix: start one of its replicas, or back up with --exclude-topic ${name}`,
-        )
-      return { name, leader, query: { partitionIndex, currentLeaderEpoch: leaderEpoch, timestamp } }
-    }),
-  )
-  const offsets = new Map<string, number>()
-  const ask = async ([leader, led]: [number, typeof wanted]) => {
-    const topics = Array.from(
-      Map.groupBy(led, ({ name }) => name),
-      ([name, partitions]) => ({ name, partitions: partitions.map(({ query }) => query) }),
-    )
-    const answer = await cluster.broker(leader, listOffsets, { replicaId: -1, topics })
-    for (const { name, partitions } of answer.topics)
-      for (const partition of partitions) {
-        const key = `${name}-${partition.partitionIndex}`
-        offsets.set(key, checked(partition, `Reading the offsets of ${key}`).offset)
-      }
-  }
-  await Promise.all(
-    Array.from(
-      Map.groupBy(wanted, ({ leader }) => leader),
-      ask,
-    ),
-  )
-  return offsets
-}
-
-/**
  * Runs a task while no transaction is committing. Rejects unless every coordinator was paused for the whole
  * task.
  */
@@ -239,10 +227,7 @@ async function withoutCommits(
   }
 }
 
-/**
- * Verifies in ZooKeeper that no topic or leader has changed while the offsets were read. Otherwise the
- * responses might have come from a deposed leader or coordinator.
- */
+/** Verifies in ZooKeeper that no topic has changed while the offsets were read. */
 async function checkUnchanged(
   { zk, chroot }: Connections,
   topics: readonly TopicInfo[],
@@ -257,14 +242,6 @@ async function checkUnchanged(
     )
       throw unsettled(`the partitions of topic ${name} are changing`)
   }
-  const leaders = topics.flatMap(({ name, partitions }) =>
-    partitions.map(({ leaderEpoch }, index) => ({ name, index, leaderEpoch })),
-  )
-  const checkLeader = async ({ name, index, leaderEpoch }: (typeof leaders)[number]) => {
-    const znode = await zk.getData(chroot + paths.partitionState(name, index)).catch(ifMissing)
-    if (znode === null || readPartitionState(name, index, znode.data).leaderEpoch !== leaderEpoch)
-      throw unsettled(`the leader of ${name}-${index} is changing`)
-  }
   await zk.retry(async () => {
     await zk.sync()
     const deleting = new Set(await childrenOf(paths.deleteTopics))
@@ -272,6 +249,5 @@ async function checkUnchanged(
     if (hidden !== undefined)
       throw unsettled(`topic ${hidden} is not ready, or this user may not describe it`)
     await inParallel(topics, checkTopic, concurrentReads)
-    await inParallel(leaders, checkLeader, concurrentReads)
   })
 }
