@@ -20,6 +20,7 @@ export {
   traceProducers,
 } from './broker-extensions.ts'
 export { lz4 } from './compression/codecs.ts'
+export { zstdFrameEnd } from './compression/zstd.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
 export { writeInt64 } from './record-batch/batch.ts'
 export { headerAt, sealBatch } from './record-batch/header.ts'

@@ -24,3 +24,13 @@ for (const [type, name] of codecs) {
     assert.throws(() => decompress(type, damaged, 100_000_000), MalformedBytesError)
   })
 }
+
+test('zstd reads every frame of a batch, and applies the limit to their sum', () => {
+  const zstd = compressionTypes.indexOf('zstd')
+  const skippable = Buffer.from('502a4d1801000000ff', 'hex')
+  const texts = ['tea, '.repeat(10_000), '', 'coffee']
+  const stored = Buffer.concat(texts.flatMap(text => [skippable, compress(zstd, Buffer.from(text))]))
+  const whole = texts.join('')
+  assert.equal(decompress(zstd, stored, whole.length).toString(), whole)
+  assert.throws(() => decompress(zstd, stored, whole.length - 1), MalformedBytesError)
+})

@@ -2,6 +2,7 @@
 import * as zlib from 'node:zlib'
 import { MalformedBytesError } from '@vivarium/bytes'
 import { lz4, snappy } from './codecs.ts'
+import { unzstd } from './zstd.ts'
 
 /**
  * Compresses the records of a batch. `type` is an index into `compressionTypes`. `level` applies only to gzip
@@ -44,7 +45,7 @@ export function decompress(type: number, stored: Buffer, maxBytes: number): Buff
         checkLz4(stored, maxBytes)
         return lz4().decompressFrameSync(stored)
       case 4:
-        return zlib.zstdDecompressSync(stored, { maxOutputLength: maxBytes })
+        return unzstd(stored, maxBytes)
       default:
         throw new MalformedBytesError(`compression type ${type} does not exist`)
     }

@@ -1,5 +1,6 @@
 // Imported as a whole: a missing export of an old Node would hide the message that it is too old.
 import * as zlib from 'node:zlib'
+import { zstdFrameEnd } from '@vivarium/kafka-protocol/internal'
 import { decodeLz4Frame } from './lz4-frame.ts'
 
 /** Larger batches take the general path. Pages that are never written cost no memory. */
@@ -87,20 +88,5 @@ const decoders: Readonly<Record<number, Decoder>> = {
  * incomplete frame, the reused decompression context would treat the next batch as the rest of that frame.
  */
 function isOneZstdFrame(bytes: Buffer): boolean {
-  if (bytes.length < 6 || bytes.readUInt32LE(0) !== 0xfd2fb528) return false
-  const flags = bytes[4]!
-  const isSingleSegment = (flags & 0x20) !== 0
-  const contentSizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][flags >> 6]!
-  const dictionaryIdBytes = [0, 1, 2, 4][flags & 3]!
-  const checksumBytes = flags & 4
-  for (
-    let at = 5 + (isSingleSegment ? 0 : 1) + dictionaryIdBytes + contentSizeBytes;
-    at + 3 <= bytes.length;
-  ) {
-    const header = bytes.readUIntLE(at, 3)
-    const isRun = ((header >> 1) & 3) === 1
-    at += 3 + (isRun ? 1 : header >> 3)
-    if ((header & 1) !== 0) return at + checksumBytes === bytes.length
-  }
-  return false
+  return zstdFrameEnd(bytes, 0) === bytes.length
 }
