@@ -261,7 +261,7 @@ export class LogManager {
     if (from === undefined || from === to || signal.aborted) return
     const { disk, log: journal } = this.#world
     const throttle = async (bytes: number) => {
-      await this.#moveThrottle.take(bytes)
+      await this.#moveThrottle.take(bytes, signal)
       signal.throwIfAborted()
       if (this.#options.reserves?.get(to.path)?.hasSpaceForCopy(bytes) === false)
         throw new Error(`the disk of ${to.path} is full, or nearly full`)
@@ -271,7 +271,7 @@ export class LogManager {
       await to.receive(log, from, this.#uniqueName(), async (context, folder, enter) => {
         const copy = new LogCopy(disk, folder, throttle)
         this.#moves.set(log, { to, copy })
-        await this.#moveSemaphore.run(() => log.moveTo(context, copy, enter))
+        await this.#moveSemaphore.run(() => log.moveTo(context, copy, enter), signal)
       })
       journal.info(`Moved ${log.name} from ${from.path} to ${to.path}`)
     } catch (error) {

@@ -152,6 +152,28 @@ test('a request for the directory in which a log is cancels its move', async () 
   assert.deepEqual([log.folder, copies], ['/a/t-0', []])
 })
 
+test('a cancelled move waits neither for the throttle nor for its turn, and delays no later move', async () => {
+  const machine = new SimulatedDirectory(1)
+  const logs = await openTwo(machine, [], { movesAtOnce: 1, moveBytesPerSecond: 1 })
+  const [a, b] = logs.directories as [LogDirectory, LogDirectory]
+  const throttled = await filled(machine, logs, 40)
+  logs.prefer('t', 1, '/a')
+  const queued = await machine.run(logs.create('t', 1, { isNew: true }))
+  for (const log of [throttled, queued]) {
+    void logs.move(log, b)
+    await machine.world.pass(1_000)
+  }
+  for (const log of [queued, throttled]) {
+    assert.ok(logs.moves.has(log))
+    void logs.move(log, a)
+    await machine.world.pass(1_000)
+    assert.ok(!logs.moves.has(log))
+  }
+  void logs.move(queued, b)
+  await machine.world.pass(60_000)
+  assert.deepEqual([throttled.folder, queued.folder], ['/a/t-0', '/b/t-1'])
+})
+
 test('a log can be moved and deleted while it is compacted', async () => {
   for (let afterMs = 0; afterMs < 300; afterMs += 13) {
     const machine = new SimulatedDirectory(1)

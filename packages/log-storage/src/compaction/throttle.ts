@@ -13,11 +13,19 @@ export class Throttle {
     this.#dueMs = clock.monotonicMs()
   }
 
-  /** Resolves when the task may continue after reading or writing this many bytes. */
-  async take(bytes: number): Promise<void> {
+  /**
+   * Resolves when the task may continue after reading or writing this many bytes. `signal` ends the wait, and
+   * releases the rest of the reserved time for later tasks.
+   */
+  async take(bytes: number, signal?: AbortSignal): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
-    this.#dueMs = Math.max(this.#dueMs, nowMs) + (bytes * 1000) / this.#bytesPerSecond()
+    const costMs = (bytes * 1000) / this.#bytesPerSecond()
+    this.#dueMs = Math.max(this.#dueMs, nowMs) + costMs
     const waitMs = this.#dueMs - nowMs
-    if (waitMs >= 1) await sleep(this.#clock, waitMs)
+    if (waitMs >= 1) await sleep(this.#clock, waitMs, signal)
+    if (!signal?.aborted) return
+    const unusedMs = Math.min(costMs, Math.max(0, nowMs + waitMs - this.#clock.monotonicMs()))
+    // A rate of 0 reserves an infinite time.
+    this.#dueMs = Number.isFinite(unusedMs) ? this.#dueMs - unusedMs : nowMs
   }
 }
