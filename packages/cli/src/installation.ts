@@ -26,6 +26,9 @@ export const defaultDataDirectory: string = kind === 'clone' ? join(clone, 'data
 /** The directory in which zkServer.sh expects `conf/` and creates `logs/`. */
 export const zooKeeperHome: string = kind === 'clone' ? clone : resolve()
 
+/** Whether `zooKeeperHome` is part of the installation. Otherwise it is merely the current directory. */
+export const ownsZooKeeperHome: boolean = kind === 'clone'
+
 /** Default directory for the user's configuration. */
 export const defaultConfigDirectory: string = kind === 'clone' ? configFolder : resolve('vivarium-config')
 

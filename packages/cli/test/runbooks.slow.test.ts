@@ -218,3 +218,47 @@ test('kafka-reassign-partitions.sh --cancel also cancels a move between log dire
     'the replica stays in place',
   )
 })
+
+test('zookeeper-env.sh may have a byte order mark and Windows line endings', async t => {
+  const { at, copy, run } = workplace(t, { ZOOCFGDIR: '.' })
+  copy('conf/zoo_sample.cfg', 'etc/zoo.cfg', 'dataDir=data')
+  mkdirSync(at('data/version-2'), { recursive: true })
+  writeFileSync(at('zookeeper-env.sh'), '\uFEFFexport ZOOCFGDIR=etc\r\n\r\n')
+  assert.deepEqual(await run('zkCleanup.sh', '-n', '3'), { code: 0, stdout: '', stderr: '' })
+})
+
+test('outside a clone, zkCli.sh and zkCleanup.sh run no script of the current directory', async t => {
+  const { at, read, run } = workplace(t, { NODE_OPTIONS: '--import=./as-package.mjs', ZOOCFGDIR: '' })
+  // The command recognizes an installed package by the extension .js in the URLs of its modules.
+  writeFileSync(
+    at('as-package.mjs'),
+    `import { registerHooks } from 'node:module'
+    registerHooks({
+      resolve(specifier, context, next) {
+        const found = next(specifier, context)
+        return /(installation.ts|.mjs)$/.test(found.url) ? { ...found, url: found.url + '?.js' } : found
+      },
+    })`,
+  )
+  mkdirSync(at('conf'))
+  writeFileSync(at('conf/zookeeper-env.sh'), 'echo ran >>trace\n')
+  await using ensemble = await startCluster({ brokers: 0 })
+  const list = ['-server', ensemble.zookeeperConnect, 'ls', '/']
+  assert.equal((await run('zkCli.sh', ...list)).code, 0)
+  const cleanup = await run('zkCleanup.sh', '-n', '3')
+  assert.equal(read('trace'), '')
+  assert.match(cleanup.stderr, /--config or ZOOCFGDIR/)
+  await run('zkCli.sh', '--config', 'conf', ...list)
+  assert.equal(read('trace'), 'ran\n')
+})
+
+test('an unreadable java.env stops zkServer.sh, but zkCli.sh only warns', async t => {
+  const { at, run } = workplace(t, { ZOOCFGDIR: '.' })
+  // Not even root can read a directory as a file.
+  mkdirSync(at('java.env'))
+  await using ensemble = await startCluster({ brokers: 0 })
+  const client = await run('zkCli.sh', '-server', ensemble.zookeeperConnect, 'ls', '/')
+  assert.equal(client.code, 0)
+  assert.match(client.stderr, /WARNING: Cannot read/)
+  assert.match((await run('zkServer.sh', 'start')).stderr, /(?<!WARNING: )Cannot read \S+java\.env/)
+})

@@ -7,7 +7,7 @@ import { dryRunNotice, dryRunOption } from '../tool/conventions.ts'
 import { UsageError } from '../tool/options.ts'
 import { ToolError, tool } from '../tool/tool.ts'
 import { readNamedFile } from '../tool/tool-error.ts'
-import { zkEnvironment } from './servers/zk-server-environment.ts'
+import { hasConfigDirectory, zkEnvironment } from './servers/zk-server-environment.ts'
 
 const spec = {
   name: 'zkCleanup',
@@ -18,7 +18,7 @@ const spec = {
     config: {
       argument: '<path>',
       about:
-        'Take the directories from this zoo.cfg, or from the one in this directory. Default: ZOOCFGDIR, or conf.',
+        'Take the directories from this zoo.cfg, or from the one in this directory. Default: ZOOCFGDIR, or a clone’s conf.',
     },
     ...dryRunOption,
   },
@@ -56,6 +56,10 @@ async function directoriesOf(words: readonly string[], config: string | null): P
   if ((config !== null && words.length > 0) || words.length > 2)
     throw new UsageError('Pass the log directory and the snapshot directory, or --config')
   if (words.length > 0) return words
+  if (config === null && !hasConfigDirectory())
+    throw new UsageError(
+      'Name the directory of zoo.cfg with --config or ZOOCFGDIR, or pass the data directory',
+    )
   const isFile = config !== null && !statSync(config, { throwIfNoEntry: false })?.isDirectory()
   const file = isFile ? config : zkEnvironment(config, undefined).configFile
   if (!existsSync(file))

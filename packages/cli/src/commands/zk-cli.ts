@@ -9,7 +9,7 @@ import { ToolError } from '../tool/tool-error.ts'
 import { messageOf } from '../zk-shell/errors.ts'
 import { Shell, type ShellOptions } from '../zk-shell/shell.ts'
 import { zooKeeperAccess } from '../zookeeper-access.ts'
-import { zkEnvironment } from './servers/zk-server-environment.ts'
+import { hasConfigDirectory, zkEnvironment } from './servers/zk-server-environment.ts'
 
 const examples = {
   apache: [
@@ -43,7 +43,7 @@ Options:
   -client-configuration file
                       properties of the client, such as zookeeper.client.secure=true for TLS;
                       -zk-tls-config-file is the same
-  --config directory  the directory of zookeeper-env.sh and java.env (default for zkCli.sh: ZOOCFGDIR, or conf)
+  --config directory  the directory of zookeeper-env.sh and java.env (default for zkCli.sh: ZOOCFGDIR, or a clone’s conf)
   --cluster name      use this saved cluster (vivarium clusters)
   --dry-run           with delete or deleteall: list the znodes that would be deleted, and change nothing
   --json              print a JSON object for each command, with all that it found
@@ -75,7 +75,7 @@ interface Given extends ShellOptions {
 export async function run(
   argv: string[],
   io: CommandIo,
-  usesConfigDirectory = !io.isShortName,
+  usesConfigDirectory = !io.isShortName && hasConfigDirectory(),
 ): Promise<number> {
   // `--cluster` may precede `restore` and `history`, just as it may precede any other zk command.
   const leading = argv.slice(0, argv[0] === '--cluster' ? 2 : argv[0]?.startsWith(joinedCluster) ? 1 : 0)
@@ -96,7 +96,9 @@ export async function run(
   try {
     if (given.cluster !== null) await useCluster(given, given.cluster)
     const runsScripts = usesConfigDirectory || given.configDirectory !== null
-    const { env } = runsScripts ? zkEnvironment(given.configDirectory, undefined) : process
+    const { env } = runsScripts
+      ? zkEnvironment(given.configDirectory, undefined, { skipsUnreadable: true })
+      : process
     access = await zooKeeperAccess(given.configFile, env)
   } catch (error) {
     if (!(error instanceof ToolError || error instanceof UsageError)) throw error
