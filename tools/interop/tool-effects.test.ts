@@ -1,16 +1,19 @@
 // Runs the same command lines with Apache's tools and with ours, on one cluster and in a time zone other than
 // UTC. Each side gets its own copy of the data, and the two copies must be equal after every line.
 import assert from 'node:assert/strict'
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { runCommand } from '../../packages/cli/test/run-command.ts'
 import { Admin, Cluster } from '../../packages/kafka-client/src/index.ts'
+import { buildBatch, initProducerId, produce } from '../../packages/kafka-protocol/src/index.ts'
+import { parseProperties } from '../../packages/platform/src/index.ts'
 import { temporaryFolder } from '../../packages/test-support/src/embedded-server.ts'
 import { freePorts } from '../../packages/test-support/src/free-ports.ts'
 import { InspectableCluster } from '../../packages/test-support/src/inspectable-cluster.ts'
 import { longTimeouts } from '../../packages/test-support/src/long-timeouts.ts'
+import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { until } from '../../packages/test-support/src/until.ts'
 import { startCluster, type TestCluster } from '../../packages/testing/src/index.ts'
 import { ApacheTools, classes } from './apache-tools.ts'
@@ -242,4 +245,134 @@ test('kafka-delegation-tokens creates, renews and expires tokens as Apache’s d
     )
     assert.equal(await tokenAfter(`--expire ${hmac} --expiry-time-period -1`), undefined)
   }
+})
+
+test('kafka-transactions aborts only the named transaction, as Apache’s does', { skip }, async () => {
+  // Without the verification (KIP-890), a producer can open a transaction that no coordinator knows.
+  await using servers = await startCluster({
+    brokerSettings: { ...longTimeouts, 'transaction.partition.verification.enable': false },
+  })
+  await using client = new Cluster({ bootstrapServers: servers.bootstrapServers })
+  const openTransaction = async (name: string) => {
+    const { producerId, producerEpoch } = await client.any(initProducerId, {
+      transactionalId: null,
+      transactionTimeoutMs: 1,
+    })
+    const records = buildBatch({
+      records: [{ key: null, value: Buffer.from('x'), timestampMs: Date.now() }],
+      producerId,
+      producerEpoch,
+      baseSequence: 0,
+      isTransactional: true,
+    })
+    const topicData = [{ name, partitionData: [{ index: 0, records }] }]
+    await client.broker(1, produce, { transactionalId: 'shop', acks: -1, timeoutMs: 30_000, topicData })
+    return `--producer-id ${producerId} --producer-epoch ${producerEpoch}`
+  }
+  const effectsOf = async (topic: string, run: typeof runApache) => {
+    await servers.createTopic(topic, { partitions: 1 })
+    const producers = []
+    for (let i = 0; i < 4; i++) producers.push(await openTransaction(topic))
+    const common = `--bootstrap-server ${servers.bootstrapServers} abort --topic ${topic} --partition 0`
+    const states = []
+    for (const line of [
+      '--start-offset 1',
+      `${producers[2]} --coordinator-epoch 3`,
+      `${producers[0]} --coordinator-epoch -1`,
+    ]) {
+      linesOf(await run('kafka-transactions', `${common} ${line}`.split(' ')))
+      const found = await new Admin(client).describeProducers([{ topic, partition: 0 }])
+      states.push(
+        found
+          .toSorted((a, b) => a.producerId - b.producerId)
+          .map(({ openSince, producerEpoch, coordinatorEpoch }) => ({
+            openSince,
+            producerEpoch,
+            coordinatorEpoch,
+          })),
+      )
+    }
+    return states
+  }
+  const expected = await effectsOf('by-apache', runApache)
+  assert.deepEqual(
+    expected.at(-1)!.map(({ openSince }, offset) => openSince === offset),
+    [false, false, false, true],
+  )
+  assert.deepEqual(await effectsOf('by-us', runCommand), expected)
+})
+
+test('zkCli’s reconfig leaves the same members as Apache’s', { skip }, async () => {
+  const config = { reconfigEnabled: 'true', skipACL: 'yes', initLimit: 100, syncLimit: 100 }
+  await using ensemble = await Processes.configure(2, { config })
+  for (const id of [1, 2]) ensemble.start(id)
+  const server = ['-server', `127.0.0.1:${ensemble.port(await ensemble.serving([1, 2]))}`]
+  const configLines = async (start: string) =>
+    linesOf(await runCommand('zkCli', [...server, 'config'])).filter(line => line.startsWith(start))
+  const voters = await configLines('server.')
+  // Observers need not run, so the quorum stays the same throughout.
+  const ports = await freePorts(6)
+  const [third, fourth] = [3, 4].map(
+    id => `server.${id}=127.0.0.1:${ports.pop()}:${ports.pop()}:observer;127.0.0.1:${ports.pop()}`,
+  )
+  await using folder = await temporaryFolder()
+  const file = join(folder.path, 'members')
+  await writeFile(file, ['# The new members', ...voters, fourth].join('\r\n'))
+  const lines = [
+    `-add ${third},${fourth}`,
+    '-v 1 -remove 3',
+    '-v VERSION -remove 3',
+    `-add ${third} -remove 4`,
+    `-file ${file} -members ${voters}`,
+    `-file ${file}`,
+    `-members ${voters},${third},${fourth}`,
+    '-remove 3,4',
+  ]
+  const effectsOf = async (run: typeof runApache) => {
+    const states = []
+    for (const line of lines) {
+      const version = (await configLines('version='))[0]!.slice('version='.length)
+      await run('zkCli', [...server, 'reconfig', ...line.replace('VERSION', version).split(' ')])
+      states.push({ line, members: await configLines('server.') })
+    }
+    return states
+  }
+  const expected = await effectsOf(runApache)
+  assert.deepEqual(
+    expected.map(({ members }) => members.length),
+    [4, 4, 3, 3, 3, 3, 4, 2],
+  )
+  assert.deepEqual(await effectsOf(runCommand), expected)
+})
+
+test('kafka-storage formats directories with the same ids as Apache’s', { skip }, async () => {
+  const [id, otherId] = ['MkU3OEVBNTcwNTJENDM2Qg', 'q1Sh-9_ISia_zwGINzRvyQ']
+  const effectsOf = async (run: typeof runApache) => {
+    await using folder = await temporaryFolder()
+    const file = join(folder.path, 'server.properties')
+    const directories = ['a', 'b'].map(name => join(folder.path, name))
+    const settings = [
+      'process.roles=broker,controller',
+      'node.id=7',
+      'controller.quorum.voters=7@127.0.0.1:9093',
+      'controller.listener.names=CONTROLLER',
+      'listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',
+      `log.dirs=${directories}`,
+    ]
+    await writeFile(file, settings.join('\n'))
+    const idsIn = async (directory: string) => {
+      const meta = parseProperties(await readFile(join(directory, 'meta.properties')), directory)
+      // KRaft and ZooKeeper mode store the node's id under different keys.
+      return [meta.get('cluster.id')?.value, (meta.get('node.id') ?? meta.get('broker.id'))?.value]
+    }
+    const states = []
+    for (const line of [`-t ${id}`, `-t ${id}`, `-t ${otherId}`, `-t ${id} --ignore-formatted`]) {
+      const { exitCode } = await run('kafka-storage', ['format', '-c', file, ...line.split(' ')])
+      states.push({ line, exitCode, ids: await Promise.all(directories.map(idsIn)) })
+    }
+    return states
+  }
+  const expected = await effectsOf(runApache)
+  assert.deepEqual(expected.at(-1)!.ids[1], [id, '7'])
+  assert.deepEqual(await effectsOf(runCommand), expected)
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { parseArguments } from '../src/zk-shell/options.ts'
 import { runCommand } from './run-command.ts'
 
 const refusals = {
@@ -24,4 +25,8 @@ test('an option that would not narrow a change is refused before the tool connec
     assert.equal(exitCode, 1, line)
     assert.match(stderr, message, line)
   }
+})
+
+test('ZooKeeper’s shell refuses two values for one option', () => {
+  assert.throws(() => parseArguments(['-remove', '3', '-remove', '4'], { values: ['remove'] }), /given twice/)
 })

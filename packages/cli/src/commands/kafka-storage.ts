@@ -87,12 +87,16 @@ async function format(options: Given<typeof spec>, out: Output): Promise<void> {
       { formatted: [] },
       `${file} needs no formatting: the ZooKeeper ensemble at ${values['zookeeper.connect']} has the cluster id. Start it before the broker.\n`,
     )
-  const [formatted] = await formattedAmong(logDirs)
+  const allFormatted = await formattedAmong(logDirs)
+  const [formatted] = allFormatted
   if (formatted !== undefined && !options.has('ignore-formatted'))
     throw new ToolError(
       `Log directory ${formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
     )
   // The cluster keeps its id then, and the broker formats directories that were added.
+  const added = logDirs.filter(path => !allFormatted.includes(path))
+  if (formatted !== undefined && added.length > 0)
+    return out.result({ formatted: [] }, `The broker formats ${added.join(', ')} when it starts.\n`)
   if (formatted !== undefined)
     return out.result({ formatted: [] }, 'All of the log directories are already formatted.\n')
   if (embeddedZooKeeper === undefined) await nodeDisk.makeDirectory(join(logDirs[0]!, 'embedded-zookeeper'))

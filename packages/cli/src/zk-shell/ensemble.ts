@@ -50,6 +50,8 @@ const reconfig: ShellCommand = {
   takesPath: false,
   async run({ switches, values }, { zk, print, found }) {
     const [file, add, remove] = [values.get('file'), values.get('add'), values.get('remove')]
+    if (file !== undefined && values.has('members'))
+      throw new UsageError('Pass either -file or -members, not both')
     const members = file === undefined ? values.get('members') : await membersOf(file)
     const isIncremental = add !== undefined || remove !== undefined
     if (members !== undefined && isIncremental) {

@@ -42,6 +42,11 @@ export function parseArguments(
     if (values.includes(name)) {
       const value = given[++i]
       if (value === undefined) throw new UsageError(`Missing argument for option: ${name}`)
+      // Apache's shell silently uses the first value, although the second may be the one that was meant.
+      if ((result.values.get(name) ?? value) !== value)
+        throw new UsageError(
+          `-${name} is given twice. Fix: give it once, with commas between the items of a list`,
+        )
       result.values.set(name, value)
     } else if (switches.includes(name)) result.switches.add(name)
     else if ([...name].every(letter => switches.includes(letter)))

@@ -233,7 +233,7 @@ async function producerToAbort(cluster: Cluster, tp: TopicPartition, options: Op
     return {
       producerId: options.integer('producer-id', largest)!,
       producerEpoch: options.integer('producer-epoch', { min: 0, max: 32_767 })!,
-      coordinatorEpoch: options.integer('coordinator-epoch', { min: 0 })!,
+      coordinatorEpoch: Math.max(0, options.integer('coordinator-epoch', { min: -1 })!),
     }
   const producers = await new Admin(cluster).describeProducers([tp])
   const found = producers.find(({ openSince }) => openSince === startOffset)
