@@ -1,4 +1,4 @@
-// For `vivarium doctor`, `backup` and `restore`. These names may change in any release.
+// For `vivarium doctor`, `backup`, `restore` and the container image. These names may change in any release.
 
 export { lastBackupPath } from './backup/last-backup.ts'
 export { type CoordinatorState, replayAll } from './coordination/coordinator-runtime.ts'
@@ -10,3 +10,4 @@ export { defaultEntity, readClusterId, ZnodeError } from './metadata/zookeeper-l
 export { type ResourcePattern, resourceTypes } from './security/acls/acl.ts'
 export { changeRoots, readAcls, writeAclChange, writeAcls } from './security/acls/acl-znodes.ts'
 export { keytabsOf } from './security/gssapi.ts'
+export { isKnownKey } from './settings.ts'

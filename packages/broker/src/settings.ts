@@ -182,6 +182,18 @@ async function asFormatted(disk: Disk, settings: BrokerSettings): Promise<Broker
 /** Settings that Kafka's authorizer reads itself. */
 export const authorizerKeys: ReadonlySet<string> = new Set(['super.users', 'allow.everyone.if.no.acl.found'])
 
+/** Whether a key has a meaning in server.properties. */
+export function isKnownKey(key: string): boolean {
+  return (
+    Object.hasOwn(brokerKeys, key) ||
+    key.startsWith('listener.name.') ||
+    authorizerKeys.has(key) ||
+    Object.hasOwn(pluginKeys, key) ||
+    isProviderKey(key) ||
+    key === standaloneKey
+  )
+}
+
 /** `node.id` is Kafka's newer name for `broker.id`. */
 function withOldNames(properties: ReadonlyMap<string, Property>): ReadonlyMap<string, Property> {
   const [id, nodeId] = [properties.get('broker.id'), properties.get('node.id')]
@@ -204,14 +216,7 @@ export function checkSettings(
 ): BrokerSettings {
   const properties = withOldNames(withoutKraft(file, written))
   refuseMissingProtection(properties)
-  const { values, warnings } = readConfig(brokerKeys, properties, {
-    isKnownOtherwise: key =>
-      key.startsWith('listener.name.') ||
-      authorizerKeys.has(key) ||
-      Object.hasOwn(pluginKeys, key) ||
-      isProviderKey(key) ||
-      key === standaloneKey,
-  })
+  const { values, warnings } = readConfig(brokerKeys, properties, { isKnownOtherwise: isKnownKey })
   warnings.push(...readConfig(pluginKeys, properties, { isKnownOtherwise: () => true }).warnings)
   if (!values['zookeeper.connect'])
     throw missingKey('zookeeper.connect', 'host1:2181,host2:2181,host3:2181', file, properties)

@@ -11,6 +11,7 @@ import * as zookeeper from '@vivarium/zookeeper-server'
 import { planBroker } from '../src/container/broker.ts'
 import type { Container, Plan } from '../src/container/environment.ts'
 import { roleOf } from '../src/container/roles.ts'
+import { clientPropertiesOf } from '../src/container/watchers.ts'
 import { planZooKeeper } from '../src/container/zookeeper.ts'
 
 type Env = Record<string, string>
@@ -337,4 +338,44 @@ test('the variables of another role are named', () => {
   assert.deepEqual(planZooKeeper(containerWith({ KAFKA_JMX_PORT: '9101', KAFKA_OPTS: '' })).notes, [
     'KAFKA_JMX_PORT has no effect on this server',
   ])
+})
+
+test('the Helm chart’s variables for one server without TLS give it a client port', async t => {
+  const { client } = await serverWith(t, {
+    ZOO_SERVERS: 'server.1=zookeeper-0.zookeeper.default.svc.cluster.local:2888:3888;2181',
+    ZOO_CFG_EXTRA: 'quorumListenOnAllIPs=true',
+  })
+  assert.equal(client?.port, 2181)
+})
+
+test('references reach the broker intact, and the secrets behind them stay out of its file', () => {
+  const { files, configFile } = planBroker(
+    containerWith({
+      KAFKA_ZOOKEEPER_CONNECT: 'zoo:2181',
+      KAFKA_CONFIG_PROVIDERS: 'env',
+      KAFKA_NODE_ID: '2',
+      KAFKA_ADVERTISED_LISTENERS: `A://kafka-\${env:KAFKA_NODE_ID}:9092,B://[::1]:\${env:PORT}`,
+      KAFKA_SSL_KEY_PASSWORD: `\${env:KAFKA_KEY_SECRET}`,
+      KAFKA_SSL_KEYSTORE_PASSWORD: `\${env:KAFKA_CERTIFICATE_PASSWORD}`,
+      KAFKA_KEY_SECRET: 'example-password',
+      KAFKA_CERTIFICATE_PASSWORD: 'example-password',
+    }),
+  )
+  const text = files.get(configFile)!
+  assert.doesNotMatch(text, /example-password/)
+  const settings = parseProperties(text, configFile)
+  assert.equal(settings.get('listeners')?.value, `A://0.0.0.0:9092,B://0.0.0.0:\${env:PORT}`)
+  assert.equal(settings.get('node.id')?.value, '2')
+})
+
+test('the client variables of the monitor and the dashboard may refer to secrets', async () => {
+  const properties = await clientPropertiesOf(
+    containerWith({
+      KAFKA_CLIENT_CONFIG_PROVIDERS: 'env',
+      KAFKA_CLIENT_CONFIG_PROVIDERS_ENV_CLASS: 'org.apache.kafka.common.config.provider.EnvVarConfigProvider',
+      KAFKA_CLIENT_SSL_KEY_PASSWORD: `\${env:SECRET}`,
+      SECRET: 'example-password',
+    }),
+  )
+  assert.equal(properties.get('ssl.key.password'), 'example-password')
 })

@@ -8,6 +8,7 @@
  * Invariants:
  * - Every reference is replaced, or the whole configuration is refused.
  * - A resolved value is not searched for further references.
+ * - A properties file is read once, so a user name and its password come from the same version of the file.
  * - Callers pass only the operator's own settings. Resolving the text of a request would let a client read
  *   this machine's files.
  */
@@ -26,6 +27,12 @@ interface Sources {
   jvmFlags: Properties
 }
 
+/** The state of one call of `resolveReferences`. */
+interface Resolution extends Sources {
+  /** The properties files read so far, by path. */
+  files: Map<string, Properties>
+}
+
 interface Reference {
   text: string
   provider: string
@@ -37,7 +44,7 @@ interface Provider {
   /** The parameter that limits what the provider may read. */
   allowListName: string
   /** Rejects with an Error whose message says why the reference has no value. */
-  lookUp(reference: Reference, allowList: string | undefined, sources: Sources): Promise<string>
+  lookUp(reference: Reference, allowList: string | undefined, sources: Resolution): Promise<string>
 }
 
 export const providersKey = 'config.providers'
@@ -77,10 +84,11 @@ export async function resolveReferences(
   sources: Sources,
 ): Promise<Map<string, Property>> {
   const result = new Map(properties)
+  const resolution: Resolution = { ...sources, files: new Map() }
   for (const [key, { value, where }] of properties) {
     const resolved = new Map<string, string>()
     for (const reference of referencesIn(value, properties.get(providersKey)?.value))
-      resolved.set(reference.text, await lookUp(reference, { key, where }, properties, sources))
+      resolved.set(reference.text, await lookUp(reference, { key, where }, properties, resolution))
     if (resolved.size > 0)
       result.set(key, {
         value: value.replace(placeholder, text => resolved.get(text) ?? text),
@@ -95,7 +103,7 @@ async function lookUp(
   reference: Reference,
   setting: { key: string; where: string },
   properties: Properties,
-  sources: Sources,
+  sources: Resolution,
 ): Promise<string> {
   const refusal = (reason: string, fix: string) =>
     new ConfigError({ ...setting, problem: `refers to ${reference.text}, but ${reason}`, fix })
@@ -123,15 +131,23 @@ async function lookUp(
   }
 }
 
-async function lookUpInFile({ path, key }: Reference, allowList: string | undefined, { disk }: Sources) {
-  const found = parseProperties(await readBounded(disk, allowedPath(path, allowList)), path).get(key)
+async function lookUpInFile(
+  { path, key }: Reference,
+  allowList: string | undefined,
+  { disk, files }: Resolution,
+) {
+  const file = allowedPath(path, allowList)
+  if (!files.has(file)) files.set(file, parseProperties(await readBounded(disk, file), path))
+  const found = files.get(file)!.get(key)
   if (found === undefined) throw new Error(`${path} has no key ${key}`)
   return found.value
 }
 
 async function lookUpInDirectory({ path, key }: Reference, allowList: string | undefined, { disk }: Sources) {
   if (key !== basename(key)) throw new Error(`${key} is not the name of a file directly in ${path}`)
-  return decodeText(await readBounded(disk, join(allowedPath(path, allowList), key)))
+  const text = decodeText(await readBounded(disk, join(allowedPath(path, allowList), key)))
+  // Editors and `echo` end a file with a line break. Inside a JAAS entry, it would become part of the password.
+  return text.replace(/\r?\n$/, '')
 }
 
 async function lookUpInEnvironment(

@@ -96,3 +96,16 @@ test('system properties restrict login modules and OAuth endpoints', () => {
   check('https://a')
   assert.throws(() => check('https://b'), /is not allowed/)
 })
+
+test('the line break at the end of a file is not part of the secret', async () => {
+  for (const ending of ['\n', '\r\n']) {
+    writeFileSync(join(folder, 'saved'), `\uFEFFone\ntwo${ending}`)
+    assert.equal(await textOf(`password="\${dir:${folder}:saved}";`), 'password="one\ntwo";')
+  }
+})
+
+test('all references to a file see one version of it', async t => {
+  const readFile = t.mock.method(nodeDisk, 'readFile')
+  await resolved(`\${file:${secrets}:billing}`, { 'other.key': `\${file:${secrets}:nested}` })
+  assert.equal(readFile.mock.callCount(), 1)
+})

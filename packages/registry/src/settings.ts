@@ -16,6 +16,7 @@ import {
   type TlsServer,
 } from '@vivarium/platform'
 import {
+  conceal,
   concealInError,
   isProviderKey,
   readKafkaKerberos,
@@ -208,7 +209,7 @@ async function settingsFrom(
     defaultLevel: values['schema.compatibility.level'].toUpperCase() as Level,
     asksForLogin: values['authentication.method'] === 'BASIC',
   }
-  return { settings, warnings }
+  return { settings, warnings: warnings.map(warning => conceal(warning, given)) }
 }
 
 function listenerOf(text: string, tls: ListenerSettings['tls'], where: string): ListenerSettings {

@@ -1,6 +1,9 @@
 // Configures a broker from the variables of Apache's and Confluent's images (KAFKA_…) and Bitnami's
 // (KAFKA_CFG_…).
 import { join } from 'node:path'
+import { isKnownKey } from '@vivarium/broker/internal'
+import type { Property } from '@vivarium/platform'
+import { providersKey, referencesIn } from '@vivarium/platform/internal'
 import {
   type Container,
   dataFolder,
@@ -81,10 +84,13 @@ export function planBroker(container: Container): BrokerPlan {
   config.setVerbatim('log.dirs', logDirectory(container, notes))
   for (const [key, { value, where }] of mounted) config.setVerbatim(key, value, where)
   let clusterId = container.env.CLUSTER_ID ?? null
+  const referenced = referencedVariables(variables, mounted)
   for (const { name, rest, value } of variables) {
     const secret = secrets.get(rest)
     if (rest === 'KRAFT_CLUSTER_ID' || rest === 'CLUSTER_ID') clusterId = value
     else if (secret !== undefined) config.setVerbatim(secret, readSecret(container, name, value), name)
+    else if (referenced.has(name) && !isKnownKey(dottedKey(rest)))
+      notes.push(`${name} is not a setting, and only supplies the references to it`)
     else if (bitnamiSecurity.test(rest) && !isOff(value))
       throw new EnvironmentError(
         `${name} defines security, and this image cannot honour it. Fix: give the ssl.… and sasl.… settings as KAFKA_… variables instead (docs/guides/security.md)`,
@@ -111,7 +117,8 @@ export function planBroker(container: Container): BrokerPlan {
   if (config.get('listeners') === undefined && advertised !== undefined)
     config.set(
       'listeners',
-      advertised.replace(/:\/\/[^,]*:/g, '://0.0.0.0:'),
+      // The colon before the port is the last one outside a reference to a config provider.
+      advertised.replace(/:\/\/(?:\$\{[^}]*\}|[^,$])*:/g, '://0.0.0.0:'),
       config.variableOf('advertised.listeners'),
     )
 
@@ -128,6 +135,19 @@ export function planBroker(container: Container): BrokerPlan {
     notes,
     clusterId: isKraft ? clusterId : null,
   }
+}
+
+/** The variables that settings refer to through a config provider. Their values may be secret. */
+function referencedVariables(
+  variables: readonly { rest: string; value: string }[],
+  mounted: ReadonlyMap<string, Property>,
+): Set<string> {
+  const providers =
+    variables.find(({ rest }) => dottedKey(rest) === providersKey) ?? mounted.get(providersKey)
+  const references = [...variables, ...mounted.values()].flatMap(({ value }) =>
+    referencesIn(value, providers?.value),
+  )
+  return new Set(references.filter(({ path }) => path === '').map(({ key }) => key))
 }
 
 /**

@@ -1,7 +1,9 @@
 // Reads the credentials of the monitor, the dashboard and the tasks from Kafka client properties, which come
 // from a file or from environment variables.
-import { clientProperties } from '../kafka-tools/client-properties.ts'
+import { isProviderKey } from '@vivarium/platform/internal'
+import { readProperties, resolveClientProperties } from '../kafka-tools/client-properties.ts'
 import { securityKeys } from '../kafka-tools/client-security.ts'
+import { withoutSecrets } from '../tool/secrets.ts'
 import { ToolError } from '../tool/tool-error.ts'
 import { kafkaSettings, zooKeeperSettings } from '../watched-access.ts'
 import {
@@ -20,10 +22,10 @@ const clientPrefix = /^KAFKA_CLIENT_/
  * KAFKA_CLIENT_ override the file's properties.
  */
 export async function clientPropertiesOf(container: Container): Promise<Map<string, string>> {
-  const properties = await clientProperties(container.env.COMMAND_CONFIG || null)
-  for (const { rest, value } of variablesIn(container, clientPrefix))
-    properties.set(dottedKey(rest), withSaslPassword(container, value, 'plain'))
-  return properties
+  const properties = await readProperties(container.env.COMMAND_CONFIG || null, [])
+  for (const { name, rest, value } of variablesIn(container, clientPrefix))
+    properties.set(dottedKey(rest), { value: withSaslPassword(container, value, 'plain'), where: name })
+  return resolveClientProperties(properties, container.env)
 }
 
 export function withAccess(plan: (container: Container, access: object) => Plan) {
@@ -36,13 +38,14 @@ export function withAccess(plan: (container: Container, access: object) => Plan)
         zookeeper: await zooKeeperSettings(ZK_TLS_CONFIG_FILE || null),
       }
       const unused = variablesIn(container, clientPrefix).filter(
-        ({ rest }) => !securityKeys.includes(dottedKey(rest)),
+        ({ rest }) => !securityKeys.includes(dottedKey(rest)) && !isProviderKey(dottedKey(rest)),
       )
       return {
         ...plan(container, access),
         notes: unused.map(({ name }) => `${name} has no effect in this image`),
       }
-    } catch (error) {
+    } catch (thrown) {
+      const error = withoutSecrets(thrown)
       throw error instanceof ToolError ? new EnvironmentError(error.message) : error
     }
   }

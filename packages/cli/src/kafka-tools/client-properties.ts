@@ -20,9 +20,17 @@ export async function clientProperties(
   file: string | null,
   words: readonly string[] = [],
 ): Promise<Map<string, string>> {
-  const sources = { disk: nodeDisk, environment: process.env, jvmFlags: jvmFlags() }
+  return resolveClientProperties(await readProperties(file, words))
+}
+
+/** Resolves the references to config providers. Rejects with a ToolError. */
+export async function resolveClientProperties(
+  given: ReadonlyMap<string, Property>,
+  environment: NodeJS.ProcessEnv = process.env,
+): Promise<Map<string, string>> {
+  const sources = { disk: nodeDisk, environment, jvmFlags: jvmFlags() }
   try {
-    const properties = await resolveReferences(await readProperties(file, words), sources)
+    const properties = await resolveReferences(given, sources)
     rememberSecrets(properties)
     refuseDisallowedUrls(properties, sources.jvmFlags)
     // A file that holds one secret usually ends with a line break.
@@ -42,7 +50,11 @@ export async function layoutProperties(
   return new Map([...(await readProperties(file, words))].map(([key, { value }]) => [key, value]))
 }
 
-async function readProperties(file: string | null, words: readonly string[]): Promise<Map<string, Property>> {
+/** Reads properties from a file and from `key=value` words, and leaves references in place. */
+export async function readProperties(
+  file: string | null,
+  words: readonly string[],
+): Promise<Map<string, Property>> {
   const properties = new Map<string, Property>()
   if (file !== null) {
     const content = await readNamedFile(file)
