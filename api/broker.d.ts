@@ -39,6 +39,9 @@ export interface Broker extends BrokerWorld {
     readonly earlyRequests: EarlyRequests;
     readonly failovers: PendingFailovers;
     readonly reachability: Reachability;
+    readonly lease: Lease & {
+        answering(clientId: string, connection: object): void;
+    };
     readonly features: ClusterFeatures;
     readonly replicas: ReplicaManager;
     readonly tiered: TieredStorage | null;
@@ -105,6 +108,7 @@ export interface BrokerZnode {
     mayLackRecords: boolean;
     isStopping?: boolean;
     isUnreached?: boolean;
+    isFull?: boolean;
 }
 export interface Capabilities {
     readonly handlers: readonly Supported[];
@@ -188,6 +192,10 @@ export declare class KafkaBroker implements Broker {
     stop(): Promise<void>;
 }
 export declare class KeptTopics {
+}
+export interface Lease {
+    readonly endMs: number;
+    renew(onAttempt: () => void): void;
 }
 export interface Listed {
     readonly right: Right;

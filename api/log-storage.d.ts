@@ -521,7 +521,7 @@ export interface SegmentPart extends OffsetRange {
 }
 export declare class Throttle {
     constructor(clock: $platform.Clock, bytesPerSecond: () => number);
-    take(bytes: number): Promise<void>;
+    take(bytes: number, signal?: AbortSignal): Promise<void>;
 }
 export interface TimestampedOffset {
     offset: number;

@@ -61,6 +61,7 @@ export interface Connection {
     readonly remote: Address;
     readonly local: Address;
     readonly peerName?: string | undefined;
+    isCertifiedAs?(host: string): boolean;
     replaceAfterMs?: number;
     onData: (chunk: Buffer) => void;
     receiveInto?(receiver: Receiver): void;
@@ -311,7 +312,7 @@ export declare class Semaphore {
     get isFull(): boolean;
     /** @deprecated */
     get areTaken(): boolean;
-    run<T>(task: () => Promise<T>): Promise<T>;
+    run<T>(task: () => Promise<T>, signal?: AbortSignal): Promise<T>;
 }
 export interface SslValues {
     get(name: string): string | null;

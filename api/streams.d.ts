@@ -49,6 +49,7 @@ export interface ApplicationTask {
     readonly lag: number;
     readonly restoring: number;
     readonly dropped?: Readonly<Record<DropReason, number>>;
+    readonly watermark?: TaskWatermark;
 }
 export interface BreakerLimits {
     readonly maxPauseMs: number;
@@ -109,6 +110,7 @@ export declare class Calls {
 }
 export type Changes = ReadonlyMap<Id, Buffer | null>;
 export interface ClockSource {
+    readonly stopsAtNewest?: boolean;
     watermarkMs(): number | null;
     onRecord(): void;
     onAdvance(): void;
@@ -264,6 +266,7 @@ export interface Operator {
     readonly clockNote?: string;
     readonly looksUpTable?: boolean;
     readonly expiresRows?: boolean;
+    readonly joinsTables?: boolean;
     readonly awaitsCalls?: boolean;
     build(task: TaskContext, next: Handler, node: Node): readonly Handler[];
     view?(task: TaskContext, node: Node): View;
@@ -384,6 +387,7 @@ export declare class SessionGrouped<K, V> {
     count(name: string): Table<Windowed<K>, number>;
     reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V>;
     aggregate<R>(name: string, aggregation: SessionAggregation<K, V, R> | Statistic<V, R>): Table<Windowed<K>, R>;
+    late(name: string): Stream<K, V>;
 }
 export type SessionSpec = WindowSpec & {
     readonly type: 'session';
@@ -456,10 +460,12 @@ export interface Statistic<V, R, S = unknown> {
 }
 export declare class StepClock {
     newestMs: number;
+    readonly readers: StepClock[];
     constructor(time: {
         value: number;
     }, source: ClockSource);
     get nowMs(): number;
+    get expiryMs(): number;
     get outputMs(): number;
     observe(timestampMs: number): number;
     advanceTo(timeMs: number): void;
@@ -691,6 +697,7 @@ export declare class WindowGrouped<K, V> {
     count(name: string): Table<Windowed<K>, number, never>;
     reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V, never>;
     aggregate<R>(name: string, aggregation: Aggregation<K, V, R> | Statistic<V, R>): Table<Windowed<K>, R, never>;
+    late(name: string): Stream<K, V>;
 }
 export interface WindowOptions {
     grace?: Duration;
@@ -757,9 +764,9 @@ export declare function sessionKey<K>(key: $kafka_client.Format<K>): $kafka_clie
 export declare function sliding(difference: Duration, options?: WindowOptions): FixedWindowSpec;
 export declare function store<K, V>(key: $kafka_client.Format<K>, value: $kafka_client.Format<V>): StoreFormats<K, V>;
 export declare function sum<V>(select: (value: V) => number): Statistic<V, number>;
-export declare function summary<V, R>(fields: {
-    [Name in keyof R]: Statistic<never, R[Name]>;
-} & Record<string, Statistic<V, unknown>>): Statistic<V, R>;
+export declare function summary<V, F extends Record<string, Statistic<never, unknown>>>(fields: F & Record<string, Statistic<V, unknown>>): Statistic<V, {
+    [Name in keyof F]: ReturnType<F[Name]['resultOf']>;
+}>;
 export declare function testDriver(application: App, options?: {
     startMs?: number;
 }): TestDriver;

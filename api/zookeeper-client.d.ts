@@ -116,6 +116,9 @@ export declare class ServiceDirectory<Payload = unknown> {
         enabled?: boolean;
     }): Promise<Presence>;
     find(name: string, options?: Deadline): Promise<ServiceInstance<Payload>>;
+    noteError({ name, id }: Pick<ServiceInstance, 'name' | 'id'>, { pauseMs }?: {
+        pauseMs?: number;
+    }): void;
     follow(name: string, options?: {
         signal?: AbortSignal;
     }): AsyncGenerator<ServiceInstance<Payload>[], void, void>;

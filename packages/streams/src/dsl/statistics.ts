@@ -146,9 +146,9 @@ export function percentiles<V, const P extends number>(
  * @example
  * orders.groupByKey().aggregate('sales', summary({ orders: count(), revenue: sum(order => order.amount) }))
  */
-export function summary<V, R>(
-  fields: { [Name in keyof R]: Statistic<never, R[Name]> } & Record<string, Statistic<V, unknown>>,
-): Statistic<V, R> {
+export function summary<V, F extends Record<string, Statistic<never, unknown>>>(
+  fields: F & Record<string, Statistic<V, unknown>>,
+): Statistic<V, { [Name in keyof F]: ReturnType<F[Name]['resultOf']> }> {
   checkArguments('summary', { options: fields })
   const parts = Object.entries<Statistic<V, unknown>>(fields)
   for (const [, part] of parts) checkArguments('summary', {}, { statistic: part })
@@ -157,7 +157,7 @@ export function summary<V, R>(
   return statistic({
     stateOf: (value: V) => each(part => part.stateOf(value)),
     combine: (a, b) => each((part, name) => part.combine(fieldOf(a, name), fieldOf(b, name))),
-    resultOf: state => each((part, name) => part.resultOf(fieldOf(state, name))) as R,
+    resultOf: state => each((part, name) => part.resultOf(fieldOf(state, name))) as never,
   })
 }
 
