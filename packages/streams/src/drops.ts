@@ -16,6 +16,9 @@ type Position = Pick<RecordInfo, 'topic' | 'partition' | 'offset'>
  */
 export const suspiciousAheadMs = 86_400_000
 
+/** The clock of a healthy producer is at most this far ahead of an instance's clock. */
+export const maxClockSkewMs = 5_000
+
 const limitFutureTimes = "set the option maxTimestampAhead, such as '1h', to drop such records"
 
 /**

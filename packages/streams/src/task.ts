@@ -9,6 +9,7 @@ import {
   dropReasons,
   dropWarning,
   futureWarning,
+  maxClockSkewMs,
   suspiciousAheadMs,
 } from './drops.ts'
 import { eventTime, rawEventTime } from './event-time.ts'
@@ -89,7 +90,7 @@ export class Task implements TaskContext {
   /** Records up to this time are not from the future, so the clock need not be read for them. */
   #notFutureUntilMs = 0
   /**
-   * Whether the current record is incomplete or far in the future. Such a record advances the watermark only
+   * Whether the current record is incomplete or in the future. Such a record advances the watermark only
    * if a step uses it, so that a filter can protect windows from it.
    */
   #isDoubtful = false
@@ -198,7 +199,7 @@ export class Task implements TaskContext {
     }
     const { timestampMs } = at
     this.#isDoubtful = value === null
-    if (timestampMs > this.#notFutureUntilMs && !this.#admitsTime(isLimited)) return
+    if (timestampMs > this.#notFutureUntilMs && !this.#admitsTime(source, isLimited)) return
     this.watermarks.beginRecord(timeInputs, timestampMs)
     try {
       handler(key, value, null)
@@ -234,17 +235,18 @@ export class Task implements TaskContext {
   }
 
   /** Checks the time of the current record against the clock. */
-  #admitsTime(isLimited: boolean): boolean {
+  #admitsTime({ internal }: SourceTopics, isLimited: boolean): boolean {
     const { wallClockMs, maxAheadMs, realTimeMs = wallClockMs } = this.#host
-    this.#notFutureUntilMs = wallClockMs + Math.min(maxAheadMs, suspiciousAheadMs)
+    this.#notFutureUntilMs = wallClockMs + Math.min(maxAheadMs, maxClockSkewMs)
     const aheadMs = this.#at.timestampMs - wallClockMs
     if (isLimited && aheadMs > maxAheadMs) {
       this.drop('future')
       return false
     }
-    const isAllowed = isLimited && Number.isFinite(maxAheadMs)
+    if (this.#at.timestampMs > Math.max(wallClockMs, realTimeMs) + maxClockSkewMs) this.#isDoubtful = true
+    // A record of a repartition topic was checked at its source, and a step may have moved it since.
+    const isAllowed = internal !== null || (isLimited && Number.isFinite(maxAheadMs))
     if (aheadMs <= suspiciousAheadMs || isAllowed) return true
-    if (this.#at.timestampMs > realTimeMs + suspiciousAheadMs) this.#isDoubtful = true
     if (this.#mayWarn('ahead')) this.#host.warn(futureWarning(this.#at))
     return true
   }
@@ -303,6 +305,7 @@ export class Task implements TaskContext {
         at.offset = info.offset
         at.timestampMs = info.timestampMs
         at.record = origin
+        this.#isDoubtful = this.watermarks.resumeRecord(origin)
       })
     } catch (error) {
       throw new RecordError('process', at.origin, error)
@@ -373,7 +376,8 @@ export class Task implements TaskContext {
 
   keep(): KeptRecord {
     const { topic, partition, offset, timestampMs, headers, origin } = this.#at
-    if (origin.value !== null) this.watermarks.countRecord()
+    if (this.#isDoubtful) this.watermarks.suspendRecord(origin)
+    else this.watermarks.countRecord()
     return { info: { topic, partition, offset, timestampMs, headers }, origin }
   }
 

@@ -42,6 +42,26 @@ test('every row of a large table expires once, and its deletion has the time of 
   )
 })
 
+test('the rows of a table that grows after a restart expire in order', () => {
+  const shop = app('shop')
+  const expiredAtMs: number[] = []
+  shop
+    .table(carts, { expireAfter: '1m' })
+    .toStream()
+    .peek((cart, _key, { timestampMs }) => cart === null && expiredAtMs.push(timestampMs))
+  const driver = testDriver(shop)
+  const times = Array.from({ length: 25_000 }, (_, i) => 100_000 + Math.floor(i / 10))
+  for (const [i, ms] of times.entries()) {
+    driver.send(carts, `user-${i}`, 'tea', ms)
+    if (i === 100) driver.restart()
+  }
+  driver.send(carts, 'ann', 'tea', 3_600_000)
+  assert.deepEqual(
+    expiredAtMs,
+    times.map(ms => ms + 60_000),
+  )
+})
+
 test('a stream finds no row that has expired by the time of its record', () => {
   const shop = app('shop')
   shop
@@ -90,4 +110,25 @@ test('a record that is moved to its deadline counts in that window, and makes no
     [100, 900],
   )
   assert.throws(() => driver.send(due, 'ann', 5, 30), /not before the record's timestamp/)
+})
+
+test('no single record makes a table visit all of its rows', () => {
+  let reads = 0
+  const counting: typeof text = {
+    ...text,
+    deserialize: (bytes, start, end) => {
+      reads++
+      return text.deserialize(bytes, start, end)
+    },
+  }
+  const shop = app('shop')
+  shop.table(topic(carts.name, { value: counting }), { expireAfter: 100_000 })
+  const driver = testDriver(shop)
+  for (let i = 0; i < 1_000; i++) driver.send(carts, `user-${i}`, 'tea', 199_000)
+  driver.restart()
+  for (let nowMs = 200_000; nowMs < 299_000; nowMs += 1_000) {
+    reads = 0
+    driver.send(carts, 'ann', 'tea', nowMs)
+    assert.ok(reads < 50, `${reads} rows are read at ${nowMs}`)
+  }
 })

@@ -27,3 +27,17 @@ test('a task starts without notes if it has committed none, or if it takes over 
   for (const text of [undefined, '', 'AgAAAYzc0w8A'])
     assert.equal(readNotes(text).get('spend time'), undefined)
 })
+
+test('the notes of 140 stream joins fit, with their clocks and the watermarks that they send', () => {
+  const nowMs = Date.UTC(2026, 0, 1)
+  const notes = Array.from({ length: 140 }, (_, i) => [
+    [`pairs-${i}-this-join time`, nowMs - 5_000],
+    [`pairs-${i}-other-join time`, nowMs - dayMs],
+    [`pairs-${i} time`, nowMs],
+    [`sent:pairs-0:counts-${i}-repartition`, nowMs],
+  ]).flat() as [string, number][]
+  const text = notesText(notes)
+  assert.ok(text.length <= 4096, `${text.length} characters`)
+  const read = readNotes(text)
+  for (const [name, value] of notes) assert.equal(read.get(name), value, name)
+})

@@ -155,3 +155,24 @@ test('late records need the name of an aggregation of the same windows', () => {
   windowed.count('counts')
   assert.throws(() => windowed.late('sums'), /late\('sums'\) .* 'counts'/)
 })
+
+const beforeFilter: Record<string, (records: Stream<string, string>) => Stream<string, string>> = {
+  'at the source': records => records,
+  'after an asynchronous peek': records => records.peek(async () => {}),
+  'after two calls': records => records.mapValuesAsync(async v => v).mapValuesAsync(async v => v),
+}
+for (const [where, prepare] of Object.entries(beforeFilter))
+  test(`a filter ${where} protects windows from a producer whose clock is ahead`, async () => {
+    const { driver, results } = drive(shop =>
+      counted(prepare(shop.stream(left)).filter(value => value === 'good')),
+    )
+    const send = (value: string, atMs: number) => {
+      driver.send(left, 'a', value, atMs)
+      return driver.settle()
+    }
+    await send('good', 1)
+    await send('bad', Date.now() + 7_200_000)
+    await send('good', 2)
+    await send('good', Date.now() + 7_200_000)
+    assert.deepEqual(results(), ['0:2'])
+  })

@@ -3,11 +3,13 @@
  *
  * A table can be larger than memory, so a second store orders its keys by time. An entry there is only a
  * reminder to look at a row: if the row has changed since, it gets a later reminder instead of being deleted.
- * An update rounds its time down to a whole period, so that a busy row keeps writing the same reminder.
+ * An update rounds its time down to a whole period, so that a busy row keeps writing the same reminder. The
+ * periods of each row begin at other times, or the reminders of a whole table would be due in one transaction.
  *
  * Invariant: every row has a reminder whose time is not after the row's timestamp. Each update establishes
  * that again, so it also holds when at-least-once replays records after a partial commit.
  */
+import { crc32 } from 'node:zlib'
 import { type Id, timeId, timeOf } from '../state/ids.ts'
 import { idMaker, keyOf, readTime, timestamped } from '../state/rows.ts'
 import type { StateStore } from '../state/state-store.ts'
@@ -79,7 +81,10 @@ export function withExpiry(
           heard()
           // An aggregate that has expired by now must start again, instead of taking this record.
           expire()
-          if (key !== null && value !== null) reminders.add(timestampMs - (timestampMs % afterMs), idOf(key))
+          if (key !== null && value !== null) {
+            const id = idOf(key)
+            reminders.add(periodStart(id, timestampMs, afterMs), id)
+          }
           update(key, value, old)
         },
       ]
@@ -87,15 +92,22 @@ export function withExpiry(
   }
 }
 
+/** Returns the start of the row's period that contains `timeMs`. */
+function periodStart(id: Id, timeMs: number, periodMs: number): number {
+  const shiftMs = Math.floor((crc32(id) / 2 ** 32) * periodMs)
+  return Math.max(0, timeMs - ((timeMs + shiftMs) % periodMs))
+}
+
 const afterAll = '\u{ffff}'
 const noValue = new Uint8Array()
 /** Reading a range of a store is expensive, so this many reminders are read at once. */
 const batchSize = 10_000
+const maxHeadSize = 2 * batchSize
 
 /** A queue of row ids by time. It is kept in a store, and only its head is in memory. */
 class Reminders {
   readonly #store: StateStore
-  readonly #head = new CloseQueue<Id>()
+  #head = new CloseQueue<Id>()
   readonly #inHead = new Set<Id>()
   /** The head has all reminders before this id. */
   #headEnd: Id = ''
@@ -111,6 +123,16 @@ class Reminders {
     this.#store.put(reminder, timestamped(noValue, timeMs))
     if (reminder < this.#headEnd) this.#addToHead(reminder)
     else this.#restFromMs = Math.min(this.#restFromMs, timeMs)
+    if (this.#head.size > maxHeadSize) this.#forgetHead()
+  }
+
+  /** A head that was read while the table was small covers a long time, and grows with the table. */
+  #forgetHead(): void {
+    const { atMs, what: first } = this.#head.first!
+    this.#headEnd = first
+    this.#restFromMs = atMs
+    this.#head = new CloseQueue()
+    this.#inHead.clear()
   }
 
   /** Removes and yields the reminders up to a time, including those that are added meanwhile. */

@@ -1,4 +1,5 @@
 import { Fifo } from '@vivarium/platform'
+import { eventTime } from '../event-time.ts'
 import type { TaskWatermarks, TimeInput } from '../watermarks/task-watermarks.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 
@@ -75,6 +76,40 @@ export class InputProgress {
       this.#watermarks.advance(this.input, targets.shift()!.timeMs)
   }
 
+  get #slowestMs(): number {
+    return Math.min(this.othersMs, ...this.#neighbours.map(({ watermarkMs }) => watermarkMs))
+  }
+
+  /** Whether this is the slowest source, and must take a record in order to reach `timeMs`. */
+  isAwaited(timeMs: number): boolean {
+    const { isOrigin, watermarkMs } = this.input
+    return isOrigin && Boolean(this.queue?.head) && watermarkMs < timeMs && watermarkMs <= this.#slowestMs
+  }
+
+  /** Advances a source towards `timeMs`, as far as its next record will advance it anyway. */
+  lookAhead(timeMs: number, wallClockMs: number): void {
+    if (!this.input.isOrigin || this.input.watermarkMs >= timeMs) return
+    const nextMs = this.#nextTimeMs()
+    if (nextMs <= wallClockMs) this.#watermarks.advance(this.input, Math.min(timeMs, nextMs))
+  }
+
+  /** The event time of the next record; −1 unless there is one with a readable value. */
+  #nextTimeMs(): number {
+    const head = this.queue?.head
+    if (!head || head.valueStart < 0) return -1
+    const { buffer, keyStart, keyEnd, valueStart, valueEnd, timestampMs } = head
+    const source = this.input.node.source!
+    const timeOf = source.timeOf?.(this.input.topic!)
+    try {
+      const key = keyStart < 0 ? null : source.key.deserialize(buffer, keyStart, keyEnd)
+      const value = source.value.deserialize(buffer, valueStart, valueEnd)
+      return timeOf === undefined ? timestampMs : eventTime(timeOf, value, key, timestampMs)
+    } catch {
+      // The task reports the error when it takes the record.
+      return -1
+    }
+  }
+
   /** Samples the progress, and returns whether the input must wait. The slowest source never waits. */
   checkIfAhead(): boolean {
     const { input, queue } = this
@@ -85,7 +120,7 @@ export class InputProgress {
       samples.push({ taken: queue.taken, timeMs: input.watermarkMs })
     }
     if (samples.length === 0) return false
-    const slowestMs = Math.min(this.othersMs, ...this.#neighbours.map(({ watermarkMs }) => watermarkMs))
+    const slowestMs = this.#slowestMs
     while (samples.length > 0 && samples.peek()!.timeMs <= slowestMs) samples.shift()
     return samples.length > 0 && queue.taken - samples.peek()!.taken >= maxRecordsAhead
   }

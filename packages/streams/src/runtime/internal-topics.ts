@@ -48,6 +48,15 @@ export async function prepareTopics(
   const missing = wanted
     .filter(({ name }) => !existing.has(name))
     .map(topic => ({ ...topic, replicationFactor }))
+  const unsized = missing.find(({ partitions }) => partitions === 0)
+  if (unsized !== undefined) {
+    const patterns = topology.nodes.flatMap(({ source }) =>
+      source?.topics.length === 0 ? [source.pattern] : [],
+    )
+    throw new TopologyError(
+      `no topic matches ${patterns.join(' or ')}; create one before the application starts, because '${unsized.name}' needs the same number of partitions`,
+    )
+  }
   await new Admin(cluster).createTopics(missing)
   return tasks
 }

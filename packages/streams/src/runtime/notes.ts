@@ -6,7 +6,7 @@ const maxTextLength = 4096
 /** Named numbers that a task commits in the metadata of its offsets. */
 export type Notes = Pick<ReadonlyMap<string, number>, 'get'>
 
-const shortNotes = /^\d+( [\w-]{7}=[0-9a-z]+)+$/
+const shortNotes = /^\d+( ([\w-]{7})+=[0-9a-z]+)+$/
 
 /**
  * Encodes a task's notes (named numbers) as offset metadata. Uses JSON if it fits, because earlier releases
@@ -23,11 +23,16 @@ export function notesText(notes: Iterable<readonly [name: string, value: number]
  * Encodes named numbers compactly, as in `1700000000000 8Pkl2aQ=0 …`. The greatest number comes first. Each
  * following entry has the form `hash=distance`: a hash of the name, and how far the entry's number is below
  * the greatest number, in base 36. The numbers of one task are close together, so the distances are short.
+ * If that is still too long, names with the same number share one entry, which release 0.2 cannot read.
  */
 function shortText(notes: readonly (readonly [string, number])[]): string {
   const greatest = Math.max(...notes.map(([, value]) => value))
-  const entries = notes.map(([name, value]) => `${shortName(name)}=${(greatest - value).toString(36)}`)
-  return [greatest, ...entries].join(' ')
+  const entryOf = (equal: typeof notes) =>
+    `${equal.map(([name]) => shortName(name)).join('')}=${(greatest - equal[0]![1]).toString(36)}`
+  const text = [greatest, ...notes.map(note => entryOf([note]))].join(' ')
+  if (text.length <= maxTextLength) return text
+  const byValue = Map.groupBy(notes, ([, value]) => value)
+  return [greatest, ...byValue.values().map(entryOf)].join(' ')
 }
 
 function shortName(name: string): string {
@@ -40,9 +45,10 @@ export function readNotes(text = ''): Notes {
   if (!shortNotes.test(text)) return new Map()
   const [greatest, ...entries] = text.split(' ')
   const values = new Map(
-    entries.map(entry => {
-      const [name, distance] = entry.split('=')
-      return [name, Number(greatest) - Number.parseInt(distance!, 36)]
+    entries.flatMap(entry => {
+      const [names, distance] = entry.split('=')
+      const value = Number(greatest) - Number.parseInt(distance!, 36)
+      return names!.match(/.{7}/g)!.map(name => [name, value] as const)
     }),
   )
   return { get: name => values.get(shortName(name)) }

@@ -11,11 +11,12 @@ import type { TimeDomain } from '../watermarks/domains.ts'
 import { type ChangeKind, ChangelogWriter } from './changelog-writer.ts'
 import { epochNote, nextEpoch } from './epochs.ts'
 import { sampleEvery } from './input-progress.ts'
-import { type Notes, notesText, readNotes } from './notes.ts'
+import { notesText } from './notes.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 import { isRecoverable } from './record-errors.ts'
 import type { Restored } from './state-reader.ts'
 import { TaskTime } from './task-time.ts'
+import { notesOf, positionNotes } from './watermark-notes.ts'
 
 export type Send = TaskHost['send']
 
@@ -223,7 +224,6 @@ export class RunningTask {
     let oldest: PartitionQueue | null = null
     let oldestMs = Number.POSITIVE_INFINITY
     for (const queue of this.queues) {
-      if (queue.isHeldBack) continue
       if (queue.isBehind) return null
       if (queue.head === null) continue
       const timeMs = this.task.timeOf(queue.topic, queue.head)
@@ -231,7 +231,8 @@ export class RunningTask {
       oldest = queue
       oldestMs = timeMs
     }
-    return oldest
+    // No input may overtake one that is held back, or joins would find the rows of another time.
+    return oldest?.isHeldBack ? null : oldest
   }
 
   /** Empties the caches and the outbox, before a commit. */
@@ -273,12 +274,13 @@ export class RunningTask {
   }
 
   #changedOffsets({ positions, notes }: Checkpoint): PartitionOffset[] {
+    const text = notesText(this.time.isShared ? [...notes, ...positionNotes(positions)] : notes)
     return this.queues
       .map(({ topic, partition }, i) => ({
         topic,
         partition,
         offset: positions[i]!,
-        metadata: i === 0 ? notesText(notes) : '',
+        metadata: i === 0 ? text : '',
       }))
       .filter(entry => this.#committed.get(entry.topic) !== offsetText(entry))
   }
@@ -325,11 +327,6 @@ export class RunningTask {
 
 function offsetText({ offset, metadata }: PartitionOffset): string {
   return `${offset} ${metadata}`
-}
-
-/** The notes that a task committed with its offsets. */
-function notesOf(offsets: readonly PartitionOffset[]): Notes {
-  return readNotes(offsets.find(({ metadata }) => metadata)?.metadata)
 }
 
 export function progressOf({ id, task, queues, time }: RunningTask): TaskProgress {

@@ -73,6 +73,7 @@ export class StateReader {
   readonly #readings = new Map<string, Reading>()
   readonly #onError: (error: Error) => void
   readonly #warn: (message: string) => void
+  readonly #topicsWithBadRecords = new Set<string>()
   #isRunning = false
   #isClosed = false
   restoredRecords = 0
@@ -295,7 +296,7 @@ export class StateReader {
     while (records.next()) {
       if (end !== null && records.offset >= end) break
       const { key, value } = records
-      if (key === null) continue
+      if (key === null || (spec.isSourceTopic && this.#isUnreadable(reading, records))) continue
       const id = idOfChangelogKey(spec, key)
       if (!spec.isSourceTopic && isOutdated(reading, id, records)) continue
       const { timeOf } = spec
@@ -311,6 +312,26 @@ export class StateReader {
     reading.isCaughtUp = true
     if (end !== null) this.#stop([spec], partition)
     reading.caughtUp.resolve()
+  }
+
+  /**
+   * A table's topic still has the records that `onError` has skipped. As a row, such a record would fail every
+   * later lookup and update of its key. Only JSON is checked, because other formats may depend on a registry.
+   */
+  #isUnreadable({ spec, topic, partition }: Reading, record: RecordCursor): boolean {
+    const { buffer, keyStart, keyEnd, valueStart, valueEnd, offset } = record
+    try {
+      spec.convertingKey?.deserialize(buffer, keyStart, keyEnd)
+      if (valueStart >= 0 && spec.value.name === 'json') spec.value.deserialize(buffer, valueStart, valueEnd)
+      return false
+    } catch (error) {
+      if (!this.#topicsWithBadRecords.has(topic))
+        this.#warn(
+          `a table is restored without the records that cannot be read, such as ${topic}-${partition} offset ${offset}: ${(error as Error).message}`,
+        )
+      this.#topicsWithBadRecords.add(topic)
+      return true
+    }
   }
 
   #commit(

@@ -65,10 +65,23 @@ export class TaskTime {
 
   /** Decides which inputs must wait for the slowest source. */
   holdBack(): void {
-    const ahead = this.inputs.filter(progress => progress.checkIfAhead()).map(({ queue }) => queue!)
+    const ahead = this.#inputsToHold().map(({ queue }) => queue!)
     for (const queue of this.#queues) queue.isHeldBack = ahead.includes(queue)
     if (ahead.length === 0) this.#warnAtMs = null
     else this.#warnIfStalled(ahead[0]!)
+  }
+
+  /**
+   * A task takes its records in the order of their timestamps, so holding back one input stops the others too.
+   * To avoid a deadlock, nothing is held back while the slowest source needs this task to go on.
+   */
+  #inputsToHold(): InputProgress[] {
+    const ahead = this.inputs.filter(progress => progress.checkIfAhead())
+    if (ahead.length === 0) return ahead
+    const aheadMs = Math.max(...ahead.map(({ input }) => input.watermarkMs))
+    for (const progress of this.inputs) progress.lookAhead(aheadMs, this.#host.wallClockMs)
+    if (this.inputs.some(progress => progress.isAwaited(aheadMs))) return []
+    return ahead.filter(progress => progress.checkIfAhead())
   }
 
   #warnIfStalled({ topic, partition }: PartitionQueue): void {

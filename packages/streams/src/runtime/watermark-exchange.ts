@@ -7,9 +7,9 @@ import type { TimeDomain } from '../watermarks/domains.ts'
 import { DomainProgress, type Report } from '../watermarks/reports.ts'
 import type { InputProgress } from './input-progress.ts'
 import { partitionOfTask, subOf, type Work } from './membership.ts'
-import { readNotes } from './notes.ts'
 import { catchRecoverable, retryDelayMs } from './record-errors.ts'
 import type { RunningTask } from './running-task.ts'
+import { notesOf } from './watermark-notes.ts'
 
 /** The interval at which tasks report their watermarks, and learn those of other tasks. */
 export const exchangeEveryMs = 100
@@ -94,18 +94,16 @@ export class WatermarkExchange {
   async #readReports(): Promise<(node: Node) => Report[]> {
     const { cluster, topology, work } = this.#parts
     const committed = await new Admin(cluster).listConsumerGroupOffsets(topology.applicationId)
-    const texts = new Map(
-      committed.map(({ topic, partition, metadata }) => [`${topic} ${partition}`, metadata]),
-    )
+    const offsetOf = new Map(committed.map(entry => [`${entry.topic} ${entry.partition}`, entry]))
     const tasksBySub = Map.groupBy(Object.keys(work().owners), subOf)
-    return node => {
-      const { id, sources } = topology.subTopologies.find(({ nodes }) => nodes.includes(node))!
+    const reports = topology.subTopologies.map(({ id, sources }) => {
       const topics = sources.flatMap(({ source }) => source!.topics)
       return (tasksBySub.get(id) ?? []).map(task => {
-        const text = topics.map(topic => texts.get(`${topic} ${partitionOfTask(task)}`)).find(Boolean)
-        return { task, notes: readNotes(text) }
+        const offsets = topics.flatMap(topic => offsetOf.get(`${topic} ${partitionOfTask(task)}`) ?? [])
+        return { task, notes: notesOf(offsets) }
       })
-    }
+    })
+    return node => reports[topology.subTopologies.findIndex(({ nodes }) => nodes.includes(node))]!
   }
 
   /** Schedules watermarks for the current ends of their partitions, which include open transactions. */

@@ -1,8 +1,27 @@
 // A task commits its watermark with its offsets, so that tools can show it without reaching an instance.
 // Notes are numbers, so the input is stored as an index into the `topics` of the task's sub-topology.
+import type { PartitionOffset } from '@vivarium/kafka-client'
 import type { TaskWatermark } from '../diagnostics.ts'
+import { isReportNote } from '../watermarks/reports.ts'
 import { partitionOfTask, subOf } from './membership.ts'
-import type { Notes } from './notes.ts'
+import { type Notes, readNotes } from './notes.ts'
+
+const positionNote = 'offsets:sum'
+
+/** Only one of a task's offsets has its notes. This note reveals whether a tool has rewound another one. */
+export function positionNotes(positions: readonly number[]): [string, number][] {
+  return positions.length > 1 ? [[positionNote, positions.reduce((a, b) => a + b)]] : []
+}
+
+/**
+ * The notes that a task committed with its offsets. Its reports are void after a reset, because they would
+ * make the replayed records late.
+ */
+export function notesOf(offsets: readonly PartitionOffset[]): Notes {
+  const notes = readNotes(offsets.find(({ metadata }) => metadata)?.metadata)
+  const isRewound = offsets.reduce((sum, { offset }) => sum + offset, 0) < (notes.get(positionNote) ?? 0)
+  return isRewound ? { get: name => (isReportNote(name) ? undefined : notes.get(name)) } : notes
+}
 
 export function watermarkNotes(
   watermark: TaskWatermark | null,

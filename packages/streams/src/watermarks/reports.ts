@@ -12,6 +12,10 @@ export const reportNotes = {
   sent: ({ name }: TimeDomain, writer: Node) => `sent:${name}:${writer.name}`,
 }
 
+export function isReportNote(name: string): boolean {
+  return Object.keys(reportNotes).some(kind => name.startsWith(`${kind}:`))
+}
+
 export interface Report {
   readonly task: string
   readonly notes: Pick<ReadonlyMap<string, number>, 'get'>

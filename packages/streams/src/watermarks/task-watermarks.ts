@@ -44,6 +44,7 @@ export class TaskWatermarks {
   /** The inputs whose watermarks the current record has yet to advance. */
   #current = noInputs
   #currentMs = -1
+  readonly #suspended = new WeakMap<object, { inputs: readonly TimeInput[]; timestampMs: number }>()
   #hasAdvanced = false
 
   constructor(nodes: readonly Node[], setup: TimeSetup, note: (name: string) => { value: number }) {
@@ -146,6 +147,18 @@ export class TaskWatermarks {
   countRecord(): void {
     const inputs = this.#current
     for (let i = 0; i < inputs.length; i++) this.advance(inputs[i]!, this.#currentMs)
+  }
+
+  /** Remembers the current record, so that it can still be counted when its asynchronous call has finished. */
+  suspendRecord(record: object): void {
+    this.#suspended.set(record, { inputs: this.#current, timestampMs: this.#currentMs })
+  }
+
+  /** Makes a record the current one again, and returns true, if it was suspended. */
+  resumeRecord(record: object): boolean {
+    const suspended = this.#suspended.get(record)
+    if (suspended !== undefined) this.beginRecord(suspended.inputs, suspended.timestampMs)
+    return suspended !== undefined
   }
 
   /** Raises the watermark of an input, and returns whether it was lower. The steps follow in `settle`. */
