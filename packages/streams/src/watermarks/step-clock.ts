@@ -17,7 +17,7 @@ export interface ClockSource {
 export class StepClock {
   /** The highest timestamp that has reached the step. It can be far ahead of `nowMs`. */
   newestMs: number
-  /** The clocks of later steps that look up this step's state. */
+  /** @internal The clocks of later steps that look up this step's state. */
   readonly readers: StepClock[] = []
   readonly #time: { value: number }
   readonly #source: ClockSource
@@ -26,7 +26,7 @@ export class StepClock {
   #settledMs: number
   #earliestResultAt = (nowMs: number) => nowMs
 
-  /** `time` is the note in which the task commits the clock. */
+  /** @internal `time` is the note in which the task commits the clock. */
   constructor(time: { value: number }, source: ClockSource) {
     this.#time = time
     this.#source = source
@@ -44,7 +44,7 @@ export class StepClock {
     return Math.min(this.nowMs, ...this.readers.map(({ nowMs }) => nowMs))
   }
 
-  /** The watermark of the step's results. */
+  /** @internal The watermark of the step's results. */
   get outputMs(): number {
     return this.#earliestResultAt(this.#settledMs)
   }
@@ -75,7 +75,7 @@ export class StepClock {
     this.#earliestResultAt = earliestResultAt
   }
 
-  /** Catches up with the watermark of the inputs, and lets the step emit the results that are due. */
+  /** @internal Catches up with the watermark of the inputs, and lets the step emit the results that are due. */
   settle(): void {
     const watermarkMs = this.#source.watermarkMs() ?? -1
     this.advanceTo(this.#source.stopsAtNewest ? Math.min(watermarkMs, this.newestMs) : watermarkMs)
