@@ -109,12 +109,6 @@ export declare class Calls {
     stop(): void;
 }
 export type Changes = ReadonlyMap<Id, Buffer | null>;
-export interface ClockSource {
-    readonly stopsAtNewest?: boolean;
-    watermarkMs(): number | null;
-    onRecord(): void;
-    onAdvance(): void;
-}
 export declare class Cogrouped<K, R> {
     constructor(inputs: readonly Input<K, R>[], result: {
         start: () => R;
@@ -460,18 +454,12 @@ export interface Statistic<V, R, S = unknown> {
 }
 export declare class StepClock {
     newestMs: number;
-    readonly readers: StepClock[];
-    constructor(time: {
-        value: number;
-    }, source: ClockSource);
     get nowMs(): number;
     get expiryMs(): number;
-    get outputMs(): number;
     observe(timestampMs: number): number;
     advanceTo(timeMs: number): void;
     onAdvance(listener: () => void): void;
     holdOutput(earliestResultAt: (nowMs: number) => number): void;
-    settle(): void;
 }
 export interface StoreFormats<K, V> {
     readonly key: $kafka_client.Format<K>;
