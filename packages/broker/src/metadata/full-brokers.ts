@@ -18,6 +18,10 @@ export function fullBrokers(
   return reading
 }
 
+export function isReadingFullBrokers(zookeeper: ZooKeeperSession): boolean {
+  return pendingReads.has(zookeeper)
+}
+
 async function isFull(zookeeper: ZooKeeperSession, id: number): Promise<boolean> {
   const znode = await zookeeper.read(paths.broker(id))
   try {

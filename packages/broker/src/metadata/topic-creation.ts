@@ -1,7 +1,7 @@
 import { type CreateTopicsRequest, errorCode, randomUuid } from '@vivarium/kafka-protocol'
 import type { Clock, Log, Random } from '@vivarium/platform'
 import type { BrokerSettings } from '../settings.ts'
-import { fullBrokers } from './full-brokers.ts'
+import { fullBrokers, isReadingFullBrokers } from './full-brokers.ts'
 import { partitionCountProblem, znodeSizeProblem } from './limits.ts'
 import type { MetadataCache } from './metadata-cache.ts'
 import { remoteStorageProblem } from './remote-storage-configs.ts'
@@ -313,7 +313,9 @@ async function assignmentFor(
  */
 export async function assignableBrokers({ metadata, rebalancer, zookeeper }: TopicHost, factor: number) {
   const live = metadata.liveBrokers()
-  const full = live.length > factor ? await fullBrokers(zookeeper, live) : []
+  // A topic that needs all brokers has no choice, but must not overtake the earlier topics of its request.
+  const mustWait = live.length > factor || isReadingFullBrokers(zookeeper)
+  const full = mustWait ? await fullBrokers(zookeeper, live) : []
   const candidates = metadata.liveBrokers().filter(({ id }) => !rebalancer?.goal.drained.includes(id))
   const withSpace = candidates.filter(({ id }) => !full.includes(id))
   return withSpace.length >= factor ? withSpace : candidates
