@@ -7,8 +7,10 @@ import { type Scene, simulated } from './simulated.ts'
 async function loseFirstPartition(scene: Scene) {
   await scene.admin.createTopics([{ name: 't', partitions: 2, replicationFactor: 1 }])
   const producer = new Producer(scene.cluster)
+  // The new records have older timestamps, as if their producer's clock were behind.
+  const timeOf = (age: string) => scene.cluster.clock.wallMs() + (age === 'old' ? 60_000 : -60_000)
   const send = (partition: number, age: string) =>
-    producer.send([{ topic: 't', partition, value: `${age} ${partition}` }])
+    producer.send([{ topic: 't', partition, value: `${age} ${partition}`, timestampMs: timeOf(age) }])
   await Promise.all([send(0, 'old'), send(1, 'old'), scene.committed('g')])
   const down = scene.brokers[scene.cluster.leaderOf('t', 0)! - 1]!
   await down.shutDown()

@@ -1,10 +1,12 @@
-import { partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
+import { errorCode, offsetForLeaderEpoch } from '@vivarium/kafka-protocol'
+import { byTopic, partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
 import { logOf } from '../cluster/internals.ts'
-import { tryOffsets } from '../cluster/log-offsets.ts'
-import { isRetriable, KafkaError } from '../common/errors.ts'
+import { noLeader, tryOffsets } from '../cluster/log-offsets.ts'
+import { isRetriable, KafkaError, ServerError } from '../common/errors.ts'
 import { byPartition, type TopicPartition } from '../common/records.ts'
+import { consumerVersions } from './reading.ts'
 
 const retryBackoffMs = 500
 const maxNamedPartitions = 10
@@ -13,11 +15,17 @@ const maxNamedPartitions = 10
  * Where to start in a partition that is unavailable: at its first record, or at a timestamp. A reader that
  * wants only new records passes the time at which it began. The log end offset would be wrong, because producers
  * may find the new leader before the reader does.
+ *
+ * Timestamps come from the producers' clocks, so the records of a later leader epoch count as new, whatever their
+ * timestamps are. The time matters only if the old leader may still have taken writes, or without leader epochs.
  */
 export type LateStart = 'earliest' | number
 
 interface Lookup extends TopicPartition {
   readonly at: LateStart
+  /** The leader epoch when the partition was found unavailable; −1 if it is unknown. */
+  readonly leaderEpoch: number
+  readonly hadLeader: boolean
   onFound(offset: number): void
 }
 
@@ -41,8 +49,18 @@ export class LateStarts {
 
   add({ topic, partition }: TopicPartition, at: LateStart, onFound: (offset: number) => void): void {
     if (this.#isClosed) return
-    this.#lookups.set(partitionKey({ topic, partition }), { topic, partition, at, onFound })
-    this.#timer ??= this.#host.cluster.clock.after(0, () => void this.#attempt())
+    const { cluster } = this.#host
+    const leaderEpoch = cluster.leaderEpochOf(topic, partition)
+    const hadLeader = cluster.leaderOf(topic, partition) !== null
+    this.#lookups.set(partitionKey({ topic, partition }), {
+      topic,
+      partition,
+      at,
+      leaderEpoch,
+      hadLeader,
+      onFound,
+    })
+    this.#timer ??= cluster.clock.after(0, () => void this.#attempt())
   }
 
   remove(partition: TopicPartition): void {
@@ -85,12 +103,46 @@ export class LateStarts {
     const { offsets: starts } = await tryOffsets(cluster, ends, at, { isReadCommitted })
     const found = byPartition(starts)
     const endOf = byPartition(ends)
-    for (const lookup of lookups) {
+    const available = lookups.filter(lookup => found.has(partitionKey(lookup)))
+    const epochEnds = await epochEndsOf(cluster, at === 'earliest' ? [] : available)
+    for (const lookup of available) {
       const key = partitionKey(lookup)
-      const start = found.get(key)
-      if (start === undefined || this.#lookups.get(key) !== lookup) continue
+      if (this.#lookups.get(key) !== lookup) continue
       this.#lookups.delete(key)
-      lookup.onFound(start.offset < 0 ? endOf.get(key)!.offset : start.offset)
+      const end = endOf.get(key)!.offset
+      const listed = found.get(key)!.offset < 0 ? end : found.get(key)!.offset
+      const epochEnd = epochEnds.get(key)
+      lookup.onFound(epochEnd === undefined ? listed : Math.min(epochEnd, lookup.hadLeader ? listed : end))
     }
   }
+}
+
+/** Returns the offsets at which the lookups' leader epochs end, as far as the leaders know these epochs. */
+async function epochEndsOf(cluster: Cluster, lookups: readonly Lookup[]): Promise<Map<string, number>> {
+  const ends = new Map<string, number>()
+  const withEpoch = lookups.filter(({ leaderEpoch }) => leaderEpoch >= 0)
+  for (const [leader, list] of Map.groupBy(withEpoch, ({ topic, partition }) =>
+    cluster.leaderOf(topic, partition),
+  )) {
+    if (leader === null) throw noLeader(list[0]!)
+    const connection = await cluster.connectionFor({ partitions: list }, leader, 'control')
+    if (connection.versionOf(offsetForLeaderEpoch, consumerVersions) === null) continue
+    const topics = byTopic('topic', list, ({ topic, partition, leaderEpoch }) => ({
+      partition,
+      currentLeaderEpoch: cluster.leaderEpochOf(topic, partition),
+      leaderEpoch,
+    }))
+    const answer = await cluster.broker(
+      leader,
+      offsetForLeaderEpoch,
+      { replicaId: -1, topics },
+      { versions: consumerVersions },
+    )
+    for (const { topic, partitions } of answer.topics)
+      for (const { partition, errorCode: code, endOffset } of partitions) {
+        if (code !== errorCode.NONE) throw new ServerError(code, `offsets of ${topic}-${partition}`)
+        if (endOffset >= 0) ends.set(partitionKey({ topic, partition }), endOffset)
+      }
+  }
+  return ends
 }

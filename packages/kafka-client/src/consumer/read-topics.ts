@@ -197,11 +197,10 @@ async function wantedPartitions(cluster: Cluster, from: readonly ReadFrom[]): Pr
 /** Starts a partition that is unavailable now. `beganMs` is the time at which the reading began. */
 function addUnavailable(reader: PartitionReader, wanted: Wanted, beganMs: number): void {
   const { offset, last } = wanted
-  reader.addLater(wanted, 'earliest', start => {
-    if (offset !== undefined || last === Number.POSITIVE_INFINITY)
-      reader.add(wanted, Math.max(start, offset ?? 0))
-    else reader.addLater(wanted, beganMs, end => reader.add(wanted, Math.max(start, end - last)))
-  })
+  const readFrom = (first: number) =>
+    reader.addLater(wanted, 'earliest', start => reader.add(wanted, Math.max(start, first)))
+  if (offset !== undefined || last === Number.POSITIVE_INFINITY) readFrom(offset ?? 0)
+  else reader.addLater(wanted, beganMs, end => readFrom(end - last))
 }
 
 /** Omits the partitions that are unavailable, unless `needsAll` is set. */

@@ -149,7 +149,7 @@ export interface Validation {
 }
 
 /** Before this version, only brokers may send the request (Kafka 2.3). */
-const consumerVersions = [3, 99] as const
+export const consumerVersions = [3, 99] as const
 
 /** Asks a leader how much of what was read is in its log (KIP-320). */
 export async function validate(
