@@ -29,6 +29,7 @@ import { handOver } from './cluster/hand-over.ts'
 import { Controller } from './controller/controller.ts'
 import { Repairs } from './disks/repairs.ts'
 import { startScrubbing } from './disks/scrubber.ts'
+import { mayHaveSpaceElsewhere } from './disks/space-elsewhere.ts'
 import { CrashDetector } from './failover/crash-detector.ts'
 import { IsolationWatch } from './failover/isolation-watch.ts'
 import { LeaderLease } from './failover/leader-lease.ts'
@@ -376,7 +377,10 @@ export class KafkaBroker implements Broker {
     await this.#registration.register()
     this.replicas.registered()
     disks.everySecond('Announcing full disks', () =>
-      registration.announceFull(disks.workingReserves.every(({ isFull }) => isFull)),
+      registration.announceFull(
+        disks.workingReserves.every(({ isFull }) => isFull),
+        () => mayHaveSpaceElsewhere(this),
+      ),
     )
   }
 

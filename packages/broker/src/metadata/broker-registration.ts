@@ -188,8 +188,11 @@ export class BrokerRegistration {
    * Tells the other brokers whether all disks of this broker are full. Call this periodically.
    * @internal
    */
-  async announceFull(isFull: boolean): Promise<void> {
+  async announceFull(isFull: boolean, isSpaceElsewhere: () => Promise<boolean>): Promise<void> {
     if (isFull === this.#isMarkedFull || this.problems.length > 0) return
+    // If all brokers are full, new topics have no choice. The brokers may also share their disks with ZooKeeper,
+    // whose servers would fail at this write.
+    if (isFull && !(await isSpaceElsewhere())) return
     this.#isFull = isFull
     this.#isMarkedFull = null
     await this.update()

@@ -1,0 +1,24 @@
+import { describeLogDirs, errorCode } from '@vivarium/kafka-protocol'
+import { effectiveReserveBytes } from '@vivarium/platform/internal'
+import type { Broker } from '../broker.ts'
+
+const requestOptions = { timeoutMs: 5_000, purpose: 'disk-space' }
+
+/**
+ * Whether any other broker may have ample disk space. A broker that does not respond has none, whereas one that
+ * refuses to describe its disks may have some.
+ */
+export async function mayHaveSpaceElsewhere({ id, metadata, channels, settings }: Broker): Promise<boolean> {
+  const reserveOf = (totalBytes: number) =>
+    effectiveReserveBytes(settings.values['vivarium.disk.reserve.bytes'], totalBytes)
+  const found = Promise.withResolvers<boolean>()
+  const ask = async (peer: { id: number }) => {
+    const answer = await channels.request(peer.id, describeLogDirs, 4, { topics: [] }, requestOptions)
+    const isAmple = answer.results.some(
+      ({ usableBytes, totalBytes }) => usableBytes > Math.max(0, 2 * reserveOf(totalBytes)),
+    )
+    if (isAmple || answer.errorCode !== errorCode.NONE) found.resolve(true)
+  }
+  const peers = metadata.liveBrokers().filter(peer => peer.id !== id)
+  return Promise.race([found.promise, Promise.allSettled(peers.map(ask)).then(() => false)])
+}
