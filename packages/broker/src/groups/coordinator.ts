@@ -7,7 +7,7 @@ import {
   type RecordToWrite,
 } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Random, type Timer } from '@vivarium/platform'
-import { everyAligned } from '@vivarium/platform/internal/base'
+import { everyAligned, within } from '@vivarium/platform/internal/base'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import { commitErrors, coordinatorErrors, groupErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
@@ -124,13 +124,8 @@ export class GroupCoordinator {
       append: (groupId, changes) => this.#append(groupId, changes),
       createStates: (...states) => createShareStates(broker.shareStore, ...states),
       deleteStates: (groupId, topics) => deleteShareStates(broker.shareStore, groupId, topics),
-      soon: task =>
-        Promise.race([
-          task,
-          new Promise<number>(resolve =>
-            broker.clock.after(heartbeatTimeoutMs, () => resolve(errorCode.REQUEST_TIMED_OUT)),
-          ),
-        ]),
+      soon: async task =>
+        (await within(broker.clock, heartbeatTimeoutMs, task)) ?? errorCode.REQUEST_TIMED_OUT,
       rebalancing: () => broker.metrics.shareGroupRebalances++,
       log: message => this.#log.info(`[GroupCoordinator ${broker.id}]: ${message}`),
     }

@@ -1,4 +1,5 @@
 import type { Clock, Log } from '@vivarium/platform'
+import { within } from '@vivarium/platform/internal/base'
 import { mirrorMarkKey, withoutMirrorMark } from '../settings/mirror-mark.ts'
 import { ChangeNotices } from './change-notices.ts'
 import { inWindows } from './many-znodes.ts'
@@ -187,9 +188,7 @@ export class EntityConfigs {
     const loading = zookeeper
       .sync(paths.configs('topics'))
       .then(() => inWindows(names, name => this.#load(`topics/${name}`)))
-    const { promise: isLate, resolve } = Promise.withResolvers<void>()
-    const timer = areKnown ? clock.after(refreshTimeoutMs, resolve) : null
-    await Promise.race([loading, isLate]).finally(() => timer?.cancel())
+    await (areKnown ? within(clock, refreshTimeoutMs, loading) : loading)
   }
 
   /** Forgets the configuration of a deleted topic. */
