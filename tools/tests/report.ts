@@ -48,7 +48,8 @@ export class Report {
         break
       case 'failed':
         this.#failures.push(result)
-        return `${result.text.split('\n')[0]}\n`
+        // The summary repeats the text, but it may be half an hour away, and a run that is killed has none.
+        return `${result.text}\n`
       case 'file': {
         this.#durations.set(result.file, result.ms)
         const percent = `${Math.floor((100 * this.#durations.size) / this.#files.length)} %`.padStart(5)
