@@ -59,9 +59,10 @@ const otherRuns = isLight
       env,
     }))
   : [inOwnProcesses]
-const unitShares = quick
-  ? divide(unit, Math.min(availableParallelism(), 4))
-  : [...Map.groupBy(unit, isSimulation).values()]
+// In a single process, the unit tests would outlast all others, and leave cores idle.
+const simulations = unit.filter(isSimulation)
+const plainUnits = unit.filter(file => !isSimulation(file))
+const unitShares = [...divide(plainUnits, Math.min(availableParallelism(), 4)), simulations]
 // Unit tests use no real time, so lag would change nothing.
 const unitRuns = unitShares.map(share => ({ flags: ['--test-isolation=none', ...flags], files: share }))
 const runs = [...unitRuns, ...otherRuns].filter(run => run.files.length > 0)

@@ -31,6 +31,8 @@ function framesOf(bytes: Buffer): Buffer[] {
 type AnyRecord = p.JuteRecord<any>
 
 let checkedCount = 0
+/** The recordings repeat many messages, and truncating one is costly. */
+const truncated = new Set<string>()
 
 /** Checks that `bytes` decode to one value, encode to the same bytes, and cannot be truncated. */
 function check(type: AnyRecord, bytes: Buffer, what: string): unknown {
@@ -41,7 +43,9 @@ function check(type: AnyRecord, bytes: Buffer, what: string): unknown {
   assert.deepEqual(plain.read(new ByteReader(bytes)), value, what)
   assert.deepEqual(p.encode(type, value), bytes, what)
   assert.deepEqual(p.encode(plain, value), bytes, what)
-  if (checkedCount++ < 500 || bytes.length < 64) {
+  const message = `${type.name} ${bytes.toString('hex')}`
+  if ((checkedCount++ < 500 || bytes.length < 64) && !truncated.has(message)) {
+    truncated.add(message)
     for (let length = Math.max(0, bytes.length - 300); length < bytes.length; length++) {
       for (const reading of [type, plain]) {
         assert.throws(() => reading.read(new ByteReader(bytes, 0, length)), MalformedBytesError, what)
