@@ -81,7 +81,7 @@ async function collect(run: Run, onResult: (result: Result) => void): Promise<vo
 
 /**
  * Output goes through a pipe, so that no test can tell whether it runs in a terminal. A test that hangs fails
- * after ten minutes.
+ * after ten minutes, unless `flags` sets another limit.
  */
 function start({ flags, files, env }: Run, bugs: BugFile) {
   const isDebugged = flags.some(flag => flag.startsWith('--inspect'))
