@@ -78,7 +78,7 @@ export class OutdatedFollowers {
     return this.#copying.get(id) !== expiredTombstones.revision
   }
 
-  /** Call when this broker stops leading the partition. */
+  /** Call when this broker stops leading the partition, or another broker may have led it meanwhile. */
   clear(): void {
     this.#copying.clear()
   }

@@ -185,6 +185,8 @@ export class Partition {
   become(state: PartitionState, nowMs: number): 'unchanged' | 'leader' | 'follower' {
     const isNewEpoch = state.leaderEpoch > this.#state.leaderEpoch || this.#isStopped
     if (!isNewEpoch && state.partitionEpoch <= this.#state.partitionEpoch) return 'unchanged'
+    // The controller may send only the latest of several roles, so another broker may have led in between.
+    const hasMissedEpoch = state.leaderEpoch > this.#state.leaderEpoch + 1
     this.#isStopped = false
     this.#setIsr(state, null)
     if (!isNewEpoch) {
@@ -209,9 +211,8 @@ export class Partition {
         })
       }
       this.advance(nowMs)
-    } else {
-      this.outdatedFollowers.clear()
     }
+    if (!this.isLeader || hasMissedEpoch) this.outdatedFollowers.clear()
     this.wake()
     return this.isLeader ? 'leader' : 'follower'
   }
