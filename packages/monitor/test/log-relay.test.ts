@@ -8,11 +8,12 @@ import { nodeClock as clock } from '@vivarium/platform/node'
 import { startCluster } from '@vivarium/testing'
 import { temporaryFolder } from '../../test-support/src/embedded-server.ts'
 import { fc } from '../../test-support/src/fast-check.ts'
+import { skippingClock } from '../../test-support/src/store-contract.ts'
 import { until } from '../../test-support/src/until.ts'
 import { LogRelay } from '../src/collect/log-files/log-relay.ts'
 import { LogWatcher } from '../src/collect/log-files/log-watcher.ts'
 import { LineParser } from '../src/parse/line-parser.ts'
-import { Connection } from '../src/publish/connection.ts'
+import { Connection, type Sendable } from '../src/publish/connection.ts'
 import { LogShipper } from '../src/publish/log-shipper.ts'
 import { jsonOf } from '../src/publish/record-json.ts'
 import { RelayedRuns } from '../src/publish/relayed-runs.ts'
@@ -180,4 +181,63 @@ test('the publisher sends no further batch after one that was not acknowledged',
   const shipper = new LogShipper(source, connection as never, { clock, log: silentLog }, t.assert.fail)
   await assert.rejects(shipper.run(), /not acknowledged/)
   assert.equal(batches, 1)
+})
+
+test('the publisher loses no line if only one of the log’s topic and the dead-letter topic takes a batch', async t => {
+  await using folder = await temporaryFolder()
+  const path = join(folder.path, 'zookeeper.log')
+  writeFileSync(path, `unreadable\n${line('first')}${line('last')}`)
+  const closing = new AbortController()
+  const stored: { topic: string; key: Buffer; value: Sendable['value'] }[] = []
+  let offlineTopic: string | null = topics.deadLetters
+  const connection = {
+    signal: closing.signal,
+    retry: (_what: string, task: () => Promise<void>) => task(),
+    untilReplicated: async () => {},
+    tail: (topic: string) => [stored.filter(record => record.topic === topic)],
+    async send(_lane: string, records: readonly Sendable[]) {
+      const accepted = records.filter(({ topic }) => topic !== offlineTopic)
+      stored.push(...accepted.map(record => ({ ...record, key: Buffer.from(record.key) })))
+      if (accepted.length < records.length) throw new Error('not acknowledged')
+      if (records.some(({ value }) => String(value).includes('"last"'))) closing.abort()
+    },
+  }
+  const source = { cluster: 'c', name: 'zk', path, topic: topics.logs, files: nodeLogFiles }
+  const world = { clock: skippingClock(), log: silentLog }
+  const ship = () => new LogShipper(source, connection as never, world, t.assert.fail).run()
+  await assert.rejects(ship(), /not acknowledged/)
+  offlineTopic = topics.logs
+  await assert.rejects(ship(), /not acknowledged/)
+  offlineTopic = null
+  await ship()
+  const published = stored.map(({ value }) => JSON.parse(String(value)))
+  assert.deepEqual(
+    published.map(({ raw, message }) => raw ?? message),
+    ['unreadable', 'first', 'last'],
+  )
+})
+
+test('the publisher reports the lines that were rotated away while it was down', async t => {
+  await using folder = await temporaryFolder()
+  const path = join(folder.path, 'zookeeper.log')
+  const source = { cluster: 'c', name: 'zk', path, topic: topics.logs, files: nodeLogFiles }
+  const stored: object[] = []
+  const onLoss = t.mock.fn((_problem: string) => {})
+  for (const message of ['before', 'after']) {
+    writeFileSync(`${path}.new`, line(message).repeat(2))
+    renameSync(`${path}.new`, path)
+    const closing = new AbortController()
+    const connection = {
+      signal: closing.signal,
+      retry: (_what: string, task: () => Promise<void>) => task(),
+      untilReplicated: async () => {},
+      tail: (topic: string) => (topic === topics.logs ? [stored] : []),
+      async send(_lane: string, records: readonly Sendable[]) {
+        stored.push(...records.map(({ key, value }) => ({ key: Buffer.from(key), value })))
+        if (records.length > 0) closing.abort()
+      },
+    }
+    await new LogShipper(source, connection as never, { clock, log: silentLog }, onLoss).run()
+  }
+  assert.match(onLoss.mock.calls.map(call => call.arguments).join(), /rotated away before it was fully read/)
 })

@@ -25,7 +25,7 @@ import { LogRelay, type Run } from '../collect/log-files/log-relay.ts'
 import type { FollowedLog } from '../collect/log-sources.ts'
 import { auditRecordOf, isAuditEntry, withoutHashes } from '../collect/zookeeper/audit-event.ts'
 import { type DeadLetter, type LogRecord, topics } from '../records.ts'
-import { type Connection, type Outgoing, objectIn } from './connection.ts'
+import { type Connection, type Outgoing, objectIn, type Sendable } from './connection.ts'
 import { jsonOf } from './record-json.ts'
 import { type OutgoingText, RelayedRuns } from './relayed-runs.ts'
 
@@ -87,7 +87,7 @@ export class LogShipper {
   }
 
   async #ship(reader: LogReader): Promise<void> {
-    const { name, relay = new LogRelay() } = this.#source
+    const { relay = new LogRelay() } = this.#source
     const runs = new RelayedRuns(record => outgoingOf(this.#source, record))
     const listener = (run: Run) => {
       // Do not cache a batch that contains a server's "N log lines are missing here" notice. The shipper then
@@ -105,7 +105,7 @@ export class LogShipper {
         if (position !== null && taken !== null) {
           const last = { file: position.file, offset: taken.offset, end: taken.end }
           if (reader.skipTo(last, relay.isAtEnd && runs.isNewest(last))) {
-            await this.#connection.send(`log ${name}`, taken.records)
+            await this.#send(taken.records)
             continue
           }
         }
@@ -138,8 +138,21 @@ export class LogShipper {
       const outgoing = outgoingOf(this.#source, record)
       if (outgoing !== null) records.push(outgoing)
     }
-    await this.#connection.send(`log ${name}`, records)
+    await this.#send(records)
     if (isCaughtUp) await sleep(this.#clock, reader.hasOpenEntry ? quietMs : idleMs, wakeUp)
+  }
+
+  /**
+   * Sends records in order, and begins a new batch wherever the topic changes. Kafka keeps no order between
+   * the log's topic and the dead letter topic, so it could store a mixed batch without its earlier records.
+   */
+  async #send(records: readonly Sendable[]): Promise<void> {
+    let start = 0
+    for (let end = 1; end <= records.length; end++) {
+      if (records[end]?.topic === records[start]!.topic) continue
+      await this.#connection.send(`log ${this.#source.name}`, records.slice(start, end))
+      start = end
+    }
   }
 
   /** The position of the newest published entry, from the ends of the topics. */
