@@ -306,3 +306,10 @@ test('a topic deletion, a full update and a change of roles are never held back'
   for (const urgent of [update(partial, deleted), update(full, 1), { api: 'LeaderAndIsr' } as ControlRequest])
     assert.equal(pace.mayHold(urgent), false)
 })
+
+test('merging leaves the queued requests unchanged, because other queues share their bytes', () => {
+  const requests = history(new Chance(1), 100)
+  const before = structuredClone(requests)
+  condensed(requests)
+  assert.deepEqual(requests, before)
+})

@@ -66,3 +66,31 @@ test('provisioning never removes a denial, even if resources without ACLs are cl
     'removing a denial can widen access',
   )
 })
+
+test('a repeated Job creates no second Secret, and keeps the result of the rebalance', async t => {
+  const write = t.mock.fn()
+  const generatedSecrets = [{ name: 'admin', key: 'password' }]
+  const release = {
+    desired: {
+      prefix: '',
+      revision: '2',
+      brokers: 0,
+      drainOnScaleDown: true,
+      rebalanceOnScaleUp: true,
+      generatedSecrets,
+      warnings: [],
+    },
+    namespace: {
+      list: async () => [],
+      get: async () => ({ metadata: {} }),
+      patch: async () => {},
+      create: write,
+    },
+    nameOf: (component: string) => component,
+    deleteEarlierJobs: async () => {},
+    state: async () => ({ prepared: '2', resized: '2' }),
+    remember: write,
+  }
+  await prepareRelease({ report: () => {} } as never, release as never)
+  assert.equal(write.mock.callCount(), 0)
+})

@@ -33,3 +33,15 @@ test('a scan reports a corrupt batch, and returns the other records in order', t
       [0, 1, 3],
     )
   })())
+
+test('a chunk of a scan ends after 2,000 matches, or with its time slice', t =>
+  simulated(async scene => {
+    let nowMs = 0
+    const clock = t.mock.method(performance, 'now', () => nowMs)
+    await scene.topicWith('orders', 2_001)
+    const largestChunk = async (end: number) =>
+      Math.max(...(await scanOrders(scene, end)).map(({ records }) => records.length))
+    assert.equal(await largestChunk(2_001), 2_000)
+    clock.mock.mockImplementation(() => (nowMs += 20))
+    assert.equal(await largestChunk(2), 1)
+  })())

@@ -209,3 +209,25 @@ test('a cause that is not an error is described once, and without a stack', () =
   const error = new Error('the query has failed', { cause: { code: '57P01' } })
   assert.equal(stackWithCauses(error), `${error.stack}\nCaused by: { code: '57P01' }`)
 })
+
+test(
+  'a successful probe commits no offset beyond the held record',
+  simulated(async scene => {
+    await scene.topicWith('orders', 3)
+    const consumer = new GroupConsumer(scene.cluster, {
+      groupId: 'g',
+      topics: ['orders'],
+      startAt: 'earliest',
+    })
+    let hasProbed = false
+    void consumer.eachRecord(async ({ offset }) => {
+      if (offset === 2) hasProbed = true
+      if (offset !== 1) return
+      if (!hasProbed) throw fetchFailed()
+      await scene.sleep(60_000)
+    }, quick)
+    await scene.waitFor(() => hasProbed)
+    await scene.sleep(6_000)
+    assert.deepEqual(await scene.committed('g'), [1])
+  }),
+)

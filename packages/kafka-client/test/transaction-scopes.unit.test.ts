@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
+  ConnectionError,
   GroupConsumer,
   NonRetriableError,
   Producer,
@@ -183,4 +184,35 @@ test('an exactly-once consumer commits its offsets with its generation, so that 
     await scene.waitFor(async () => (await scene.committed('g')).includes(1))
     await Promise.all([consumer.close(), loop])
     assert.partialDeepStrictEqual(sendOffsets.mock.calls.at(-1)!.arguments[1], { generationId: 1 })
+  })())
+
+test('no handler runs during a commit, and neither a lost commit response nor a failed handler repeats output', t =>
+  simulated(async scene => {
+    await Promise.all([scene.topicWith('in', 6), scene.topicWith('out', 0)])
+    const producer = new TransactionalProducer(scene.cluster, { transactionalId: 't' })
+    const commit = producer.commit.bind(producer)
+    const faults = new Set(['commit', 'handler'])
+    let isCommitting = false
+    const duringCommit: boolean[] = []
+    t.mock.method(producer, 'commit', async () => {
+      isCommitting = true
+      await scene.sleep(200).then(commit)
+      isCommitting = false
+      if (duringCommit.length > 0 && faults.delete('commit'))
+        throw new ConnectionError('the response is lost')
+    })
+    const consumer = new GroupConsumer(scene.cluster, { groupId: 'g', topics: ['in'], startAt: 'earliest' })
+    const loop = consumer.eachRecord(
+      async ({ value, offset }) => {
+        await producer.send(record(`${value}`))
+        await scene.sleep(60)
+        duringCommit.push(isCommitting)
+        if (offset === 5 && faults.delete('handler')) throw new Error('the handler fails once')
+      },
+      { exactlyOnce: producer, retries: 1, retryBackoffMs: 10 },
+    )
+    await scene.waitFor(async () => (await scene.committed('g')).includes(6), 10_000)
+    await Promise.all([consumer.close(), loop])
+    assert.ok(!duringCommit.includes(true))
+    assert.deepEqual([await scene.values('out'), faults.size], [[...'012345'], 0])
   })())

@@ -57,3 +57,17 @@ test('the heartbeat stops when no more samples arrive', async t => {
   await world.pass(5_000)
   assert.equal(beat.mock.callCount(), beats)
 })
+
+test('a standby evaluates no rules, and leaves out the notifications that its peer has taken over', async t => {
+  const [taken, own] = [alert({ id: 'taken' }), alert({ id: 'own' })]
+  const { world, alerter } = await restartedAlerter([taken, own])
+  const evaluate = t.mock.method(RuleEngine.prototype, 'evaluate')
+  const add = t.mock.method(alerter.notifier.receivers, 'add')
+  alerter.setActive(false)
+  alerter.mirror({ ...alerter.handover, claimed: ['taken'] })
+  await during(world, alerter.start())
+  await world.pass(1_000)
+  alerter.tick()
+  assert.equal(evaluate.mock.callCount(), 0)
+  assert.deepEqual(add.mock.calls[0]?.arguments, [[own]])
+})

@@ -389,3 +389,12 @@ test('the optimised template extraction gives the same hash and parameters as a 
     { numRuns: 2_000 },
   )
 })
+
+test('the search for a level ends after 24 fields or 1,000 characters', () => {
+  const levelAfter = (fields: string) =>
+    parseFreeLayout(`${time} ${fields}WARN ${refusal}`, nowMs, null)?.level
+  assert.equal(levelAfter('[a] '.repeat(20)), 'WARN')
+  assert.equal(levelAfter('[a] '.repeat(24)), undefined)
+  assert.equal(levelAfter(`[${'a'.repeat(900)}] `), 'WARN')
+  assert.equal(levelAfter(`[${'a'.repeat(1_000)}] `), undefined)
+})

@@ -16,6 +16,7 @@ import { type TestContext, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { nodeLogFiles } from '@vivarium/platform/internal'
 import { temporaryFolder } from '../../test-support/src/embedded-server.ts'
+import { until } from '../../test-support/src/until.ts'
 import { FollowedLog, routes } from './followed-log.ts'
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, index) => from + index)
@@ -239,4 +240,21 @@ test('a rotated file is listed once beside its compressed copy, and stays open f
   assert.equal(rotated.length, 1)
   assert.equal(await file.size(), lines(1, 3).length)
   await file.close()
+})
+
+test('a deleted log is held open for five minutes, and no longer', {
+  skip: process.platform === 'win32' && 'Windows holds no rotated file open',
+}, async t => {
+  await using folder = await temporaryFolder()
+  const path = join(folder.path, 'zookeeper.log')
+  writeFileSync(path, lines(1, 3))
+  const tracked = nodeLogFiles.track!(path)
+  t.after(() => tracked.close())
+  await tracked.rotated(path)
+  rmSync(path)
+  writeFileSync(path, lines(4, 4))
+  assert.equal((await tracked.rotated(path)).length, 1)
+  const now = performance.now.bind(performance)
+  t.mock.method(performance, 'now', () => now() + 5 * 60_000)
+  await until(async () => (await tracked.rotated(path)).length === 0)
 })

@@ -126,3 +126,17 @@ test('entries that differ only in names, numbers or the length of a list are of 
   for (const [one, other] of same) assert.equal(kindOf(one), kindOf(other), one)
   assert.notEqual(kindOf('Group a is Stable'), kindOf('Group a is Empty'))
 })
+
+test('an entry has the same position in a log and in the copy that copytruncate makes', async t => {
+  const path = logFile(t)
+  writeFileSync(path, line(1) + line(2))
+  const reader = open(path)
+  const [first, second] = await ship(reader)
+  await reader.close()
+  writeFileSync(`${path}.1`, line(1) + line(2))
+  writeFileSync(path, line(3))
+  const next = open(path, first)
+  const [copied] = await ship(next)
+  await next.close()
+  assert.deepEqual(positionOf(copied!), positionOf(second!))
+})

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Role } from '../src/pair/role.ts'
+import { Role, silenceMs } from '../src/pair/role.ts'
 
 /** Two monitors that have both become active in the same term, and have then heard each other. */
 function reunitedPair(): Role[] {
@@ -26,4 +26,11 @@ test('an active monitor that was suspended resumes on standby', () => {
   const role = reunitedPair().find(({ isActive }) => isActive)!
   role.decide({ id: 'monitor-1', reach: 3 }, 60_000)
   assert.equal(role.isActive, false)
+})
+
+test('a standby takes over when its peer falls silent', () => {
+  const role = reunitedPair().find(({ isActive }) => !isActive)!
+  for (let nowMs = 500; nowMs <= silenceMs + 500; nowMs += 500)
+    role.decide({ id: 'monitor-0', reach: 3 }, nowMs)
+  assert.equal(role.isActive, true)
 })

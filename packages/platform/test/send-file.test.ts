@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, fstatSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
+import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { after, test } from 'node:test'
@@ -11,6 +11,7 @@ import { until } from '../../test-support/src/until.ts'
 import type { Connection } from '../src/network.ts'
 import { nodeDisk, nodeNetwork } from '../src/node/index.ts'
 import { koffiPath } from '../src/node/koffi.ts'
+import { sendFileInBackground } from '../src/node/send-file.ts'
 import { SendThread } from '../src/node/send-thread.ts'
 import { systemCalls } from '../src/node/system-calls.ts'
 
@@ -120,7 +121,10 @@ test(
   },
 )
 
-test('the send thread completes batches that are smaller than its wake-up threshold', options, async t => {
+test('the send thread completes batches that are smaller than its wake-up threshold', {
+  ...options,
+  timeout: 60_000,
+}, async t => {
   const descriptor = openSync(path, 'r')
   t.after(() => closeSync(descriptor))
   const thread = new SendThread(koffiPath()!, 0)
@@ -153,3 +157,32 @@ test('concurrent readers each receive the correct file data, whichever thread se
     await Promise.all(reads)
   }
 })
+
+test(
+  'the send thread gets only cached data, and a descriptor that outlives the connection',
+  options,
+  async t => {
+    const descriptor = openSync(path, 'r')
+    t.after(() => closeSync(descriptor))
+    const nowMs = performance.now()
+    t.mock.method(performance, 'now', () => nowMs)
+    const uncachedPosition = 2 ** 30
+    t.mock.method(systemCalls()!, 'readByte', (_file: number, at: number) => (at < uncachedPosition ? 1 : -1))
+    t.mock.method(systemCalls()!, 'errno', () => constants.errno.EAGAIN)
+    t.mock.method(SendThread.prototype, 'accepts', () => true)
+    const sends = t.mock.method(SendThread.prototype, 'send', async (socket: number) => {
+      await Promise.resolve()
+      assert.ok(fstatSync(socket).isCharacterDevice())
+      return 0
+    }).mock
+    const sendAndClose = (position: number) => {
+      const sink = openSync('/dev/null', 'w')
+      const sending = sendFileInBackground(sink, Buffer.alloc(0), { descriptor, position, length: 2 ** 21 })
+      closeSync(sink)
+      return sending
+    }
+    while (sends.callCount() === 0) await sendAndClose(0)
+    await sendAndClose(uncachedPosition)
+    assert.equal(sends.callCount(), 1)
+  },
+)

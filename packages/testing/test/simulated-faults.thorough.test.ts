@@ -88,11 +88,13 @@ test('the restart fault runs the SIGTERM handler of a program, and the pause fau
   await simulate({ brokers: 0, runs: 6, faults: ['restart', 'pause'] }, async sim => {
     sim.process('ticker', () => {
       let lastMs = Date.now()
-      const ticker = setInterval(() => {
+      const tick = () => {
         if (Date.now() - lastMs > 100) seen.add('paused')
         lastMs = Date.now()
-      }, 100)
-      process.once('SIGTERM', () => clearInterval(ticker))
+      }
+      // A pause interrupts one timer, and must hold back the others too.
+      const tickers = Array.from({ length: 5 }, () => setInterval(tick, 100))
+      process.once('SIGTERM', () => tickers.forEach(clearInterval))
       process.once('exit', code => seen.add(`exit ${code}`))
     })
     await sim.elapse(2_000)

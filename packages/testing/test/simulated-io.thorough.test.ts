@@ -27,6 +27,9 @@ test('thread pool jobs finish in simulated order, regardless of how long they ta
       sleep(1).then(() => finished.push('timer')),
     ])
     assert.deepEqual(finished, ['slow', 'quick', 'timer'])
+    const startMs = performance.now()
+    await crypto.subtle.digest('SHA-256', Buffer.from('a'))
+    assert.ok(performance.now() > startMs, 'the result arrives in a later event of the simulator')
     const text = 'abc'.repeat(50_000)
     assert.equal(`${await promisify(gunzip)(await promisify(gzip)(text))}`, text)
     assert.ok((await promisify(brotliCompress)('a')).length > 0)

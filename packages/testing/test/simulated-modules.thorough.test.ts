@@ -269,3 +269,11 @@ test('a failure of the first run shows the ports and the last output of the prog
     ),
     /app#1 began to listen on port 5.*last output of the programs:\n.* app#1: TOPIC is not set/s,
   ))
+
+test('a polyfill loads once, and a first load uses up no simulated time and no random number', async () => {
+  const main = project({
+    'main.cjs': `require('report')({ polyfill: require('core-js'), random: Math.random(), nowMs: Date.now() })`,
+    'node_modules/core-js/index.js': 'exports.id = Symbol(Math.random())',
+  })
+  assert.deepEqual(await reportsOf(main), await reportsOf(main))
+})

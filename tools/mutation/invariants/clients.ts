@@ -14,6 +14,24 @@ export const clients: Breaches = {
       test: 'kafka-client/test/writing.slow.test.ts',
       title: 'that may have been written is abandoned',
     },
+    {
+      right: 'if (outbox.isSending) continue',
+      wrong: '',
+      test: 'kafka-client/test/requests-in-flight.unit.test.ts',
+      title: 'one request in flight for each leader',
+    },
+    {
+      right: '!this.#busyLeaders.has(leader)',
+      wrong: 'true',
+      test: 'kafka-client/test/requests-in-flight.unit.test.ts',
+      title: 'one request in flight for each leader',
+    },
+    {
+      right: ' || batch.turn > this.#openTurn',
+      wrong: '',
+      test: 'kafka-client/test/transactions.test.ts',
+      title: 'leaves later ones to the next transaction',
+    },
   ],
   'kafka-client/src/cluster/silent-brokers.ts': [
     {
@@ -47,6 +65,18 @@ export const clients: Breaches = {
       wrong: "sendOffsets(all, { ...membership, generationId: -1, memberId: '' })",
       test: 'kafka-client/test/transaction-scopes.unit.test.ts',
       title: 'commits its offsets with its generation',
+    },
+    {
+      right: 'await this.#retry(() => this.#abort())',
+      wrong: '',
+      test: 'kafka-client/test/transaction-scopes.unit.test.ts',
+      title: 'no handler runs during a commit',
+    },
+    {
+      right: 'await this.#retry(() => this.#fetcher.rewindToCommitted())',
+      wrong: '',
+      test: 'kafka-client/test/transaction-scopes.unit.test.ts',
+      title: 'no handler runs during a commit',
     },
   ],
   'kafka-client/src/consumer/processing/outages.ts': [
@@ -83,6 +113,26 @@ export const clients: Breaches = {
       wrong: 'job.deliveries',
       test: 'kafka-client/test/queue-decisions.unit.test.ts',
       title: 'is not suspected of crashing a worker',
+    },
+  ],
+  'kafka-client/src/consumer/processing/record-loop.ts': [
+    {
+      right: 'while (this.#transactions?.ending) await this.#transactions.ending',
+      wrong: '',
+      test: 'kafka-client/test/transaction-scopes.unit.test.ts',
+      title: 'no handler runs during a commit',
+    },
+    {
+      right: 'outages.processedEarly(position, record)',
+      wrong: 'this.#fetcher.finish(position, record.offset + 1)',
+      test: 'kafka-client/test/outages.slow.test.ts',
+      title: 'a successful probe commits no offset',
+    },
+    {
+      right: '!this.#isActive(current) || position.movedTo !== null',
+      wrong: '!this.#isActive(current) || current !== position',
+      test: 'kafka-client/test/outages.slow.test.ts',
+      title: 'bad records of a single partition',
     },
   ],
 }

@@ -22,6 +22,12 @@ export const controller: Breaches = {
       test: 'broker/test/control-queues.unit.test.ts',
       title: 'urgent changes are sent immediately',
     },
+    {
+      right: 'this.#release?.()\n    const leftMs = Math.min(timeoutMs,',
+      wrong: 'const leftMs = Math.min(0,',
+      test: 'broker/test/control-queues.unit.test.ts',
+      title: 'urgent changes are sent immediately',
+    },
   ],
   'broker/src/planner/planner.ts': [
     {
@@ -52,6 +58,24 @@ export const controller: Breaches = {
   'broker/src/rebalance/round.ts': [
     {
       right: '!slots.areFree(busyBrokers(move)) || ',
+      wrong: '',
+      test: 'broker/test/simulation/rebalance-moves.unit.test.ts',
+      title: 'five moves at a time',
+    },
+    {
+      right: 'measurement.claim(move)',
+      wrong: 'measurement.claim(move) ?? []',
+      test: 'broker/test/simulation/rebalance-moves.unit.test.ts',
+      title: 'five moves at a time',
+    },
+    {
+      right: ' || !canComplete(move)',
+      wrong: '',
+      test: 'broker/test/simulation/rebalance-moves.unit.test.ts',
+      title: 'five moves at a time',
+    },
+    {
+      right: '.filter(canComplete)',
       wrong: '',
       test: 'broker/test/simulation/rebalance-moves.unit.test.ts',
       title: 'five moves at a time',
@@ -89,6 +113,22 @@ export const controller: Breaches = {
       wrong: 'throw error',
       test: 'broker/test/simulation/rebalance-disks.slow.test.ts',
       title: 'a bug stops the rebalancer',
+    },
+  ],
+  'broker/src/controller/condensed-requests.ts': [
+    {
+      right: '{ ...requests.at(-1)!.body, type, topicStates }',
+      wrong: 'Object.assign(requests.at(-1)!.body, { type, topicStates })',
+      test: 'broker/test/control-queues.unit.test.ts',
+      title: 'merging leaves the queued requests',
+    },
+  ],
+  'broker/src/rebalance/plan.ts': [
+    {
+      right: 'if (stranded.length > 0)',
+      wrong: 'if (false)',
+      test: 'broker/test/simulation/rebalance-disks.slow.test.ts',
+      title: 'a drain that does not fit is refused',
     },
   ],
 }

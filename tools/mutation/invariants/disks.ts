@@ -60,6 +60,12 @@ export const disks: Breaches = {
       test: 'broker/test/disk-space.unit.test.ts',
       title: 'a full disk stays full until',
     },
+    {
+      right: 'isOutOfSpace(error) && this.#mayWait',
+      wrong: 'false',
+      test: 'broker/test/simulation/full-disks.thorough.test.ts',
+      title: 'new replicas on a completely full disk',
+    },
   ],
   'log-storage/src/appendable-log.ts': [
     {
@@ -113,6 +119,12 @@ export const disks: Breaches = {
       wrong: "const { disks } = replicas; if (!settings.values['vivarium.scrub.bytes.per.second']) return",
       test: 'broker/test/simulation/repair.thorough.test.ts',
       title: 'a flipped bit is reported',
+    },
+    {
+      right: 'throttle.take(await',
+      wrong: 'new Throttle(clock, () => bytesPerSecond).take(await',
+      test: 'broker/test/simulation/repair-sources.unit.test.ts',
+      title: 'charged to the same throttle',
     },
   ],
 }

@@ -141,4 +141,12 @@ export const failover: Breaches = {
       title: 'a broker is isolated only while both',
     },
   ],
+  'broker/src/controller/leader-election.ts': [
+    {
+      right: 'isr.some(broker => context.fenced.has(broker))',
+      wrong: 'false',
+      test: 'broker/test/fenced-brokers.unit.test.ts',
+      title: 'no replica replaces a fenced last member',
+    },
+  ],
 }

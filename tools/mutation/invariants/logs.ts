@@ -14,6 +14,12 @@ export const logs: Breaches = {
       test: 'monitor/test/log-rotation.thorough.test.ts',
       title: 'a file deleted while the reader was stopped',
     },
+    {
+      right: 'id: this.#own!.id,',
+      wrong: 'id: seen.id,',
+      test: 'monitor/test/log-shipping.test.ts',
+      title: 'the copy that copytruncate makes',
+    },
   ],
   'platform/src/node/monitoring/rotation-tracker.ts': [
     {
@@ -27,6 +33,12 @@ export const logs: Breaches = {
       wrong: '',
       test: 'monitor/test/log-rotation.thorough.test.ts',
       title: 'stays open for its last reader',
+    },
+    {
+      right: ' && nowMs - file.usedMs < holdMs',
+      wrong: '',
+      test: 'monitor/test/log-rotation.thorough.test.ts',
+      title: 'is held open for five minutes',
     },
   ],
   'platform/src/node/monitoring/rotation-order.ts': [
@@ -76,13 +88,43 @@ export const logs: Breaches = {
       test: 'monitor/test/any-layout.unit.test.ts',
       title: 'a line without a log level is reported',
     },
+    {
+      right: 'tokens < maxTokens',
+      wrong: 'true',
+      test: 'monitor/test/any-layout.unit.test.ts',
+      title: 'the search for a level ends',
+    },
+    {
+      right: 'maxHeaderLength = 1_000',
+      wrong: 'maxHeaderLength = Infinity',
+      test: 'monitor/test/any-layout.unit.test.ts',
+      title: 'the search for a level ends',
+    },
   ],
   'monitor/src/publish/log-shipper.ts': [
     {
-      right: '}\n    await this.#connection.send(',
-      wrong: '}\n    void this.#connection.send(',
+      right: 'await this.#connection.send(',
+      wrong: 'void this.#connection.send(',
       test: 'monitor/test/log-relay.test.ts',
       title: 'after one that was not acknowledged',
+    },
+    {
+      right: 'records[end]?.topic === records[start]!.topic',
+      wrong: 'end < records.length',
+      test: 'monitor/test/log-relay.test.ts',
+      title: 'the publisher loses no line',
+    },
+    {
+      right: 'onGap: this.#onLoss',
+      wrong: 'onGap() {}',
+      test: 'monitor/test/log-relay.test.ts',
+      title: 'rotated away while it was down',
+    },
+    {
+      right: 'await this.#findPublished()',
+      wrong: 'null',
+      test: 'monitor/test/log-relay.test.ts',
+      title: 'rotated away while it was down',
     },
   ],
   'monitor/src/publish/relayed-runs.ts': [

@@ -14,6 +14,12 @@ export const mirror: Breaches = {
       test: 'backup/test/mirror/mirror.slow.test.ts',
       title: 'in use at the target is never reset',
     },
+    {
+      right: '!namesake?.protocolType',
+      wrong: "namesake?.protocolType !== 'consumer'",
+      test: 'backup/test/mirror/mirror.slow.test.ts',
+      title: 'in use at the target is never reset',
+    },
   ],
   'broker/src/handlers/20054-mirror-offsets.ts': [
     {
@@ -49,6 +55,20 @@ export const mirror: Breaches = {
       wrong: '',
       test: 'broker/test/mirror-claims.unit.test.ts',
       title: 'token ends with a new claim',
+    },
+  ],
+  'backup/src/mirror/record-copier.ts': [
+    {
+      right: 'await this.#topics.checkpoints.save',
+      wrong: 'void this.#topics.checkpoints.save',
+      test: 'backup/test/mirror/mirror.slow.test.ts',
+      title: 'while its checkpoint is being stored',
+    },
+    {
+      right: '=== null && !one.isBusy',
+      wrong: '=== null',
+      test: 'backup/test/mirror/mirror.slow.test.ts',
+      title: 'while its checkpoint is being stored',
     },
   ],
 }

@@ -20,6 +20,24 @@ export const monitor: Breaches = {
       test: 'monitor/test/alerter.unit.test.ts',
       title: 'the heartbeat stops when no more samples',
     },
+    {
+      right: '[...(saved?.unsent ?? [])]',
+      wrong: "(saved?.unsent ?? []).map(alert => ({ ...alert, id: 'new' }))",
+      test: 'monitor/test/alerter.unit.test.ts',
+      title: 'keeps its id after a crash',
+    },
+    {
+      right: 'if (!this.#isActive) return notifier.receivers.deliver()',
+      wrong: '',
+      test: 'monitor/test/alerter.unit.test.ts',
+      title: 'a standby evaluates no rules',
+    },
+    {
+      right: '!claimed.has(id)',
+      wrong: 'true',
+      test: 'monitor/test/alerter.unit.test.ts',
+      title: 'a standby evaluates no rules',
+    },
   ],
   'monitor/src/alerts/incidents.ts': [
     {
@@ -110,6 +128,12 @@ export const monitor: Breaches = {
       test: 'monitor/test/change-watcher.unit.test.ts',
       title: 'that hangs is not sent again',
     },
+    {
+      right: 'admin.describeClientQuotas()',
+      wrong: 'admin.describeClientQuotas().catch(() => [])',
+      test: 'monitor/test/change-watcher.unit.test.ts',
+      title: 'which a failed reading keeps',
+    },
   ],
   'monitor/src/pair/role.ts': [
     {
@@ -123,6 +147,12 @@ export const monitor: Breaches = {
       wrong: 'return false',
       test: 'monitor/test/pair-role.unit.test.ts',
       title: 'resumes on standby',
+    },
+    {
+      right: '!this.hasPeer(nowMs)',
+      wrong: 'this.#peer === null',
+      test: 'monitor/test/pair-role.unit.test.ts',
+      title: 'when its peer falls silent',
     },
   ],
   'monitor/src/rules/engine.ts': [

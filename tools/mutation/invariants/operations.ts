@@ -36,6 +36,12 @@ export const operations: Breaches = {
       test: 'cli/test/container-hooks.unit.test.ts',
       title: 'creates no Secret',
     },
+    {
+      right: '.prepared !== revision',
+      wrong: '.prepared !== null',
+      test: 'cli/test/container-hooks.unit.test.ts',
+      title: 'a repeated Job creates no second Secret',
+    },
   ],
   'cli/src/container/tasks/provision.ts': [
     {
@@ -66,6 +72,12 @@ export const operations: Breaches = {
       test: 'cli/test/container-tasks.slow.test.ts',
       title: 'provisioning removes only what it has declared',
     },
+    {
+      right: "if (current.value?.trim() !== value.trim()) return 'changed'",
+      wrong: '',
+      test: 'cli/test/container-tasks.slow.test.ts',
+      title: 'provisioning removes only what it has declared',
+    },
   ],
   'dashboard/src/server/records/scan.ts': [
     {
@@ -85,6 +97,24 @@ export const operations: Breaches = {
       wrong: 'records.unshift(record)',
       test: 'dashboard/test/scan.unit.test.ts',
       title: 'a scan reports a corrupt batch',
+    },
+    {
+      right: 'records.length < maxChunkRecords && ',
+      wrong: '',
+      test: 'dashboard/test/scan.unit.test.ts',
+      title: 'a chunk of a scan ends',
+    },
+    {
+      right: ' && performance.now() < sliceEndMs',
+      wrong: '',
+      test: 'dashboard/test/scan.unit.test.ts',
+      title: 'a chunk of a scan ends',
+    },
+    {
+      right: 'this.filter.matches(record)',
+      wrong: 'this.filter.matches(new ScannedRecord(metadata, stored))',
+      test: 'dashboard/test/users.slow.test.ts',
+      title: 'masked fields cannot be read in any way',
     },
   ],
 }

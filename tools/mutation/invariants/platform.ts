@@ -60,4 +60,58 @@ export const platform: Breaches = {
       title: 'earlier runs are garbage collected',
     },
   ],
+  'testing/src/simulation/modules/shared-modules.ts': [
+    {
+      right: ' || polyfills.test(specifier)',
+      wrong: '',
+      test: 'testing/test/simulated-modules.thorough.test.ts',
+      title: 'a polyfill loads once',
+    },
+    {
+      right: 'context.run(undefined,',
+      wrong: 'context.run(context.getStore(),',
+      test: 'testing/test/simulated-modules.thorough.test.ts',
+      title: 'a polyfill loads once',
+    },
+  ],
+  'testing/src/simulation/interception/patches.ts': [
+    {
+      right: 'if (actor === undefined) return Reflect',
+      wrong: "if (actor === undefined) return key === 'now' ? 0 : Reflect",
+      test: 'testing/test/simulated-processes.test.ts',
+      title: 'keeps the real clock',
+    },
+  ],
+  'testing/src/simulation/actor.ts': [
+    {
+      right: 'this.kill()\n    this.onExit(code)',
+      wrong:
+        'this.isOver = true; this.run.world.timeline.after(1, () => { this.isOver = false; this.onExit = () => {} }); this.onExit(code)',
+      test: 'testing/test/simulated-processes.test.ts',
+      title: 'a process that exits has no further effect',
+    },
+    {
+      right: 'if (this.#held === null) task()',
+      wrong: 'if (true) task()',
+      test: 'testing/test/simulated-faults.thorough.test.ts',
+      title: 'the pause fault stops its timers',
+    },
+  ],
+  'testing/src/simulation/real-work.ts': [
+    {
+      right: 'return new Promise(resolve =>',
+      wrong: 'return outcome ?? new Promise(resolve =>',
+      test: 'testing/test/simulated-io.thorough.test.ts',
+      title: 'thread pool jobs finish in simulated order',
+    },
+  ],
+  'broker/src/settings/live-settings.ts': [
+    {
+      right: 'withoutReferences(settings, written, dropped)',
+      wrong:
+        '{ ...written, own: new Map([...written.own].map(([key, text]) => [key, text.replace(/.{env:(.*)}/, (_, name) => process.env[name])])) }',
+      test: 'broker/test/settings/prefixed-keys.unit.test.ts',
+      title: 'does not become a value',
+    },
+  ],
 }

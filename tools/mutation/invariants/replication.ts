@@ -36,6 +36,12 @@ export const replication: Breaches = {
       test: 'broker/test/simulation/deletion/replica-logs.unit.test.ts',
       title: 'unless the controller may elect it',
     },
+    {
+      right: "mark(log, 'isSuperseded')",
+      wrong: 'remove(log)',
+      test: 'broker/test/simulation/deletion/replica-logs.unit.test.ts',
+      title: 'opened again or erased',
+    },
   ],
   'zab/src/learner.ts': [
     {
@@ -61,6 +67,26 @@ export const replication: Breaches = {
       wrong: '',
       test: 'zab/test/learner.unit.test.ts',
       title: 'commits a wrong one',
+    },
+    {
+      right: 'this.#historyZxid = packet.zxid',
+      wrong: 'this.#historyZxid = packet.zxid; this.#effects.sendAck(packet.zxid)',
+      test: 'zab/test/learner.unit.test.ts',
+      title: 'to disk before it acknowledges them',
+    },
+  ],
+  'broker/src/replication/partition.ts': [
+    {
+      right: '!this.isLeader || hasMissedEpoch',
+      wrong: 'hasMissedEpoch',
+      test: 'broker/test/simulation/deletion/interrupted-copies.unit.test.ts',
+      title: 'another broker may have led',
+    },
+    {
+      right: ' || hasMissedEpoch',
+      wrong: '',
+      test: 'broker/test/simulation/deletion/interrupted-copies.unit.test.ts',
+      title: 'another broker may have led',
     },
   ],
 }

@@ -38,6 +38,13 @@ export const storage: Breaches = {
       test: 'log-storage/test/compaction.test.ts',
       title: 'a compaction fails at a batch with a wrong checksum',
     },
+    {
+      right: 'if (left === null) return true',
+      wrong:
+        "if (left === null) return true; if (left !== 'unchanged') left.writeBigInt64BE(left.readBigInt64BE() + 1n)",
+      test: 'log-storage/test/compaction.test.ts',
+      title: 'the newest record of each key stays',
+    },
   ],
   'log-storage/src/compaction/log-compactor.ts': [
     {
@@ -157,6 +164,20 @@ export const storage: Breaches = {
       wrong: 'aws.proxyEnv !== null',
       test: 'log-storage/test/s3-services.slow.test.ts',
       title: 'is never asked through the proxy',
+    },
+    {
+      right: 'credentials: () => config.credentials().catch(asCredentialsError),',
+      wrong: '',
+      test: 'log-storage/test/s3-services.slow.test.ts',
+      title: 'its role is assumed directly',
+    },
+  ],
+  'log-storage/src/integrity/raw-segment.ts': [
+    {
+      right: 'batch.validate()',
+      wrong: '',
+      test: 'log-storage/test/damage.unit.test.ts',
+      title: 'does not move past the damage',
     },
   ],
 }

@@ -30,6 +30,12 @@ export const streams: Breaches = {
       test: 'streams/test/watermarks.unit.test.ts',
       title: 'the time of a step never goes back',
     },
+    {
+      right: 'this.#time = time',
+      wrong: 'this.#time = { ...time }',
+      test: 'streams/test/watermarks.unit.test.ts',
+      title: 'the time of a step never goes back',
+    },
   ],
   'streams/src/runtime/instance.ts': [
     {

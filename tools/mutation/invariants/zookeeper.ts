@@ -14,6 +14,12 @@ export const zookeeper: Breaches = {
       test: 'zookeeper-server/test/simulation/throttling.unit.test.ts',
       title: 'and do not count against the limit',
     },
+    {
+      right: 'else this.#answerInTurn()',
+      wrong: 'else queueMicrotask(() => this.#answerInTurn())',
+      test: 'zookeeper-server/test/requests.test.ts',
+      title: 'replies have the order of the requests',
+    },
   ],
   'zookeeper-server/src/quorum/history/history-guard.ts': [
     {
@@ -21,6 +27,12 @@ export const zookeeper: Breaches = {
       wrong: 'this.#note(this.#database.lastLoggedZxid)',
       test: 'zookeeper-server/test/history-guard.unit.test.ts',
       title: 'proposals that are only logged',
+    },
+    {
+      right: 'await restore()',
+      wrong: 'await restore(); await this.#database.saveSnapshot()',
+      test: 'zookeeper-server/test/simulation/empty-majority.thorough.test.ts',
+      title: 'does not lose its data to two servers',
     },
   ],
   'zookeeper-client/src/recipes/double-barrier.ts': [
@@ -41,6 +53,12 @@ export const zookeeper: Breaches = {
       wrong: 'if (false)',
       test: 'zookeeper-client/test/recipe-faults.unit.test.ts',
       title: 'for a round that is over',
+    },
+    {
+      right: "path: ready, mode: 'persistent'",
+      wrong: "path: ready, mode: 'ephemeral'",
+      test: 'zookeeper-client/test/recipe-faults.unit.test.ts',
+      title: 'a double barrier that opened while',
     },
   ],
   'zookeeper-client/src/recipes/presence.ts': [
@@ -102,6 +120,38 @@ export const zookeeper: Breaches = {
       wrong: '',
       test: 'zookeeper-client/test/recipe-faults.unit.test.ts',
       title: 'a TreeCache stays current',
+    },
+    {
+      right: 'batch.entries()',
+      wrong: '[...batch.entries()].reverse()',
+      test: 'zookeeper-client/test/cached-reads.unit.test.ts',
+      title: 'in the order of their requests',
+    },
+    {
+      right: 'of entry.children) this.#drop(child)',
+      wrong: 'of []) this.#drop(child)',
+      test: 'zookeeper-client/test/cached-reads.unit.test.ts',
+      title: 'that has become unreadable',
+    },
+    {
+      right: 'this.#entries.get(parentOf(path)!)',
+      wrong: '(this.#entries.get(parentOf(path)!) ?? null)',
+      test: 'zookeeper-client/test/cached-reads.unit.test.ts',
+      title: 'that has become unreadable',
+    },
+  ],
+  'zookeeper-client/src/recipes/snapshot-reader.ts': [
+    {
+      right: 'for (const path of paths) this.#stale.add(path)',
+      wrong: '',
+      test: 'zookeeper-client/test/cached-reads.unit.test.ts',
+      title: 'whose read has failed is read again',
+    },
+    {
+      right: 'if (snapshot !== null) return snapshot',
+      wrong: 'this.#stale.clear(); return snapshot',
+      test: 'zookeeper-client/test/cached-reads.unit.test.ts',
+      title: 'is not older than that multiRead',
     },
   ],
 }

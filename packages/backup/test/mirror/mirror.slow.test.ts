@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import { Producer, TransactionalProducer } from '@vivarium/kafka-client'
 import { listKept, undelete } from '@vivarium/kafka-client/internal'
 import { alterConfigs, errorCode, joinGroup, leaveGroup } from '@vivarium/kafka-protocol'
@@ -12,6 +12,7 @@ import {
   recopyTopics,
   resetMirror,
 } from '../../src/internal.ts'
+import { Checkpoints } from '../../src/mirror/checkpoints.ts'
 import { unsupportedAmong } from '../../src/mirror/unsupported-acls.ts'
 import { compareTopic, expectEqual, logsOf, recordsOf } from './comparison.ts'
 import { type SimulatedSite, TwoSites } from './two-sites.ts'
@@ -167,9 +168,11 @@ story('a group that is or was in use at the target is never reset', async sites 
   await sites.pause(2_000)
   assert.equal(await offsetOf('billing'), 4)
   for (const group of ['billing', 'ahead']) await source.admin.alterConsumerGroupOffsets(group, at(1))
+  await source.admin.alterShareGroupOffsets('mailers', at(1))
   await leave()
   await sites.pause(2_000)
   assert.deepEqual([await offsetOf('billing'), await offsetOf('ahead')], [4, 1])
+  assert.equal((await target.admin.listShareGroupOffsets('mailers'))[0]?.offset, 6)
 })
 
 story('a promotion is refused until the source stands still and the copy is complete', async sites => {
@@ -419,3 +422,26 @@ story(
   },
   { ...withAuthorizer, 'super.users': 'User:ANONYMOUS' },
 )
+
+story('while its checkpoint is being stored, a partition gets no batch and no second task', async sites => {
+  const stored = Promise.withResolvers<void>()
+  const { save } = Checkpoints.prototype
+  const saving = mock.method(
+    Checkpoints.prototype,
+    'save',
+    function (this: Checkpoints, ...args: Parameters<typeof save>) {
+      return stored.promise.then(() => save.apply(this, args))
+    },
+    { times: 1 },
+  )
+  sites.startMirror(mirrorHost)
+  await sites.until('the first records are fetched', async () => saving.mock.callCount() > 0)
+  const partition = saving.mock.calls[0]!.arguments[0]![0]!
+  await sites.pause(1_000)
+  assert.equal(partition.target.endOffset, 0)
+  partition.restart('unverified', 'the source has a new leader')
+  await sites.pause(1_000)
+  assert.equal(partition.phase, 'unverified')
+  stored.resolve()
+  await untilEqual(sites)
+})

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { PartitionLog } from '@vivarium/log-storage'
+import { type PartitionLog, Throttle } from '@vivarium/log-storage'
 import { scene } from './deletion/scene.ts'
 
 type Sources = Parameters<PartitionLog['repair']>[0]
@@ -59,4 +59,20 @@ test('a scrub continues after a segment that cannot be read', async t => {
     throw new Error('EIO: i/o error, read')
   })
   await site.world.until('both segments are scrubbed', 10_000, () => verified.size === 2)
+})
+
+test('scrubs and spot checks are charged to the same throttle', async t => {
+  const site = await scene(1, { 'log.initial.task.delay.ms': 2_000 })
+  await site.create([1])
+  await site.write({ a: '1' })
+  const log = site.logOn(1)
+  const [scrubbedBytes, checkedBytes] = [log.segments[0]!.sizeBytes, 12_345]
+  const take = t.mock.method(Throttle.prototype, 'take')
+  const throttleOf = (bytes: number) => take.mock.calls.find(call => call.arguments[0] === bytes)?.this
+  t.mock.method(log, 'spotCheck', async () => checkedBytes)
+  site.server(1).broker!.replicas.disks.reads.set(log, 0)
+  await site.world.until('both reads are charged', 10_000, () =>
+    [scrubbedBytes, checkedBytes].every(throttleOf),
+  )
+  assert.equal(throttleOf(scrubbedBytes), throttleOf(checkedBytes))
 })

@@ -29,8 +29,9 @@ test('a replica that is added again starts empty, unless the controller may elec
   assert.ok(logs.get('orders', 0) === null)
 })
 
-test('once a replica has started empty, none of its earlier logs is opened again', async t => {
-  const { replicaLogs, assigned, added, wait } = await scene(t)
+test('once a replica has started empty, none of its earlier logs is opened again or erased', async t => {
+  const { logs, replicaLogs, assigned, added, wait } = await scene(t)
   await wait(replicaLogs.setAsideIfAddedAgain(added, 1))
   for (const role of [added, assigned]) assert.ok((await wait(replicaLogs.reopen(role))) === null)
+  assert.equal(logs.directories.flatMap(({ kept }) => kept.of('orders', 0)).length, 1)
 })
