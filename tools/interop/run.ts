@@ -75,14 +75,14 @@ const env = {
 }
 // Outside the core, one test may take most of its part's 45 minutes. Variables such as RUNS make a scenario as
 // long as its user wants, so a run without a part has no limit.
-const timeLimit = part === 'core' ? [] : [`--test-timeout=${part === undefined ? 0 : 60 * 60_000}`]
+const timeLimit = part === 'core' ? {} : { timeoutMs: part === undefined ? 0 : 60 * 60_000 }
 // The suites of Curator and kazoo mostly wait, so they run together. Other files run one at a time, because
 // each starts a cluster and often JVMs as well.
 const byConcurrency = Map.groupBy(files, path => (path.endsWith('-suite.test.ts') ? 2 : 1))
 for (const [concurrency, group] of byConcurrency) {
   // `--test-force-exit` ends a file whose failed test left something running.
-  const flags = [`--test-concurrency=${concurrency}`, '--test-force-exit', ...timeLimit]
-  const run = { flags, files: group, env }
+  const flags = [`--test-concurrency=${concurrency}`, '--test-force-exit']
+  const run = { flags, files: group, env, ...timeLimit }
   const code = await (group.length > maxFilesInDetail ? runWithSummary([run]) : runInDetail(run))
   process.exitCode ||= code
 }

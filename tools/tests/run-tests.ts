@@ -13,6 +13,8 @@ export interface Run {
   files: readonly string[]
   /** Additional environment variables. */
   env?: NodeJS.ProcessEnv
+  /** The time limit of each test, or 0 for none. Default: ten minutes. */
+  timeoutMs?: number
 }
 
 /** Runs with more files than this list files instead of tests. */
@@ -81,16 +83,16 @@ async function collect(run: Run, onResult: (result: Result) => void): Promise<vo
 
 /**
  * Output goes through a pipe, so that no test can tell whether it runs in a terminal. A test that hangs fails
- * after ten minutes, unless `flags` sets another limit.
+ * after `timeoutMs`.
  */
-function start({ flags, files, env }: Run, bugs: BugFile) {
+function start({ flags, files, env, timeoutMs = 600_000 }: Run, bugs: BugFile) {
   const isDebugged = flags.some(flag => flag.startsWith('--inspect'))
   const args = [
     ...process.execArgv,
     `--import=${import.meta.resolve('./resolver.mjs')}`,
     `--import=${import.meta.resolve('./guard-thread-pool.mjs')}`,
     '--test',
-    ...(isDebugged ? [] : ['--test-timeout=600000']),
+    ...(isDebugged ? [] : [`--test-timeout=${timeoutMs}`]),
     ...flags,
     ...files,
   ]
