@@ -1,7 +1,6 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { AlertRecord } from '@vivarium/monitor'
 import { episodeOf } from '@vivarium/monitor/internal'
-import { within } from '@vivarium/platform/internal/base'
-import { nodeClock } from '@vivarium/platform/node'
 import type { Incident, IncidentStatus, TimelineEvent } from '../../api/incidents.ts'
 import { alertEvents } from '../history/events.ts'
 import type { History } from '../history/history.ts'
@@ -57,7 +56,7 @@ export class Incidents {
     // status of an open incident does not depend on earlier alerts, so wait only briefly. The read continues,
     // and its result is cached for a later request.
     const isOpen = this.#live.snapshot(nowMs).alerts.some(alert => episodeOf(alert) === id)
-    const stored = await (isOpen ? within(nodeClock, storedAlertsTimeoutMs, reading) : reading)
+    const stored = await (isOpen ? Promise.race([reading, delay(storedAlertsTimeoutMs, null)]) : reading)
     const transitions = stored ?? this.#history.recentTransitions
     const { alerts, history: latest, brokers, servers } = this.#live.snapshot(nowMs)
     const samples = this.#history.recentBrokers
