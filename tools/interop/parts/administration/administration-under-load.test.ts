@@ -30,6 +30,8 @@ const settings = [
   'auto.leader.rebalance.enable=false',
   'auto.create.topics.enable=false',
   'replica.lag.time.max.ms=5000',
+  // No broker is killed, and Apache's broker exits if a busy machine lets its session expire during startup.
+  'zookeeper.session.timeout.ms=30000',
 ]
 
 class Story implements AsyncDisposable {
