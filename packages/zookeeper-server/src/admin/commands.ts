@@ -89,7 +89,7 @@ const commands: Readonly<Record<string, Command>> = {
   ruok: always(() => ({})),
   server_stats: command(serverStats, 'srvr'),
   set_trace_mask: always(
-    () => ({ error: 'This server has no trace mask: change log levels instead' }),
+    () => ({ error: 'This server has no trace mask. To log every write, set audit.enable=true' }),
     'stmk',
   ),
   snapshot: command(() => ({ error: 'Request it over HTTP' }), 'snap'),
