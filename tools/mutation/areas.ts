@@ -7,12 +7,15 @@ export const areas: Readonly<Record<string, { sources: string[]; tests: string[]
     sources: [
       'log-storage/src/{compaction/compaction,integrity/{survey,salvage},log-catalogue,retention}.ts',
     ],
-    tests: ['log-storage/test/{{survey,log-catalogue,retention,damage}.unit,compaction}.test.ts'],
+    tests: [
+      'log-storage/test/{survey,log-catalogue,retention,damage,old-formats}.unit.test.ts',
+      'log-storage/test/{compaction,a-partitions-log,start-and-end.unit}.test.ts',
+    ],
   },
   replication: {
     sources: ['broker/src/replication/{truncation,isr-changes,outdated-followers}.ts'],
     tests: [
-      'broker/test/{following-a-leader,high-watermark,in-sync-replicas}.unit.test.ts',
+      'broker/test/{following-a-leader,in-sync-replicas}.unit.test.ts',
       'broker/test/simulation/deletion/outdated-followers.thorough.test.ts',
     ],
   },

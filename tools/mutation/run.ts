@@ -1,6 +1,7 @@
 // `npm run mutate -- [AREA …] [--count N] [--seed TEXT]`: mutation testing. Stryker generates the mutants,
 // and this runs the nearest tests on a random sample of N in each area. Stryker's own runner cannot sample,
-// and all mutants would take hours.
+// and all mutants would take hours. A survivor runs every stage of its area's tests; `--stages N` runs only the
+// first N stages, which are the fastest.
 // `npm run mutate -- invariants [MODULE …]` applies the hand-written mutants of `invariants/` instead.
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -22,11 +23,18 @@ interface Mutant {
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { count: { type: 'string', default: '15' }, seed: { type: 'string', default: `${Date.now()}` } },
+  options: {
+    count: { type: 'string', default: '15' },
+    seed: { type: 'string', default: `${Date.now()}` },
+    stages: { type: 'string', default: 'Infinity' },
+  },
 })
 if (positionals[0] === 'invariants') process.exit((await checkInvariants(positionals.slice(1))) ? 0 : 1)
-if (!positionals.every(name => Object.hasOwn(areas, name)) || !(Number(values.count) > 0)) {
-  console.error(`usage: npm run mutate -- [${Object.keys(areas).join(' | ')}] [--count N] [--seed TEXT]`)
+const [count, maxStages] = [Number(values.count), Number(values.stages)]
+if (!positionals.every(name => Object.hasOwn(areas, name)) || !(count > 0 && maxStages >= 1)) {
+  console.error(
+    `usage: npm run mutate -- [${Object.keys(areas).join(' | ')}] [--count N] [--seed TEXT] [--stages N]`,
+  )
   console.error('       npm run mutate -- invariants [MODULE ...]')
   process.exit(2)
 }
@@ -38,7 +46,7 @@ const { Instrumenter } = await import(pathToFileURL(stryker).href)
 for (const name of positionals.length > 0 ? positionals : Object.keys(areas)) {
   const { sources, tests } = areas[name]!
   const stages = []
-  for (const pattern of tests) {
+  for (const pattern of tests.slice(0, maxStages)) {
     const startMs = performance.now()
     if ((await runTests(pattern, {}, 600_000)) !== 'survived')
       throw new Error(`${pattern} fails without a mutant`)
@@ -47,9 +55,7 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(areas)) {
   const all = await mutantsIn(sources.flatMap(filesOf))
   const rankOf = ({ id }: Mutant) => hash('sha1', `${values.seed} ${id}`)
   const counts: Record<Outcome, number> = { killed: 0, 'timed out': 0, survived: 0 }
-  for (const mutant of all
-    .toSorted((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1))
-    .slice(0, Number(values.count))) {
+  for (const mutant of all.toSorted((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1)).slice(0, count)) {
     const { title, ...module } = apply(mutant)
     let outcome: Outcome = 'survived'
     for (const { pattern, timeoutMs } of stages)
@@ -78,6 +84,6 @@ function apply({ fileName, location: { start, end }, replacement, mutatorName }:
   return {
     url: pathToFileURL(fileName).href,
     source: text.slice(0, from) + code + text.slice(to),
-    title: `${fileName}:${start.line + 1}: ${brief(text.slice(from, to))} → ${brief(replacement)}`,
+    title: `${fileName}:${start.line + 1}:${start.column + 1}: ${brief(text.slice(from, to))} → ${brief(replacement)}`,
   }
 }
