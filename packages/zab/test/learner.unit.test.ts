@@ -132,6 +132,12 @@ test('after a truncation or a snapshot, the next transaction is the one that fol
   }
 })
 
+test('a learner with a corrupt log recovers from the leader’s snapshot', () => {
+  const { learner } = learnerOf({ needsDatabase: true })
+  const [, work] = give(learner, { kind: 'leader-info', epoch: 5n }, { kind: 'snap', zxid: 0x4_0000_0002n })
+  assert.deepEqual(work, { kind: 'restore', zxid: 0x4_0000_0002n })
+})
+
 test('a transaction is pending from its proposal to its commit', () => {
   const { learner } = learnerOf({ acceptedEpoch: 5n })
   const pending = () => [1n, 2n].map(number => learner.isPending((5n << 32n) + number))

@@ -225,6 +225,7 @@ test('a server that prefers not to lead abstains, and then votes for a candidate
     const one = yielding()
     assert.ok(one.vote() < 0n)
     assert.equal(one.hear(2n, 2n, { round }), '2: 2, 3: 2')
+    assert.equal(one.election.vote.round, round > 2n ? round : 2n, 'it votes in the later of the two rounds')
   }
 })
 
@@ -246,6 +247,13 @@ test('a server that prefers not to lead eventually votes for itself if no other 
   const { election, vote } = yielding()
   while (vote() !== 1n && election.nextDeadlineMs <= 1_000) election.elapse(election.nextDeadlineMs)
   assert.equal(vote(), 1n)
+})
+
+test('a server that prefers not to lead concludes the election if its own vote completes the quorum', () => {
+  const { election, decisions, hear } = yielding()
+  hear(2n, 2n, { round: 2n })
+  election.elapse(200)
+  assert.deepEqual(decisions, ['2 followed'])
 })
 
 test('a follower abandons the leader that it elected if that leader reports the state FOLLOWING', () => {

@@ -90,6 +90,24 @@ test('discovery rejects a learner with a newer history, and does not count one t
   assert.equal(said().length, 1, 'without a quorum it gives up')
 })
 
+test('discovery compares the epochs of two histories before their last transactions', () => {
+  const { leader, said } = leaderOf({ acceptedEpoch: 5n, currentEpoch: 4n, lastZxid: 0x3_0000_0002n })
+  for (const sid of [2n, 3n]) leader.learnerInfo(sid, 5n, 0)
+  leader.acceptedEpochDurable()
+  said()
+  leader.ackEpoch(2n, 5n, 0x3_0000_0001n, 0)
+  assert.match(said().join(), /^refuse 2/)
+  leader.ackEpoch(3n, 3n, 0x3_0000_0009n, 0)
+  assert.deepEqual(said(), ['write currentEpoch 6'])
+})
+
+test('an acknowledgement of NEWLEADER counts only once, and only for the leader’s epoch', () => {
+  const { leader, said } = established()
+  leader.ack(2n, 5n << 32n, 0)
+  leader.ack(3n, 4n << 32n, 0)
+  assert.deepEqual([said(), leader.synced], [[], [1n, 2n]])
+})
+
 test('the only voter leads immediately', () => {
   const { leader, said } = leaderOf({ acceptedEpoch: 4n, currentEpoch: 4n, lastZxid: 0x4_0000_0002n }, [1n])
   assert.deepEqual(said(), ['write acceptedEpoch 5'])
@@ -113,6 +131,15 @@ test('transactions are committed in order, once a quorum has them on disk', () =
   assert.deepEqual(said(), [], 'one that has no vote does not count')
   leader.ack(3n, 0x5_0000_0003n, 0)
   assert.deepEqual(said(), ['commit 500000003'])
+})
+
+test('an acknowledgement also completes the quorum of earlier transactions', () => {
+  const { leader, said } = established()
+  for (const zxid of [0x5_0000_0001n, 0x5_0000_0002n]) leader.propose(zxid, entry)
+  leader.ack(1n, 0x5_0000_0001n, 0)
+  said()
+  leader.ack(2n, 0x5_0000_0002n, 0)
+  assert.deepEqual(said(), ['commit 500000001'])
 })
 
 test('when a learner is synchronised again, its earlier acknowledgements do not count', () => {
@@ -174,6 +201,20 @@ test('a leader removed by a reconfiguration commits it, then hands over to the v
   assert.deepEqual(said(), [])
   leader.learnerGone(3n)
   assert.deepEqual(said(), ['give up: server 3 is the leader in the new configuration'])
+})
+
+test('a leader hands over neither to itself nor to a voter that lacks the reconfiguration', () => {
+  const { leader, said } = established()
+  leader.propose(0x5_0000_0001n, entry, { rule: majority([1n, 2n, 3n]), mayLead: false })
+  said()
+  for (const sid of [1n, 3n]) leader.ack(sid, 0x5_0000_0001n, 0)
+  assert.deepEqual(said(), ['commit 500000001, then 3 leads'])
+})
+
+test('initLimit does not depose an established leader', () => {
+  const { leader, said } = established()
+  leader.initTimedOut()
+  assert.deepEqual(said(), [])
 })
 
 test('a new leader also needs a quorum of a proposed configuration, and then applies it', () => {
@@ -302,6 +343,7 @@ test('DIFF, TRUNC or SNAP is chosen by the learner’s last transaction', () => 
   const gap = planSync((1n << 32n) | 4n, [at(1n, 3n), at(1n, 6n)], (1n << 32n) | 6n, false)
   assert.deepEqual(gap.mode === 'trunc' && [gap.zxid, gap.txns.length], [(1n << 32n) | 3n, 1])
   assert.equal(continuePlan(5n, null).mode, 'snap')
+  assert.equal(continuePlan(5n, []).mode, 'snap')
 })
 
 /** Creates an election that records its messages and decision. */
@@ -420,6 +462,23 @@ test('a voter that must not vote is not counted and cannot lead', () => {
   election.received(candidacy(3n, 2n, { zxid: 9n }), 1_001)
   election.elapse(2_000)
   assert.deepEqual([decided, election.vote.leader], [[peerState.OBSERVING], 2n])
+})
+
+test('a voter that must not vote does not lead, even if all others vote for it', () => {
+  const { election, decided } = electionOf(1n)
+  election.reconfigure({ current: majority([1n, 2n, 3n]), next: null, isObserver: true })
+  election.start({ lastZxid: 7n, peerEpoch: 1n }, 0)
+  for (const sender of [2n, 3n]) election.received(candidacy(sender, 1n), 1)
+  election.elapse(1_000)
+  assert.deepEqual(decided, [])
+})
+
+test('a voter that only observes a leader does not count towards that leader’s quorum', () => {
+  const { election, decided } = electionOf(1n)
+  election.start({ lastZxid: 7n, peerEpoch: 1n }, 0)
+  election.received(candidacy(3n, 3n, { state: peerState.LEADING }), 1)
+  election.received(candidacy(2n, 3n, { state: peerState.OBSERVING }), 2)
+  assert.deepEqual(decided, [])
 })
 
 test('a leader is told if a voter that was unreachable turns out to be the better candidate', () => {
