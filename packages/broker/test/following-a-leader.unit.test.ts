@@ -104,6 +104,8 @@ test('a follower truncates its log where it diverges from its leader’s', () =>
   check('1@0 2@12 4@13 |15', { epoch: 3, endOffset: 14 }, 13)
   check('1@0 |15', { epoch: -1, endOffset: 11 }, 11)
   check('1@0 |15', { epoch: -1, endOffset: -1 }, 8)
+  // An outdated follower must discard everything, even the records below its high watermark.
+  check('1@0 |15', { epoch: 1, endOffset: 0 }, 0)
   check('|15', { epoch: 2, endOffset: 11 }, 11)
   check('|9', { epoch: 2, endOffset: 11 }, 9)
 })

@@ -37,3 +37,13 @@ test('a backup can neither replace nor end the pause of another backup', async (
   assert.equal(commits.resume(2), false)
   assert.equal(commits.resume(1), true)
 })
+
+test('commits that wait for a pause continue when it ends', async () => {
+  const { commits } = scene()
+  await commits.pause(1, 1_000)
+  const { ended } = commits
+  const state = () => Promise.race([ended, 'waiting'])
+  assert.equal(await state(), 'waiting')
+  commits.resume(1)
+  assert.notEqual(await state(), 'waiting')
+})

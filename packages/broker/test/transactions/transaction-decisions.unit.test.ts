@@ -111,5 +111,52 @@ test('in protocol 2 a producer gets a new id with the end of the transaction tha
   const committed = decide.complete(committing, 0)
   assert.deepEqual(decide.successor(committed), next)
   assert.equal(decide.endWithNewEpoch(committed, last, true, -1, 0), errorCode.NONE)
+  const fenced = { ...last, producerEpoch: decide.lastEpoch - 1 }
+  assert.equal(decide.endWithNewEpoch(committed, fenced, true, -1, 0), errorCode.INVALID_PRODUCER_ID_MAPPING)
   assert.equal(stored(decide.addPartitions(committed, next, ['orders 0'], 2, 0)).status, 'Ongoing')
+})
+
+test('a producer with another id can neither extend nor end a transaction, even with the same epoch', () => {
+  const open = ongoing()
+  const stranger = { producerId: 5, producerEpoch: open.producerEpoch }
+  const refusal = errorCode.INVALID_PRODUCER_ID_MAPPING
+  for (const current of [open, null]) {
+    assert.equal(decide.addPartitions(current, stranger, ['orders 1'], 0, 0), refusal)
+    assert.equal(decide.end(current, stranger, true, 0), refusal)
+    assert.equal(decide.endWithNewEpoch(current, stranger, true, -1, 0), refusal)
+  }
+  assert.equal(initialize(open, stranger), errorCode.PRODUCER_FENCED)
+})
+
+test('a producer that missed its new producer id may ask again, but only with its last epoch', () => {
+  const last = { ...stored(initialize(null)), producerId: 5, producerEpoch: decide.lastEpoch }
+  const renewed = stored(initialize(last, last))
+  assert.deepEqual(initialize(renewed, last), renewed)
+  assert.equal(initialize(renewed, { ...last, producerId: 4 }), errorCode.PRODUCER_FENCED)
+  assert.equal(initialize(renewed, { producerId: 5, producerEpoch: 0 }), errorCode.PRODUCER_FENCED)
+})
+
+test('a replaced producer cannot obtain the epoch of its successor by recovering or aborting', () => {
+  const first = stored(initialize(null))
+  const second = stored(initialize(first))
+  const third = stored(initialize(second))
+  for (const replaced of [first, second]) {
+    assert.equal(initialize(third, replaced), errorCode.PRODUCER_FENCED)
+    assert.equal(decide.endWithNewEpoch(third, replaced, false, -1, 0), errorCode.PRODUCER_FENCED)
+  }
+})
+
+test('a producer keeps its id while it has epochs left, and while its transaction is open', () => {
+  assert.equal(decide.needsProducerId(stored(initialize(null)), null), false)
+  assert.equal(decide.needsSuccessor(ongoing()), false)
+  assert.equal(decide.needsProducerId({ ...ongoing(), producerEpoch: decide.lastEpoch }, null), false)
+})
+
+test('a transactional id expires only after it was idle for long enough, and never during a transaction', () => {
+  const expiringAt = (nowMs: number) =>
+    decide.transactionStatuses.filter(status =>
+      decide.hasExpired({ ...ongoing(), status, updatedMs: 10 }, nowMs, 100),
+    )
+  assert.deepEqual(expiringAt(109), [])
+  assert.deepEqual(expiringAt(110), ['Empty', 'CompleteCommit', 'CompleteAbort'])
 })
