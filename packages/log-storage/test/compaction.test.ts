@@ -231,6 +231,23 @@ test('records of aborted transactions are removed, and their markers when no rea
   t.append('e=1', transaction(7, 3))
 })
 
+test('a marker outlives its transaction’s records by delete.retention.ms, so that slow readers learn the outcome', async () => {
+  const t = await CompactedLog.open({ deleteRetentionMs: hour })
+  for (const baseSequence of [0, 1]) {
+    t.append(`a=${baseSequence}`, { producerId: 7, producerEpoch: 0, baseSequence, isTransactional: true })
+    t.end(7, 'commit')
+  }
+  // The first pass removes the old record, and the second gives its marker a delete horizon.
+  await t.compact()
+  await t.compact()
+  await t.directory.world.pass(hour / 2)
+  await t.compact()
+  assert.deepEqual([await t.contents(), t.log.expiredTombstones.endOffset], ['1:marker 2:a=1 3:marker', 0])
+  await t.directory.world.pass(hour)
+  await t.compact()
+  assert.deepEqual([await t.contents(), t.log.expiredTombstones.endOffset], ['2:a=1 3:marker', 2])
+})
+
 test('the result of a compaction survives a power loss', async () => {
   const t = await CompactedLog.open()
   for (let i = 0; i < 100; i++) t.append(`key${i % 50}=${i} same=${i}`)

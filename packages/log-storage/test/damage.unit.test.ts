@@ -170,3 +170,17 @@ test('a segment that has lost its end keeps the offsets that it provably had, as
   const reopened = (await machine.open()).get('t', 0)!
   assert.deepEqual([reopened.logEndOffset, reopened.isDamaged], [10, true])
 })
+
+test('the offsets of a segment whose file has disappeared count as damaged, even in a compacted log', async () => {
+  const machine = new SimulatedDirectory(1)
+  machine.isScrubbed = true
+  const directory = await machine.open()
+  const written = await machine.run(directory.create('t', 0))
+  for (let n = 0; n < 3; n++) written.appendAsLeader(batch(['x'.repeat(600)]), 0, 'client')
+  await machine.run(directory.close())
+  await machine.run(machine.doors.disk.remove('/logs/t-0/00000000000000000001.log'))
+
+  const log = (await machine.open({ cleanupPolicy: ['compact'] })).get('t', 0)!
+  assert.deepEqual(await machine.run(valuesFrom(log, 1)), [], 'a reader does not skip the lost record')
+  await machine.world.until('the read has revealed the damage', 1_000, () => log.isDamaged)
+})

@@ -54,6 +54,13 @@ test('segment.ms counts from the first timestamp to that of the new batch, or by
   }
 })
 
+test('segment.jitter.ms closes a segment early, but by no more than its value', () => {
+  const config = { ...smallLog, segmentMs: 500, segmentJitterMs: 100 }
+  const rolls = (maxTimestampMs: number) =>
+    logOf([0], [0]).mustRollFor({ ...small, maxTimestampMs }, config, 0)
+  assert.deepEqual([rolls(400), rolls(500)], [false, true])
+})
+
 test('a compacted log closes segments soon enough for max.compaction.lag.ms', () => {
   const config = { ...smallLog, segmentMs: 500, maxCompactionLagMs: 100 }
   const batch = { ...small, maxTimestampMs: 101 }

@@ -178,6 +178,78 @@ test('a snapshot keeps what the next batch is compared with, and a damaged one i
   }
 })
 
+test('after a snapshot is loaded, retries are recognised, and readers stop at the oldest open transaction', () => {
+  const state = new ProducerState()
+  const retried = batch({ id: 2, offset: 1, count: 2, isTransactional: true })
+  state.update(marker(true, { id: 1 }))
+  state.update(retried)
+  state.update(batch({ id: 1, offset: 3, isTransactional: true }))
+  const restored = new ProducerState()
+  restored.decode(state.encode())
+  assert.deepEqual(answer(restored, retried), { firstOffset: 1, timestampMs: 1 })
+  assert.equal(restored.transactions.firstOpenOffset, 1)
+})
+
+test('loading an older snapshot forgets later batches, so that a truncated batch is not taken for a duplicate', () => {
+  const state = new ProducerState()
+  const snapshot = state.encode()
+  state.update(batch({}))
+  state.update(batch({ id: 8, offset: 1, isTransactional: true }))
+  state.decode(snapshot)
+  assert.deepEqual([answer(state, batch({})), state.transactions.firstOpenOffset], ['new', null])
+})
+
+test('an abort marker with a new epoch covers all batches of the transaction, and fences their producer', () => {
+  const state = new ProducerState()
+  for (const offset of [0, 1]) state.update(batch({ offset, sequence: offset, isTransactional: true }))
+  const aborted = state.update(marker(false, { offset: 2, epoch: 1 }))
+  assert.deepEqual(aborted, { producerId: 7, firstOffset: 0, lastOffset: 2, lastStableOffset: 3 })
+  assert.equal(answer(state, batch({ sequence: 2 })), 'INVALID_PRODUCER_EPOCH')
+  assert.equal(answer(state, batch({ epoch: 1 })), 'new')
+})
+
+test('a partition accepts the marker of a producer that never wrote to it', () => {
+  assert.equal(answer(new ProducerState(), marker(true), 'coordinator'), 'new')
+})
+
+test('a log knows which producers may have committed; in a snapshot, any marker may be a commit', () => {
+  const state = new ProducerState()
+  state.update(marker(true, { id: 1 }))
+  state.update(marker(false, { id: 1, epoch: 1 }))
+  state.update(marker(false, { id: 2 }))
+  state.update(batch({ id: 3, isTransactional: true }))
+  const among = (...ids: number[]) => Array.from(state.possibleCommits(new Set(ids)), ([id]) => id)
+  assert.deepEqual([among(1, 2, 3), among(1, 9), among(2, 3, 9)], [[1], [1], []])
+  state.decode(state.encode())
+  assert.deepEqual(among(1, 2, 3), [1, 2])
+})
+
+test('a pending verification survives one check for expired producers, but not two', () => {
+  const state = new ProducerState()
+  const admission = state.awaitAdmission({ producerId: 7, producerEpoch: 0 }, 0, false)
+  state.expire(0, 1_000)
+  assert.equal(admission.grant(), true)
+  state.expire(0, 1_000)
+  assert.equal(admission.grant(), false)
+})
+
+test('a marker that fences a producer also ends its pending verification', () => {
+  const state = new ProducerState()
+  const admission = state.awaitAdmission({ producerId: 7, producerEpoch: 0 }, 0, true)
+  state.update(marker(false, { epoch: 1 }))
+  assert.equal(admission.grant(), false)
+})
+
+test('a producer of old records gets time to retry after a restart, too', () => {
+  const state = new ProducerState()
+  state.update(batch({ timestampMs: 1 }))
+  state.decode(state.encode())
+  state.expire(5_000, 1_000)
+  assert.equal(state.size, 1)
+  state.expire(6_000, 1_000)
+  assert.equal(state.size, 0)
+})
+
 test('read_committed readers stop at the first transaction whose marker is not yet replicated', () => {
   const open = new OpenTransactions()
   for (const first of [10, 20, 30]) open.begin(first)
