@@ -15,7 +15,7 @@ export const areas: Readonly<Record<string, { sources: string[]; tests: string[]
   replication: {
     sources: ['broker/src/replication/{truncation,isr-changes,outdated-followers}.ts'],
     tests: [
-      'broker/test/{following-a-leader,in-sync-replicas}.unit.test.ts',
+      'broker/test/{following-a-leader,in-sync-replicas,outdated-followers}.unit.test.ts',
       'broker/test/simulation/deletion/outdated-followers.thorough.test.ts',
     ],
   },
@@ -29,7 +29,10 @@ export const areas: Readonly<Record<string, { sources: string[]; tests: string[]
   zab: { sources: ['zab/src/*.ts'], tests: ['zab/test/*.unit.test.ts', 'zab/test/exhaustive.slow.test.ts'] },
   backup: {
     sources: ['backup/src/take/{partition-copy,tombstones}.ts'],
-    tests: ['backup/test/tombstones.slow.test.ts', 'backup/test/simulated.slow.test.ts'],
+    tests: [
+      'backup/test/{partition-copy.thorough,tombstones.slow}.test.ts',
+      'backup/test/simulated.slow.test.ts',
+    ],
   },
   comparisons: {
     sources: [
