@@ -86,7 +86,7 @@ export class Leader {
   readonly #effects: LeaderEffects
   readonly #own: LeaderHistory
   #phase: 'discovery' | 'synchronization' | 'broadcast' | 'handing over' | 'over' = 'discovery'
-  /** The next leader, if a reconfiguration has removed this one. */
+  /** The next leader, if a reconfiguration has removed this one or changed its address. */
   #successor: Sid | null = null
   #epoch: bigint | null = null
   #highestAccepted: bigint
@@ -350,7 +350,10 @@ export class Leader {
     this.#effects.commit(zxid, entry, this.#successor)
   }
 
-  /** Returns the voter with the newest log. A quorum is known to have `zxid`. */
+  /**
+   * Returns the other voter with the newest log. A quorum is known to have `zxid`, but this server may be
+   * that quorum by itself. It is then its own successor, at its new address.
+   */
   #mostAdvancedVoter(zxid: bigint): Sid {
     let best: Sid | null = null
     for (const sid of this.#rule.voters) {
@@ -358,8 +361,7 @@ export class Leader {
       const isCandidate = sid !== this.#myId && acked >= zxid && this.#rule.weightOf(sid) > 0
       if (isCandidate && (best === null || acked > this.#acked.get(best)!)) best = sid
     }
-    assert(best !== null, 'a quorum of the new configuration has acknowledged it')
-    return best
+    return best ?? this.#myId
   }
 
   /** Returns the newest transaction up to `limit` that a quorum has on disk; −1 if there is none. */
@@ -452,6 +454,9 @@ export class Leader {
   /** Call this every tick. Steps down if a quorum has been silent for `limitMs`. */
   checkQuorum(nowMs: number, limitMs: number): void {
     if (this.#phase !== 'broadcast' && this.#phase !== 'handing over') return
+    // No other server will take over. Stepping down right after the commit could have cut off its reply.
+    if (this.#successor === this.#myId)
+      return this.#giveUp('this server must be elected again, because its quorum address has changed')
     const alive = [this.#myId]
     for (const sid of this.#newLeaderAcks) {
       if (sid !== this.#myId && nowMs - (this.#heard.get(sid) ?? Number.NEGATIVE_INFINITY) <= limitMs)

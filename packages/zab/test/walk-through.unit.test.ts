@@ -211,6 +211,16 @@ test('a leader hands over neither to itself nor to a voter that lacks the reconf
   assert.deepEqual(said(), ['commit 500000001, then 3 leads'])
 })
 
+test('a leader that changes its address and is a quorum by itself commits the change, then steps down', () => {
+  const { leader, said } = established()
+  leader.propose(0x5_0000_0001n, entry, { rule: majority([1n]), mayLead: false })
+  said()
+  for (const sid of [1n, 2n]) leader.ack(sid, 0x5_0000_0001n, 0)
+  assert.deepEqual(said(), ['commit 500000001, then 1 leads'])
+  leader.checkQuorum(0, 1_000)
+  assert.match(said().join(), /^give up: this server must be elected again/)
+})
+
 test('initLimit does not depose an established leader', () => {
   const { leader, said } = established()
   leader.initTimedOut()

@@ -101,6 +101,24 @@ test('a member whose role or client port changes continues with the new one', as
   await during(world, atNewPort.create('/through-the-observer'))
 })
 
+test('the only voter can change its quorum port, and leads again on the new port', async () => {
+  const { world, ensemble } = await serving({ ...dynamic, standaloneEnabled: 'false' })
+  const leader = leaderOf(ensemble)
+  const zookeeper = clientOn('10.0.1.2', world, `${leader.host}:2181`)
+  await during(world, zookeeper.connected())
+  const lines = [1, 2, 3].map(id =>
+    id === leader.id
+      ? serverLine(id).replace(':2888', ':2889')
+      : serverLine(id).replace(':participant', ':observer'),
+  )
+  await during(world, zookeeper.reconfig({ members: lines.join(',') }))
+  const observers = () =>
+    ensemble.members.filter(member => member.isServing && member.server?.role === 'observer')
+  await world.until('the others observe', 10_000, () => observers().length === 2)
+  await during(world, zookeeper.connected())
+  await during(world, zookeeper.create('/after'))
+})
+
 test('all servers may use the same client port on every interface', async () => {
   const { world, ensemble, zookeeper } = await serving()
   await startJoiner(world, ensemble)
