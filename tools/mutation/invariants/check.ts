@@ -4,19 +4,29 @@ import { pathToFileURL } from 'node:url'
 import { runTests } from '../run-tests.ts'
 import { breaches } from './index.ts'
 
+const timeoutMs = 300_000
+
 /**
  * Breaks each invariant of the modules whose paths contain one of `words`, or of all modules, and returns
- * whether the tests have noticed every breach. `.ci/run` shows that those tests pass without a breach.
+ * whether the tests have noticed every breach.
  */
 export async function checkInvariants(words: readonly string[]): Promise<boolean> {
   const chosen = breaches.filter(({ file }) => words.length === 0 || words.some(word => file.includes(word)))
+  const passing = new Set<string>()
   let caught = 0
   for (const { file, right, wrong, test, title } of chosen) {
+    // A test that depends on its neighbours fails when it runs alone, and would seem to catch any breach.
+    const name = `${test}: ${title}`
+    if (!passing.has(name) && (await runTests(test, {}, timeoutMs, title)) !== 'survived') {
+      console.log(`fails without a breach: ${name}`)
+      continue
+    }
+    passing.add(name)
     const url = pathToFileURL(`packages/${file}`)
     const source = readFileSync(url, 'utf8').replace(right, () => wrong)
     // This throws for a syntax error, which would fail any test.
     stripTypeScriptTypes(source)
-    const outcome = await runTests(test, { url, source }, 300_000, title)
+    const outcome = await runTests(test, { url, source }, timeoutMs, title)
     if (outcome === 'killed') caught++
     else console.log(`${outcome}: ${file}: ${right} → ${wrong || 'nothing'}`)
   }
