@@ -11,7 +11,7 @@ import { S3Store } from '../src/index.ts'
 import { contentOf, PermanentStoreError } from '../src/remote/object-store.ts'
 import { isolateSdk } from './mock-bucket.ts'
 
-// `tools/interop/parts/storage/remote-stores.test.ts` runs the whole contract against a real service. These cases need
+// `tools/interop/parts/buckets/remote-stores.test.ts` runs the whole contract against a real service. These cases need
 // none.
 
 isolateSdk()
