@@ -128,8 +128,14 @@ const episodes: Record<string, (run: Run) => Promise<void>> = {
       site.pause(site.except(site.leader), site.world.chance.between(500, 8_000)),
     ),
 
-  'all servers pause': run =>
-    assertHarmless(run, ({ site }) => site.pause(site.members, site.world.chance.between(500, 8_000))),
+  'all servers pause': async run => {
+    const { site } = run
+    const suspicions = () => site.members.map(({ log }) => log.split('and may have failed').length)
+    const before = suspicions()
+    await assertHarmless(run, () => site.pause(site.members, site.world.chance.between(500, 8_000)))
+    // Other guards would prevent the election, so check the suspicions too.
+    assert.deepEqual(suspicions(), before, 'no server suspects another because of its own pause')
+  },
 
   'the leader pauses briefly': run =>
     assertHarmless(run, ({ site }) => site.pause([site.leader], site.world.chance.between(100, 750))),
