@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
@@ -96,4 +96,16 @@ test('installed-package tests and interop tests are excluded, even if the reposi
   t.after(() => process.chdir(before))
   process.chdir(clone)
   assert.deepEqual(testFilesIn('tools'), [join('tools', 'own.test.ts')])
+})
+
+test('a script of CI gets its arguments unchanged, and fails if it is killed', {
+  skip: process.platform === 'win32' && 'needs a POSIX shell',
+}, async () => {
+  await using folder = await temporaryFolder()
+  const scripts = { print: "printf '[%s]'", killed: 'kill -KILL $$' }
+  writeFileSync(join(folder.path, 'package.json'), JSON.stringify({ scripts }))
+  const run = (...args: string[]) =>
+    spawnSync(join(process.cwd(), '.ci/script'), args, { cwd: folder.path, encoding: 'utf8' })
+  assert.equal(run('print', '--part', 'a $b').stdout, '[--part][a $b]')
+  assert.equal(run('killed').signal, 'SIGKILL')
 })
