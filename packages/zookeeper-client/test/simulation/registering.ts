@@ -35,8 +35,9 @@ export function registering(site: RecipeSite): Workload {
     registered.add(process)
     site.acknowledged++
     const identity = async () => {
-      await zk.retry(() => zk.sync())
-      return (await zk.retry(() => zk.exists(presence.path)))?.czxid
+      // By default, `retry` gives up after a minute, which is shorter than a long outage.
+      await zk.retry(() => zk.sync(), Number.POSITIVE_INFINITY)
+      return (await zk.retry(() => zk.exists(presence.path), Number.POSITIVE_INFINITY))?.czxid
     }
     const original = await identity()
     const mustKeep = site.isCalm && isClearlyNewer && !presence.isReplaced
