@@ -8,6 +8,7 @@ import {
   readdirSync,
   rmSync,
   statfsSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -29,6 +30,7 @@ const disks = [
   { broker: 4, megabytes: 2 },
   { broker: 4, megabytes: 40 },
 ].map((disk, index) => ({ ...disk, path: join(folder, `disk-${index}`) }))
+const reserveBytes = 1_000_000
 const indexes = Array.from({ length: 12 }, (_, index) => index)
 const mounted: string[] = []
 const servers: ServerProcess[] = []
@@ -64,8 +66,11 @@ function start(program: 'zookeeper-server' | 'broker', lines: readonly string[])
 }
 
 /** Fills the disk of one of the first three brokers with another program's file. */
-function leaveFree(broker: number, leftBytes: number): void {
+async function leaveFree(broker: number, leftBytes: number): Promise<void> {
   const { path } = disks[broker - 1]!
+  // A broker writes its ballast file in the background, which must not happen after the measurement.
+  const ballast = join(path, 'kafka', '.disk-reserve')
+  await until(() => statSync(ballast, { throwIfNoEntry: false })?.size === reserveBytes / 2)
   const { freeBytes } = fileSystemSpace(statfsSync(path))
   appendFileSync(join(path, 'filler'), Buffer.alloc(Math.max(0, freeBytes - leftBytes)))
 }
@@ -88,7 +93,7 @@ test('drain and rebalance respect the free space of nearly full disks', { skip }
       'zookeeper.connection.timeout.ms=120000',
       'min.insync.replicas=2',
       'auto.leader.rebalance.enable=false',
-      'vivarium.disk.reserve.bytes=1000000',
+      `vivarium.disk.reserve.bytes=${reserveBytes}`,
       // A slow machine must not make a broker count as failed.
       'vivarium.fast.failover.enable=false',
     ])
@@ -112,7 +117,7 @@ test('drain and rebalance respect the free space of nearly full disks', { skip }
   await t.test(
     'an added broker relieves a full broker, and stores the replicas on the disk where they fit',
     async () => {
-      leaveFree(1, 500_000)
+      await leaveFree(1, 500_000)
       await until(() => servers[1]!.output.includes('has no space left'))
       await until(async () => {
         await writeToAll(50_000)
@@ -128,7 +133,7 @@ test('drain and rebalance respect the free space of nearly full disks', { skip }
   await t.test(
     'a drain is rejected if the other brokers lack disk space, and every partition still accepts writes',
     async () => {
-      for (const broker of [1, 2, 3]) leaveFree(broker, 4_500_000)
+      for (const broker of [1, 2, 3]) await leaveFree(broker, 4_500_000)
       for (const flags of [['--dry-run'], []]) {
         const { exitCode, stderr } = await run('drain', '4', ...flags)
         assert.match(stderr, /The replicas of broker 4 do not fit.*Fix: add a broker/s)
