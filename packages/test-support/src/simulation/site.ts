@@ -63,7 +63,12 @@ export class BrokerSite {
    * all topics. The broker gives the wrong responses only briefly, and stops before a client would conclude
    * that the topic is really missing.
    */
-  #answerEarly({ earlyRequests }: Pick<KafkaBroker, 'earlyRequests'>): void {
+  #answerEarly({ earlyRequests, metadata }: Pick<KafkaBroker, 'earlyRequests' | 'metadata'>): void {
+    // Apache's controller announces the brokers before the topics, whereas ours announces both at once.
+    // Clients ignore a response that names no broker.
+    const all = this.cluster.brokers.map(({ id, host }) => ({ id, host, port: 9092, rack: null }))
+    const known = metadata.brokers.bind(metadata)
+    metadata.brokers = listenerName => (earlyRequests.isClusterKnown ? known(listenerName) : all)
     let untilMs: number | null = null
     const wait = earlyRequests.wait.bind(earlyRequests)
     earlyRequests.wait = sizeBytes => {
