@@ -6,8 +6,9 @@ import {
   errorCode,
   type Field,
   type Fields,
+  UnsupportedVersionError,
 } from '@vivarium/kafka-protocol'
-import type { Dialect, SeenRequest } from './request-gate.ts'
+import { type Dialect, type SeenRequest, unknownRequest } from './request-gate.ts'
 
 const produceKey = 0
 
@@ -20,6 +21,16 @@ export class KafkaDialect implements Dialect {
   client = ''
 
   read(frame: Buffer): SeenRequest {
+    try {
+      return this.#decode(frame)
+    } catch (error) {
+      // A client that is newer than the broker begins with an unknown version of ApiVersions (KIP-511).
+      if (error instanceof UnsupportedVersionError) return unknownRequest
+      throw error
+    }
+  }
+
+  #decode(frame: Buffer): SeenRequest {
     const { api, apiVersion, correlationId, clientId, body } = decodeRequest(frame)
     this.client = clientId ?? ''
     const request = body as Struct

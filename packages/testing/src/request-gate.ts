@@ -61,6 +61,15 @@ export interface SeenRequest {
   refusal: (error: string) => Uint8Array
 }
 
+/** A request that a dialect cannot decode. No fault has its name, so the server responds to it or rejects it. */
+export const unknownRequest: SeenRequest = {
+  name: '',
+  isAnswered: true,
+  refusal: () => {
+    throw new Error('a request that cannot be decoded cannot be refused')
+  },
+}
+
 /** Decodes the requests and responses of one connection, for Kafka or ZooKeeper. */
 export interface Dialect {
   /** The client's name, once a request has contained it. */

@@ -1,8 +1,9 @@
 import { errorCode, opCode } from '@vivarium/zookeeper-protocol'
-import type { Dialect, SeenRequest } from './request-gate.ts'
+import { type Dialect, type SeenRequest, unknownRequest } from './request-gate.ts'
 
 const names = new Map<number, string>(Object.entries(opCode).map(([name, code]) => [code, name]))
 const notificationXid = -1
+const requestHeaderBytes = 8
 
 export const zooKeeperRequests: ReadonlySet<string> = new Set(['connect', ...names.values()])
 
@@ -20,6 +21,7 @@ export class ZooKeeperDialect implements Dialect {
       this.client = 'ZooKeeper client'
       return { name: 'connect', isAnswered: true, refusal: () => refusedSession }
     }
+    if (frame.length < requestHeaderBytes) return unknownRequest
     const xid = frame.readInt32BE(0)
     return {
       name: names.get(frame.readInt32BE(4)) ?? '',
