@@ -8,6 +8,9 @@ import { askHttp } from '../src/node/http-client.ts'
 const server = createServer((request, response) => {
   if (request.url === '/echo') request.pipe(response.writeHead(409, { method: request.method }))
   else if (request.url === '/unfinished') response.write('x'.repeat(100))
+  else if (request.url === '/without-length') request.socket.write('HTTP/1.0 200 OK\r\n\r\nthe first half')
+  else if (request.url === '/upgrade')
+    response.writeHead(101, { connection: 'upgrade', upgrade: 'h2c' }).end()
 }).listen(0, '127.0.0.1')
 await once(server, 'listening')
 after(() => server.close().closeAllConnections())
@@ -37,4 +40,23 @@ test('an invalid address is an ordinary error, and not a bug', async () => {
     name: 'Error',
     message: /not a valid URL/,
   })
+})
+
+test('an address with another scheme is an ordinary error, too', async () => {
+  await assert.rejects(askHttp(origin.replace('http', 'ftp'), patient), {
+    name: 'Error',
+    message: /must begin with http/,
+  })
+})
+
+test('a body without a length is not taken for complete when the deadline closes the connection', async () => {
+  await assert.rejects(askHttp(`${origin}/without-length`, { timeoutMs: 200 }), /no response within/)
+})
+
+test('a request fails if the server switches to another protocol', async () => {
+  await assert.rejects(askHttp(`${origin}/upgrade`, patient), /without a response/)
+})
+
+test('the body of a DELETE request arrives', async () => {
+  assert.equal((await askHttp(`${origin}/echo`, { ...patient, method: 'DELETE', body: 'thé' })).body, 'thé')
 })

@@ -36,7 +36,13 @@ export async function fetchAnswer(
       const trusted = process.getBuiltinModule('node:tls').rootCertificates.concat(ca)
       const options = { method, headers, signal, agent: false, ca: trusted }
       const response = await new Promise<IncomingMessage>((resolve, reject) =>
-        process.getBuiltinModule('node:https').request(url, options, resolve).on('error', reject).end(body),
+        process
+          .getBuiltinModule('node:https')
+          .request(url, options, resolve)
+          .on('error', reject)
+          // After status 101, Node closes the request without a response or an error.
+          .on('close', () => reject(new Error('the connection was closed without a response')))
+          .end(body),
       )
       status = response.statusCode!
       content = response
@@ -48,6 +54,8 @@ export async function fetchAnswer(
       if (sizeBytes > maxBytes) return { problem: `the response is larger than ${maxBytes} bytes` }
       chunks.push(chunk)
     }
+    // A body without a length ends with its connection, even if the deadline has closed that connection.
+    signal.throwIfAborted()
     return { status, body: new TextDecoder().decode(Buffer.concat(chunks)) }
   } catch (error) {
     const { message, cause } = error as Error & { cause?: Error }

@@ -24,17 +24,24 @@ export async function askHttp(url: string, request: HttpRequest): Promise<HttpRe
   const { timeoutMs, maxBytes = defaultMaxBytes, body, ...options } = request
   // Addresses come from users and peers, and Node's own TypeError would count as a bug.
   if (!URL.canParse(url)) throw new Error('the address is not a valid URL')
+  const { protocol } = new URL(url)
+  if (!/^https?:$/.test(protocol)) throw new Error('the address must begin with http:// or https://')
   // Most servers never send a request, and should not load these modules.
-  const client = process.getBuiltinModule(/^https:/i.test(url) ? 'node:https' : 'node:http')
+  const client = process.getBuiltinModule(protocol === 'https:' ? 'node:https' : 'node:http')
   const signal = AbortSignal.timeout(timeoutMs)
   try {
-    const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      client
-        .request(url, { ...options, signal }, resolve)
-        .on('error', reject)
-        .end(body),
-    )
-    return { status: response.statusCode!, headers: response.headers, body: await textOf(response, maxBytes) }
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const sent = client.request(url, { ...options, signal }, resolve).on('error', reject)
+      // After status 101, Node closes the request without a response or an error, and ignores the signal.
+      sent.on('close', () => reject(new Error('the connection was closed without a response')))
+      // Node would send the body of a DELETE request without its length.
+      if (body !== undefined) sent.setHeader('content-length', Buffer.byteLength(body))
+      sent.end(body)
+    })
+    const text = await textOf(response, maxBytes)
+    // A body without a length ends with its connection, even if the deadline has closed that connection.
+    signal.throwIfAborted()
+    return { status: response.statusCode!, headers: response.headers, body: text }
   } catch (error) {
     if (!signal.aborted) throw error
     throw Object.assign(new Error(`no response within ${timeoutMs / 1000} s`), {

@@ -39,11 +39,7 @@ export async function forward(
   { timeoutMs, trusted, serverName }: Forwarding,
 ): Promise<Response> {
   const { method, path, body } = asked
-  const headers = {
-    ...asked.headers,
-    [forwardHeader]: 'true',
-    'content-length': String(Buffer.byteLength(body)),
-  }
+  const headers = { ...asked.headers, [forwardHeader]: 'true' }
   const isSecure = to.scheme === 'https'
   const options = {
     method,
