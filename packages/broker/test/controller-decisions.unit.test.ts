@@ -1,15 +1,22 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorCode } from '@vivarium/kafka-protocol'
+import { bugsMetric } from '@vivarium/platform/internal/base'
 import { alterPartitions } from '../src/controller/alter-partition.ts'
 import { brokersChanged } from '../src/controller/broker-changes.ts'
 import { leaderAndIsrAnswered } from '../src/controller/control-answers.ts'
 import { shutDownBroker } from '../src/controller/controlled-shutdown.ts'
 import { elect } from '../src/controller/elections.ts'
-import { takeOver } from '../src/controller/failover.ts'
+import {
+  isrsChanged,
+  logDirsFailed,
+  preferredElectionRequested,
+  takeOver,
+} from '../src/controller/failover.ts'
 import { allocateProducerIds } from '../src/controller/producer-id-blocks.ts'
 import { topicsChanged } from '../src/controller/topic-changes.ts'
 import { deletionsRequested, replicasRemoved } from '../src/controller/topic-deletion.ts'
+import { suspicionPath } from '../src/metadata/suspicion-znode.ts'
 import { paths } from '../src/metadata/zookeeper-layout.ts'
 import { ask, cluster, kill, World } from './controller-world.ts'
 
@@ -387,4 +394,29 @@ test('a leader is told that a follower has left the ISR, even if the connection 
   world.run(brokersChanged(context))
   assert.deepEqual(world.state('orders', 0)!.isr, [1, 2])
   assert.ok(world.drain().includes('LeaderAndIsr→1 orders-0 leader=1 isr=1,2'))
+})
+
+test('a bug in reading a znode is counted, but invalid data in the znode is not', t => {
+  t.mock.method(process, 'emitWarning', () => {})
+  const notices = [`${paths.isrChanges}/1`, `${paths.logDirEvents}/1`, paths.preferredReplicaElection]
+  for (const path of [paths.topic('odd'), paths.broker(4), suspicionPath(1), ...notices]) {
+    for (const isPlanted of [false, true]) {
+      const { world, context } = cluster()
+      world.put(path, '{}')
+      if (isPlanted)
+        Object.defineProperty(world.znodes.get(path)!.data, 'length', {
+          get: () => assert.fail(new TypeError('planted')),
+        })
+      const before = bugsMetric.read()
+      for (const decide of [
+        topicsChanged,
+        brokersChanged,
+        isrsChanged,
+        logDirsFailed,
+        preferredElectionRequested,
+      ])
+        world.run(decide(context))
+      assert.equal(bugsMetric.read() > before, isPlanted, path)
+    }
+  }
 })

@@ -1,3 +1,4 @@
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import { readSuspicion, suspicionPath } from '../metadata/suspicion-znode.ts'
 import { paths, readBroker } from '../metadata/zookeeper-layout.ts'
 import { ControlBatch } from './control-batch.ts'
@@ -76,6 +77,7 @@ export function* readBrokers(context: ControllerContext): Deciding<Map<number, L
     try {
       brokers.set(id, liveBroker(id, znode.czxid, readBroker(id, znode.data)))
     } catch (error) {
+      reportIfBug(error)
       context.note(`Ignoring broker ${id}: ${(error as Error).message}`)
     }
   }
@@ -99,6 +101,7 @@ function* updateFenced(context: ControllerContext, registered: readonly LiveBrok
       fenced.set(id, epoch)
       context.note(`Broker ${id} is fenced, and counts as gone until it registers again`)
     } catch (error) {
+      reportIfBug(error)
       context.note(`Ignoring the suspicion of broker ${id}: ${(error as Error).message}`)
     }
   }

@@ -1,3 +1,4 @@
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import {
   paths,
   readFeature,
@@ -175,6 +176,7 @@ export function* preferredElectionRequested(context: ControllerContext): Decidin
       return known === null ? [] : [known]
     })
   } catch (error) {
+    reportIfBug(error)
     context.note((error as Error).message)
   }
   yield* elect(context, partitions, 'preferred')
@@ -196,6 +198,7 @@ export function* isrsChanged(context: ControllerContext): Deciding<void> {
         if (known !== null) changed.add(known)
       }
     } catch (error) {
+      reportIfBug(error)
       context.note((error as Error).message)
     }
   }
@@ -234,6 +237,7 @@ export function* logDirsFailed(context: ControllerContext): Deciding<void> {
         }
       }
     } catch (error) {
+      reportIfBug(error)
       context.note((error as Error).message)
     }
   }

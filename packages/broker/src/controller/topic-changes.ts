@@ -1,4 +1,5 @@
 import { ZERO_UUID } from '@vivarium/kafka-protocol'
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import { paths, readTopic, type TopicZnode, writeTopic } from '../metadata/zookeeper-layout.ts'
 import { ControlBatch } from './control-batch.ts'
 import type { ControlledPartition, ControllerContext } from './controller-context.ts'
@@ -33,6 +34,7 @@ export function* loadTopics(
     try {
       loaded.push({ name, topic: readTopic(name, znode.data) })
     } catch (error) {
+      reportIfBug(error)
       context.note(`Ignoring topic ${name}: ${(error as Error).message}`)
     }
   }
