@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { buildBatch } from '@vivarium/kafka-protocol'
 import type { PartitionLog } from '@vivarium/log-storage'
+import { hasNewGaps } from '../src/replication/fetched-batches.ts'
 import { OutdatedFollowers } from '../src/replication/outdated-followers.ts'
+import type { Partition } from '../src/replication/partition.ts'
 
 /** A leader whose log starts at offset 2 and is compacted up to 20. Tombstones have expired before 10. */
 function leader(config = {}) {
@@ -42,4 +45,13 @@ test('a follower delays the removal of tombstones only until it has copied the c
   assert.deepEqual(followers.copying, [2])
   followers.noteFetch(2, at(20))
   assert.deepEqual(followers.copying, [])
+})
+
+test('a follower notices a gap that compaction has left inside a batch', () => {
+  const follower = { log: { logEndOffset: 0, expiredTombstones: { endOffset: 0 } } } as Partition
+  const batch = buildBatch({ records: [{ key: null, value: null, timestampMs: 0 }] })
+  assert.equal(hasNewGaps(follower, batch, 2), false)
+  const lastOffsetDeltaPosition = 23
+  batch.writeInt32BE(1, lastOffsetDeltaPosition)
+  assert.equal(hasNewGaps(follower, batch, 2), true)
 })

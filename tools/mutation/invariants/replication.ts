@@ -22,6 +22,12 @@ export const replication: Breaches = {
       test: 'broker/test/simulation/deletion/outdated-followers.thorough.test.ts',
       title: 'a leader that copied an already compacted log',
     },
+    {
+      right: 'recordCount <= lastOffset - baseOffset',
+      wrong: 'false',
+      test: 'broker/test/outdated-followers.unit.test.ts',
+      title: 'a gap that compaction has left inside a batch',
+    },
   ],
   'broker/src/replication/replica-logs.ts': [
     {

@@ -110,6 +110,12 @@ export const storage: Breaches = {
       title: 'a log serves no record while',
     },
     {
+      right: 'this.#internals.lacksProducers || this.#damage.values()',
+      wrong: 'this.#damage.values()',
+      test: 'log-storage/test/unknown-producers.unit.test.ts',
+      title: 'a log serves no record while',
+    },
+    {
       right: 'this.#damage.delete(info)',
       wrong: 'continue',
       test: 'log-storage/test/damage.unit.test.ts',
