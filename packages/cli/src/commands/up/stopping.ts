@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { within } from '@vivarium/platform/internal/base'
+import { nodeClock } from '@vivarium/platform/node'
 import { isSuspended } from '../../process-list.ts'
 import type { PlannedProcess } from './plan/planned.ts'
 
@@ -48,7 +49,7 @@ export async function stopProcess(
   let newestMs = performance.now()
   let nextReportMs = newestMs + quietMs
   while (how === null) {
-    how = await Promise.race([ended.promise, sleep(askEveryMs, null, { ref: false })])
+    how = (await within(nodeClock, askEveryMs, ended.promise)) ?? null
     if (how !== null) break
     const progress = await Promise.race([ended.promise.then(() => null), progressOf(planned)])
     if (progress !== null && progress !== known) {
