@@ -1,5 +1,6 @@
 import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { background, type Log } from '@vivarium/platform'
+import { within } from '@vivarium/platform/internal/base'
 import { errors } from './errors.ts'
 import type { Change } from './operations/change.ts'
 import { ParsedSchemas } from './operations/parsed-schemas.ts'
@@ -208,6 +209,6 @@ export class RegistryNode {
   /** Gives up leadership. Does not wait long for brokers that are down. */
   async stop(): Promise<void> {
     this.#election?.close()
-    await Promise.race([this.#electing, this.#cluster.pause(stopTimeoutMs)])
+    if (this.#electing !== null) await within(this.#cluster.clock, stopTimeoutMs, this.#electing)
   }
 }
