@@ -27,3 +27,9 @@ test('a simulation stops at its time limit, and reports how many seeds it has ru
   )
   assert.equal(status, 0)
 })
+
+test('a search for planted bugs cannot succeed without running a seed', () => {
+  const { stderr, status } = simulate('--planted', '--jobs', '0')
+  assert.match(stderr, /at least 1/)
+  assert.equal(status, 1)
+})

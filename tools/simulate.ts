@@ -114,7 +114,7 @@ async function command(): Promise<void> {
       'test the simulation itself: plant known bugs one by one, or those with these words in their name, and print the seed that finds each',
     )
     .option('--save', 'with --planted: store these seeds, so that the next search starts with them')
-    .option('--jobs <count>', 'how many seeds to run at the same time', whole, availableParallelism())
+    .option('--jobs <count>', 'how many seeds to run at the same time', positive, availableParallelism())
     .addHelpText(
       'after',
       '\nExamples:\n  npm run sim\n  npm run sim -- brokers --seeds 5000\n  npm run sim -- --planted\n  npm run sim -- --from 6 --seeds 1',
@@ -261,5 +261,10 @@ function seedThatFinds(system: System, bug: string, first: number): Promise<numb
 
 function whole(text: string): number {
   if (!/^\d{1,10}$/.test(text)) throw new InvalidArgumentError('Give a whole number.')
+  return Number(text)
+}
+
+function positive(text: string): number {
+  if (whole(text) === 0) throw new InvalidArgumentError('Give a number of at least 1.')
   return Number(text)
 }
