@@ -33,6 +33,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          # The upgrade scenarios take the chart and the manifests of earlier releases from the history.
+          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:

@@ -76,6 +76,8 @@ const env = {
 // Outside the core, one test may take most of its part's 45 minutes. Variables such as RUNS make a scenario as
 // long as its user wants, so a run without a part has no limit.
 const timeLimit = part === 'core' ? {} : { timeoutMs: part === undefined ? 0 : 60 * 60_000 }
+// Nobody reads the log of a nightly job that passes, so a part must fail if it could not test something.
+const isRequired = part !== undefined && part !== 'core'
 // The suites of Curator and kazoo mostly wait, so they run together. Other files run one at a time, because
 // each starts a cluster and often JVMs as well.
 const byConcurrency = Map.groupBy(files, path => (path.endsWith('-suite.test.ts') ? 2 : 1))
@@ -83,8 +85,11 @@ for (const [concurrency, group] of byConcurrency) {
   // `--test-force-exit` ends a file whose failed test left something running.
   const flags = [`--test-concurrency=${concurrency}`, '--test-force-exit']
   const run = { flags, files: group, env, ...timeLimit }
-  const code = await (group.length > maxFilesInDetail ? runWithSummary([run]) : runInDetail(run))
+  const runs = group.map(file => ({ ...run, files: [file], isRequired }))
+  const isDetailed = !isRequired && group.length <= maxFilesInDetail
+  const code = await (isDetailed ? runInDetail(run) : runWithSummary(runs, concurrency))
   process.exitCode ||= code
 }
 if (missing.length > 0)
   console.error(`\nNot tested, because the download failed:\n${missing.map(line => `  ${line}\n`).join('')}`)
+if (missing.length > 0 && isRequired) process.exitCode = 1

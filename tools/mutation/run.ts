@@ -21,21 +21,35 @@ interface Mutant {
   location: Record<'start' | 'end', { line: number; column: number }>
 }
 
-const { positionals, values } = parseArgs({
-  allowPositionals: true,
-  options: {
-    count: { type: 'string', default: '15' },
-    seed: { type: 'string', default: `${Date.now()}` },
-    stages: { type: 'string', default: 'Infinity' },
-  },
-})
+const usage = `Usage: npm run mutate -- [${Object.keys(areas).join(' | ')}] [--count N] [--seed TEXT] [--stages N]
+       npm run mutate -- invariants [MODULE ...]`
+
+function readArguments() {
+  try {
+    return parseArgs({
+      allowPositionals: true,
+      options: {
+        count: { type: 'string', default: '15' },
+        seed: { type: 'string', default: `${Date.now()}` },
+        stages: { type: 'string', default: 'Infinity' },
+        help: { type: 'boolean' },
+      },
+    })
+  } catch (error) {
+    console.error(`${(error as Error).message}\n${usage}`)
+    process.exit(2)
+  }
+}
+
+const { positionals, values } = readArguments()
+if (values.help) {
+  console.log(usage)
+  process.exit(0)
+}
 if (positionals[0] === 'invariants') process.exit((await checkInvariants(positionals.slice(1))) ? 0 : 1)
 const [count, maxStages] = [Number(values.count), Number(values.stages)]
 if (!positionals.every(name => Object.hasOwn(areas, name)) || !(count > 0 && maxStages >= 1)) {
-  console.error(
-    `usage: npm run mutate -- [${Object.keys(areas).join(' | ')}] [--count N] [--seed TEXT] [--stages N]`,
-  )
-  console.error('       npm run mutate -- invariants [MODULE ...]')
+  console.error(usage)
   process.exit(2)
 }
 const problem = await fetchPeer('stryker')

@@ -15,6 +15,8 @@ export interface Run {
   env?: NodeJS.ProcessEnv
   /** The time limit of each test, or 0 for none. Default: ten minutes. */
   timeoutMs?: number
+  /** Whether `runWithSummary` counts it as a failure if all tests are skipped. */
+  isRequired?: boolean
 }
 
 /** Runs with more files than this list files instead of tests. */
@@ -76,6 +78,8 @@ async function collect(run: Run, onResult: (result: Result) => void): Promise<vo
   })
   const [code, signal] = await once(child, 'close')
   for (const text of bugs.failures()) onResult({ type: 'failed', file: '', text })
+  if (run.isRequired && !seen.has('passed') && !seen.has('failed'))
+    onResult({ type: 'failed', file: '', text: `✖ Error: ${run.files.join(', ')} has run no test` })
   if (seen.has('end') && (code === 0 || seen.has('failed'))) return
   const how = `${signal ?? `exit code ${code}`}${seen.has('end') ? '' : ' before its last test'}`
   onResult({ type: 'failed', file: '', text: `✖ Error: node --test ended with ${how}` })
