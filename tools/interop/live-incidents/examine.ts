@@ -11,7 +11,7 @@ import { freePort } from '../../../packages/test-support/src/free-ports.ts'
 import { until } from '../../../packages/test-support/src/until.ts'
 import { linesOf, pathOf, runProgram } from '../programs.ts'
 import { clusterWide, type LiveIncident, simultaneous } from './incidents.ts'
-import type { Site } from './site.ts'
+import type { IncidentTarget } from './site.ts'
 
 /** An alert has to fire within this time of the fault, and to resolve within this time of the repair. */
 const promisedMs = 30_000
@@ -48,7 +48,12 @@ const isAbout = ({ labels }: LiveIncident, alert: Heard) =>
 const inWords = ({ status, labels, annotations }: Heard) =>
   `${status} ${labels.alertname}: ${annotations.impact}; ${annotations.cause ?? annotations.summary}`
 
-async function examine(t: TestContext, site: Site, { heard, withPage }: Observers, incident: LiveIncident) {
+async function examine(
+  t: TestContext,
+  site: IncidentTarget,
+  { heard, withPage }: Observers,
+  incident: LiveIncident,
+) {
   await using parts = new AsyncDisposableStack()
   const { isServed, inject, repair, verify } = await incident.stage(site, parts)
   await until(isServed, 'the client is not served before the incident')
@@ -109,7 +114,7 @@ async function examine(t: TestContext, site: Site, { heard, withPage }: Observer
 
 export async function examineLiveIncidents(
   t: TestContext,
-  site: Site,
+  site: IncidentTarget,
   heard: readonly Heard[],
   page: Page,
 ): Promise<void> {

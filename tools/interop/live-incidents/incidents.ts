@@ -7,7 +7,7 @@ import type { Acl } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { runTool } from '../../../packages/cli/test/running-cluster.ts'
 import { until } from '../../../packages/test-support/src/until.ts'
-import { kafkaOf, type Pausable, type Site, SteadyClient, startWriter } from './site.ts'
+import { type IncidentTarget, kafkaOf, type Pausable, SteadyClient, startWriter } from './site.ts'
 
 export interface Staged {
   /** Whether the affected client gets what it needs. */
@@ -30,12 +30,12 @@ export interface LiveIncident {
   cause: RegExp
   /** Further pages of the dashboard, each with a text that it must show. */
   pages?: Record<string, string | RegExp>
-  stage(site: Site, parts: AsyncDisposableStack): Promise<Staged>
+  stage(site: IncidentTarget, parts: AsyncDisposableStack): Promise<Staged>
 }
 
 const wikimedia = 'https://wikitech.wikimedia.org/wiki'
 
-const alter = ({ admin }: Site, name: string, configs: Record<string, string>) =>
+const alter = ({ admin }: IncidentTarget, name: string, configs: Record<string, string>) =>
   admin.alterConfigs({ type: 'topic', name }, configs)
 
 const wrongSetting =
@@ -49,7 +49,11 @@ const wrongSetting =
     }
   }
 
-function aclOf({ restricted: { principal } }: Site, resourceName: string, operation: Acl['operation']): Acl {
+function aclOf(
+  { restricted: { principal } }: IncidentTarget,
+  resourceName: string,
+  operation: Acl['operation'],
+): Acl {
   return {
     resourceType: 'TOPIC',
     resourceName,
@@ -61,21 +65,21 @@ function aclOf({ restricted: { principal } }: Site, resourceName: string, operat
   }
 }
 
-function grant(site: Site, name: string): Promise<void> {
+function grant(site: IncidentTarget, name: string): Promise<void> {
   const ofTopic = (['CREATE', 'READ', 'WRITE', 'DESCRIBE_CONFIGS'] as const).map(operation =>
     aclOf(site, name, operation),
   )
   return site.admin.createAcls([...ofTopic, { ...aclOf(site, name, 'READ'), resourceType: 'GROUP' }])
 }
 
-async function writeOnce(site: Site, topic: string, values: string[]): Promise<void> {
+async function writeOnce(site: IncidentTarget, topic: string, values: string[]): Promise<void> {
   const producer = kafkaOf(site, 'once').producer({ createPartitioner: () => () => 0 })
   await producer.connect()
   await producer.send({ topic, messages: values.map(value => ({ value })) }).finally(producer.disconnect)
 }
 
 /** A stopped group with the name of its topic, which has read 100 of 600 records. */
-async function stoppedGroup(site: Site, parts: AsyncDisposableStack, topic: string) {
+async function stoppedGroup(site: IncidentTarget, parts: AsyncDisposableStack, topic: string) {
   await site.admin.createTopics([{ name: topic, partitions: 1, replicationFactor: site.brokers.length }])
   await writeOnce(site, topic, Array(600).fill('x'))
   const commit = (offset: number) =>
@@ -96,7 +100,11 @@ function frozen(processes: readonly Pausable[], parts: AsyncDisposableStack) {
   return { inject: () => processes.map(process => process.signal('SIGSTOP')), repair }
 }
 
-function znodeWriter({ zookeeper }: Site, parts: AsyncDisposableStack, bytes = () => 10): SteadyClient {
+function znodeWriter(
+  { zookeeper }: IncidentTarget,
+  parts: AsyncDisposableStack,
+  bytes = () => 10,
+): SteadyClient {
   const zk = parts.use(
     new ZooKeeper({ connect: zookeeper, logger: false, renewsSession: true, maxRequestBytes: 2 ** 24 }),
   )

@@ -10,7 +10,7 @@ import { classpath } from '../peers.ts'
 
 export type Pausable = { signal(name: 'SIGSTOP' | 'SIGCONT'): unknown }
 
-export interface Site {
+export interface IncidentTarget {
   isApache: boolean
   admin: Admin
   bootstrapServers: string[]
@@ -60,7 +60,11 @@ export class SteadyClient implements Disposable {
   }
 }
 
-export function kafkaOf({ bootstrapServers }: Site, clientId: string, config: Partial<KafkaConfig> = {}) {
+export function kafkaOf(
+  { bootstrapServers }: IncidentTarget,
+  clientId: string,
+  config: Partial<KafkaConfig> = {},
+) {
   return new kafkajs.Kafka({
     brokers: bootstrapServers,
     clientId,
@@ -72,7 +76,7 @@ export function kafkaOf({ bootstrapServers }: Site, clientId: string, config: Pa
 
 /** Creates a topic, and keeps writing JSON to each of its partitions with kafkajs, as `<topic>-writer`. */
 export async function startWriter(
-  site: Site,
+  site: IncidentTarget,
   parts: AsyncDisposableStack,
   topic: string,
   { partitions = 3, bytes = 500, config = {} as Partial<KafkaConfig> } = {},
@@ -90,7 +94,7 @@ export async function startWriter(
 
 export function startConnectWorker(
   parts: AsyncDisposableStack,
-  { folder, connect, bootstrapServers }: Pick<Site, 'folder' | 'connect' | 'bootstrapServers'>,
+  { folder, connect, bootstrapServers }: Pick<IncidentTarget, 'folder' | 'connect' | 'bootstrapServers'>,
 ): void {
   const file = join(folder, 'worker.properties')
   const settings = [

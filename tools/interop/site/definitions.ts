@@ -2,13 +2,13 @@
 import http from 'node:http'
 import https from 'node:https'
 import type { Service } from './service.ts'
-import type { Site } from './site.ts'
+import type { NamespaceSite } from './site.ts'
 
 /** A role of the image. Any other first argument of a container counts as one, too. */
 export type Role = 'zookeeper' | 'broker' | 'registry' | 'monitor' | 'dashboard' | (string & {})
 
 export interface Definitions {
-  readonly site: Site
+  readonly site: NamespaceSite
   readonly isSecure: boolean
   /** Settings on top of the deployment's. `listeners` are the names of a broker's. */
   settingsOf(role: Role, listeners: readonly string[]): Record<string, unknown>

@@ -8,7 +8,7 @@ import { defineContainers } from './containers.ts'
 import { type Definitions, get, type Role } from './definitions.ts'
 import { protect, protectedSettings, withProtectedAddresses } from './protection.ts'
 import type { Service } from './service.ts'
-import type { Site } from './site.ts'
+import type { NamespaceSite } from './site.ts'
 import { defineUnits } from './units.ts'
 import { kubernetesWorkloads } from './workloads.ts'
 
@@ -47,7 +47,7 @@ const startOrder: readonly Role[] = ['zookeeper', 'broker']
 
 /** Resolves when the started services are ready. */
 export async function deploy(
-  site: Site,
+  site: NamespaceSite,
   kind: 'kubernetes' | 'systemd',
   { secure = false, start, settings = {}, replicas = {} }: DeployOptions = {},
 ): Promise<Deployment> {

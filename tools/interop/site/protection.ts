@@ -13,7 +13,7 @@ import {
 import { protectedSettings as brokerSettings } from '../../../packages/cli/src/commands/up/plan/brokers.ts'
 import { protectedSettings as registrySettings } from '../../../packages/cli/src/commands/up/plan/registry.ts'
 import { protectedSettings as serverSettings } from '../../../packages/cli/src/commands/up/plan/servers.ts'
-import type { Site } from './site.ts'
+import type { NamespaceSite } from './site.ts'
 
 /** Where each host has the certificates. Containers see the same folder. */
 export const tlsFolder = '/etc/vivarium-tls'
@@ -24,7 +24,7 @@ export const files = { server: `${tlsFolder}/server.pem`, authority: `${tlsFolde
  * Creates a CA and one certificate for all `names`, and puts them on every host. Returns the path of the
  * admin's properties, too.
  */
-export async function protect(site: Site, names: readonly string[]) {
+export async function protect(site: NamespaceSite, names: readonly string[]) {
   const protection = await protectCluster([...names, 'localhost', '127.0.0.1'], {
     wallMs: Date.now(),
     randomBytes,

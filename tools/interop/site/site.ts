@@ -41,7 +41,7 @@ export function becomeOperator(): string | false {
 }
 
 /** A process runs one site at a time. Any number of processes can run theirs at once. */
-export class Site implements AsyncDisposable {
+export class NamespaceSite implements AsyncDisposable {
   /** Named host1, host2, … They reach this process as `operator`. */
   readonly hosts: Host[] = []
   /** A folder on the operator's machine, which is deleted with the site. */
@@ -51,9 +51,9 @@ export class Site implements AsyncDisposable {
   private constructor() {}
 
   /** The disks are sparse files: they take only the space that is written. */
-  static async start({ hosts = 3, diskBytes = 8 * 2 ** 30 } = {}): Promise<Site> {
+  static async start({ hosts = 3, diskBytes = 8 * 2 ** 30 } = {}): Promise<NamespaceSite> {
     if (!isOperator()) throw new Error('Call becomeOperator() at the top of the file before you start a site')
-    const site = new Site()
+    const site = new NamespaceSite()
     try {
       for (let n = 1; n <= hosts; n++)
         site.hosts.push(await Host.start(`host${n}`, site.#router, site.folder, diskBytes))

@@ -12,7 +12,7 @@ import type { Host } from './host.ts'
 import { Orders } from './orders.ts'
 import { diskPath } from './root-file-system.ts'
 import type { Service } from './service.ts'
-import type { Site } from './site.ts'
+import type { NamespaceSite } from './site.ts'
 
 export type Servers = 'ours' | 'apache'
 
@@ -36,7 +36,7 @@ export class ThreeMachines {
   }
 
   /** Starts all servers, and creates the topic `orders`. */
-  static async start(site: Site, servers: Servers): Promise<ThreeMachines> {
+  static async start(site: NamespaceSite, servers: Servers): Promise<ThreeMachines> {
     const deployment = await deploy(site, 'systemd', { start: [] })
     const machines = site.hosts.map((host, at) => ({
       id: at + 1,

@@ -7,14 +7,14 @@ import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { Load } from '../../load/load.ts'
 import { without } from '../../peers.ts'
 import { deploy } from '../../site/deploy.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 
 const skip = becomeOperator() || without('apache-3.9', 'python')
 const rounds = Number(process.env.ROUNDS ?? 2)
 const behindMb = Number(process.env.BEHIND_MB ?? 100)
 
 test('rolling restarts fail no write, and never go below min.insync.replicas', { skip }, async () => {
-  await using site = await Site.start()
+  await using site = await NamespaceSite.start()
   const deployment = await deploy(site, 'kubernetes', { start: ['zookeeper', 'broker'] })
   const brokers = deployment.all('broker')
   await using cluster = new Cluster(deployment.client)

@@ -8,7 +8,7 @@ import { linesOf } from '../../programs.ts'
 import { get } from '../../site/definitions.ts'
 import { deploy } from '../../site/deploy.ts'
 import type { Host } from '../../site/host.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 
 const skip = becomeOperator()
 const disk = '/var/lib/vivarium'
@@ -16,7 +16,7 @@ const disk = '/var/lib/vivarium'
 test('the hosts of a test site have separate files, and a test can inject faults such as a firewall or a freeze', {
   skip,
 }, async () => {
-  await using site = await Site.start({ diskBytes: 2 ** 28 })
+  await using site = await NamespaceSite.start({ diskBytes: 2 ** 28 })
   const [one, two, three] = site.hosts as [Host, Host, Host]
   const serve = "require('http').createServer((_, response) => response.end(Buffer.alloc(2e6))).listen(80)"
   const server = one.service('web', ['node', '-e', serve]).start()
@@ -70,7 +70,7 @@ test('the hosts of a test site have separate files, and a test can inject faults
 for (const kind of ['kubernetes', 'systemd'] as const)
   for (const secure of [false, true])
     test(`${kind} runs${secure ? ' with TLS, SASL and ACLs' : ''}`, { skip }, async () => {
-      await using site = await Site.start()
+      await using site = await NamespaceSite.start()
       const deployment = await deploy(site, kind, { secure })
       await using cluster = new Cluster(deployment.client)
       const admin = new Admin(cluster)

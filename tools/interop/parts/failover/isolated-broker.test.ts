@@ -7,7 +7,7 @@ import { until } from '../../../../packages/test-support/src/until.ts'
 import { clients, Load } from '../../load/load.ts'
 import { classpath, program, without } from '../../peers.ts'
 import { pathOf, Worker } from '../../programs.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 import { ThreeMachines } from '../../site/three-machines.ts'
 
 const skip = becomeOperator() || without('apache-3.9', 'python')
@@ -36,7 +36,7 @@ function librdkafkaConsumer(bootstrapServers: string): Worker {
 }
 
 test('clients keep writing and reading while a broker is isolated, and afterwards', { skip }, async t => {
-  await using site = await Site.start()
+  await using site = await NamespaceSite.start()
   const cluster = await ThreeMachines.start(site, 'ours')
   const { bootstrapServers } = cluster
   await using load = new Load(bootstrapServers, topic, rate)

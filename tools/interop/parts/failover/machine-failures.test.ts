@@ -14,7 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, clients, Load } from '../../load/load.ts'
 import { without } from '../../peers.ts'
 import { get } from '../../site/definitions.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 import { type Machine, type Servers, ThreeMachines } from '../../site/three-machines.ts'
 
 const skip = becomeOperator() || without('apache-3.9', 'python')
@@ -195,7 +195,7 @@ for (const servers of ['ours', 'apache'] as const) {
   const plan = plans[servers].filter(({ runs }) => runs > 0)
   const options = { skip: skip || (plan.length === 0 && 'no runs were asked for') }
   test(`writes resume when one of three machines fails or restarts (${servers})`, options, async () => {
-    await using site = await Site.start()
+    await using site = await NamespaceSite.start()
     const cluster = await ThreeMachines.start(site, servers)
     await using load = new Load(cluster.bootstrapServers, 'orders', rate)
     for (const fault of chosen)

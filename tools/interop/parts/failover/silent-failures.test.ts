@@ -10,7 +10,7 @@ import { until } from '../../../../packages/test-support/src/until.ts'
 import { deploy } from '../../site/deploy.ts'
 import type { Host } from '../../site/host.ts'
 import { Orders } from '../../site/orders.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 
 const skip = becomeOperator()
 const { RUNS = '2', MINUTES = '1', BURNERS = availableParallelism(), ZOOKEEPER = 'follower' } = process.env
@@ -37,7 +37,7 @@ async function roleOf(host: Host): Promise<string | undefined> {
 
 for (const [what, cause] of Object.entries(faults))
   test(`acks=all resumes after the host of a leader or follower ${what}`, { skip }, async t => {
-    await using site = await Site.start()
+    await using site = await NamespaceSite.start()
     const brokers = (await deploy(site, 'systemd', { start: ['zookeeper', 'broker'] })).all('broker')
     // The deployment has not synced `myid`.
     for (const host of site.hosts) await host.exec('sync', '--file-system', '/var/lib/vivarium')
@@ -77,7 +77,7 @@ for (const [what, cause] of Object.entries(faults))
   })
 
 test('no broker is fenced when the machine is overloaded', { skip }, async t => {
-  await using site = await Site.start()
+  await using site = await NamespaceSite.start()
   const brokers = (await deploy(site, 'systemd', { start: ['zookeeper', 'broker'] })).all('broker')
   using orders = new Orders()
   await orders.create()

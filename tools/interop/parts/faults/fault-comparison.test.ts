@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Clients, type Experience } from '../../comparison/clients.ts'
 import { faults, type Machines } from '../../comparison/faults.ts'
 import { without } from '../../peers.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 import { type Servers, ThreeMachines } from '../../site/three-machines.ts'
 
 const skip = becomeOperator() || without('apache-3.9', 'python')
@@ -118,7 +118,7 @@ function assertNoWorse(ours: Result): void {
 for (const servers of ['apache', 'ours'] as const) {
   const options = { skip: skip || ((SERVERS ?? servers) !== servers && 'SERVERS names the other side') }
   test(`clients live through the faults of ordinary operation (${servers})`, options, async t => {
-    await using site = await Site.start()
+    await using site = await NamespaceSite.start()
     const cluster = await ThreeMachines.start(site, servers)
     for (const one of cases)
       for (let run = 0; run < Number(RUNS); run++)

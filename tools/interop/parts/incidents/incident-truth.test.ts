@@ -24,7 +24,7 @@ import { temporaryFolder } from '../../../../packages/test-support/src/embedded-
 import { freePort } from '../../../../packages/test-support/src/free-ports.ts'
 import { until } from '../../../../packages/test-support/src/until.ts'
 import { examineLiveIncidents, startPager } from '../../live-incidents/examine.ts'
-import { type Site, startConnectWorker } from '../../live-incidents/site.ts'
+import { type IncidentTarget, startConnectWorker } from '../../live-incidents/site.ts'
 import { without } from '../../peers.ts'
 import { apacheWithKRaft, apacheWithZooKeeper, stockApache, type Watched } from '../../watched-clusters.ts'
 
@@ -380,7 +380,7 @@ test('notifications are true when no process of Vivarium dies', {
     await RunningCluster.start('--config', folder, '--webhook', pager.url, '--kafka-connect', workerUrl),
   )
   const named = (name: string) => ({ signal: (signal: string) => process.kill(cluster.pid(name)!, signal) })
-  const site: Site = {
+  const site: IncidentTarget = {
     isApache: false,
     admin: new Admin(connect(parts, cluster.bootstrapServers)),
     bootstrapServers: cluster.bootstrapServers,
@@ -419,7 +419,7 @@ test('notifications are true when no process of Apache Kafka 3.9 dies', {
     ...['--webhook', pager.url, '--data', join(folder, 'watch'), '--port', `${await freePort()}`],
   ])
   const sasl = { mechanism: 'plain', username: 'reader', password: 'secret' } as const
-  const site: Site = {
+  const site: IncidentTarget = {
     ...worker,
     isApache: true,
     admin: new Admin(connect(parts, worker.bootstrapServers)),

@@ -16,7 +16,7 @@ import { type Deployment, deploy } from '../../site/deploy.ts'
 import type { Host } from '../../site/host.ts'
 import { Pager } from '../../site/pager.ts'
 import type { Service } from '../../site/service.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 
 const skip = becomeOperator()
 const kills = Number(process.env.KILLS ?? 50)
@@ -52,7 +52,7 @@ for (const [kind, secure] of [
   test(`${kind}: a log rule sends exactly one notification when only the receiver has been configured`, {
     skip,
   }, async () => {
-    await using site = await Site.start()
+    await using site = await NamespaceSite.start()
     await using pager = await Pager.start()
     const deployment = await deploy(site, kind, {
       secure,
@@ -115,7 +115,7 @@ function apacheOn(host: Host): Source {
 }
 
 async function setUp(parts: AsyncDisposableStack, kind: 'ours' | 'apache') {
-  const site = parts.use(await Site.start())
+  const site = parts.use(await NamespaceSite.start())
   const pager = parts.use(await Pager.start())
   const ownRules = Object.fromEntries(
     Array.from({ length: markers + 4 }, (_, n) => [`Marker${n}`, { log: `from /[\\d.]+:${20_000 + n}:` }]),
@@ -241,7 +241,7 @@ for (const kind of ['ours', 'apache'] as const) {
 }
 
 /** Starts the servers, and configures a single monitor that takes the log of host1 from `source`. */
-function watching(site: Site, pager: Pager, source: object): Promise<Deployment> {
+function watching(site: NamespaceSite, pager: Pager, source: object): Promise<Deployment> {
   const servers = [1, 2, 3].map(id => ({ name: `host${id}`, myid: id, address: `host${id}:2181` }))
   return deploy(site, 'systemd', {
     start: ['zookeeper', 'broker'],
@@ -268,7 +268,7 @@ async function untilPublished(deployment: Deployment, count: number): Promise<Lo
 test('the agent follows the journal through rotations and its own restart', {
   skip: skip || (!existsSync(journald) && 'needs systemd-journald'),
 }, async () => {
-  await using site = await Site.start()
+  await using site = await NamespaceSite.start()
   await using pager = await Pager.start()
   const deployment = await watching(site, pager, { logAddress: 'host1:9191' })
   const [host, monitor] = [site.hosts[0]!, deployment.all('monitor')[0]!]
@@ -305,7 +305,7 @@ test('the agent follows the journal through rotations and its own restart', {
 test('lines that the OpenTelemetry Collector ships raise alerts, and keep their stack traces', {
   skip: skip || without('collector'),
 }, async () => {
-  await using site = await Site.start()
+  await using site = await NamespaceSite.start()
   await using pager = await Pager.start()
   const deployment = await watching(site, pager, { logTopic: { topic: 'otlp_logs' } })
   const host = site.hosts[0]!

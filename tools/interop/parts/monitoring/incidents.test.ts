@@ -23,7 +23,7 @@ import { program, without } from '../../peers.ts'
 import { deploy } from '../../site/deploy.ts'
 import { tlsFolder } from '../../site/protection.ts'
 import type { Service } from '../../site/service.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 import { startAlertmanager } from './alertmanager.ts'
 
 const skip = becomeOperator() || withoutBrowser || without('alertmanager', 'nginx')
@@ -32,7 +32,7 @@ const minuteMs = 60_000
 type Expected = Record<'impact' | 'cause' | 'evidence', RegExp>
 
 async function setUp(parts: AsyncDisposableStack, { secure = false } = {}) {
-  const site = parts.use(await Site.start({ diskBytes: 2 ** 30 }))
+  const site = parts.use(await NamespaceSite.start({ diskBytes: 2 ** 30 }))
   const alertmanager = await startAlertmanager(parts, '0.0.0.0')
   const port = await freePort()
   const publicUrl = `http://localhost:${port}/kafka`

@@ -13,7 +13,7 @@ import { until } from '../../../../packages/test-support/src/until.ts'
 import { get } from '../../site/definitions.ts'
 import { type Deployment, deploy } from '../../site/deploy.ts'
 import { files } from '../../site/protection.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 import { kubernetesWorkloads } from '../../site/workloads.ts'
 
 const skip = becomeOperator()
@@ -37,7 +37,7 @@ function newAuthority(name: string): Promise<ClusterProtection> {
 }
 
 interface Rotation {
-  site: Site
+  site: NamespaceSite
   deployment: Deployment
   old: ClusterProtection
 }
@@ -102,7 +102,7 @@ async function rotate({ site, deployment, old }: Rotation): Promise<number> {
 }
 
 test('the CA and all certificates are replaced without a restart or a failed request', { skip }, async t => {
-  await using site = await Site.start()
+  await using site = await NamespaceSite.start()
   const deployment = await deploy(site, 'kubernetes', { secure: true })
   const rounds = await rotate({ site, deployment, old: deployment.protection! })
   t.diagnostic(`${rounds} rounds of requests`)

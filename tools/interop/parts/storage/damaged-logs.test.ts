@@ -7,7 +7,7 @@ import { until } from '../../../../packages/test-support/src/until.ts'
 import { deploy } from '../../site/deploy.ts'
 import type { Host } from '../../site/host.ts'
 import { Orders } from '../../site/orders.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 
 const skip = becomeOperator()
 const count = 50
@@ -23,7 +23,7 @@ async function damage(host: Host, offset: number): Promise<void> {
 test('replicas repair each other, and skip-damaged skips the records that are damaged on all replicas', {
   skip,
 }, async () => {
-  await using site = await Site.start()
+  await using site = await NamespaceSite.start()
   const brokers = (await deploy(site, 'systemd', { start: ['zookeeper', 'broker'] })).all('broker')
   const log = () => brokers.map(one => one.log.slice(-3_000)).join('\n')
   using orders = new Orders()

@@ -5,7 +5,7 @@ import { errorCode, fetch, incrementalAlterConfigs } from '@vivarium/kafka-proto
 import { until } from '../../../../packages/test-support/src/until.ts'
 import { deploy } from '../../site/deploy.ts'
 import { Orders } from '../../site/orders.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 
 const skip = becomeOperator()
 const indexes = [0, 1, 2]
@@ -13,7 +13,7 @@ const indexes = [0, 1, 2]
 test('brokers with full disks reject writes, keep serving consumers, and recover when the retention is lowered', {
   skip,
 }, async t => {
-  await using site = await Site.start({ diskBytes: 2 ** 28 })
+  await using site = await NamespaceSite.start({ diskBytes: 2 ** 28 })
   const deployment = await deploy(site, 'systemd', { start: ['zookeeper', 'broker'] })
   const brokers = deployment.all('broker')
   using orders = new Orders()

@@ -8,14 +8,14 @@ import { runCommand } from '../../../../packages/cli/test/run-command.ts'
 import { Load } from '../../load/load.ts'
 import { without } from '../../peers.ts'
 import { deploy } from '../../site/deploy.ts'
-import { becomeOperator, Site } from '../../site/site.ts'
+import { becomeOperator, NamespaceSite } from '../../site/site.ts'
 
 const skip = becomeOperator() || without('apache-3.9', 'python')
 const partitions = 1_000
 const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0)
 
 test('1,000 skewed partitions go from 3 to 6 brokers and back, with one command each', { skip }, async () => {
-  await using site = await Site.start()
+  await using site = await NamespaceSite.start()
   // Nine servers on a small machine can miss heartbeats.
   const settings = { broker: { 'vivarium.fast.failover.timeout.ms': 0 } }
   const deployment = await deploy(site, 'kubernetes', {
