@@ -94,6 +94,11 @@ export class Fleet {
     return readConfig(path, this.#znode(path)?.data ?? null)
   }
 
+  /** Whether ZooKeeper has rejected a request for its size. The sender may repeat such a request forever. */
+  get hasSentOversizedRequest(): boolean {
+    return (this.cluster.ensemble.members[0]!.server?.stats.oversizedRequests ?? 0) > 0
+  }
+
   #znode(path: string) {
     const [member] = this.cluster.ensemble.members
     return member!.isServing ? member!.server!.database.tree.named(path) : undefined

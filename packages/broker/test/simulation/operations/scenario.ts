@@ -16,6 +16,7 @@
  * - No planned operation fills a disk (`small-disks.ts`) or stops the writes to a partition (`writer.ts`).
  * - Every operation finishes, is refused, or says what it is waiting for (`commands.ts`, `final-checks.ts`).
  * - Every successful backup restores the contents of its cut, and nothing else (`backups.ts`).
+ * - No request to ZooKeeper exceeds `jute.maxbuffer` (`scene.ts`).
  * - No broker logs a programming error, or exits without an I/O error (`../failures.ts`).
  */
 import { start } from '../../../../test-support/src/simulation/cluster.ts'

@@ -131,7 +131,11 @@ export class Scene {
       isOver = true
     })
     const { failures } = this.fleet
-    await this.world.until(goal, stepTimeoutMs, () => isOver || this.problems.length + failures.length > 0)
+    await this.world.until(goal, stepTimeoutMs, () => {
+      if (this.fleet.hasSentOversizedRequest)
+        this.report('a request to ZooKeeper has exceeded jute.maxbuffer')
+      return isOver || this.problems.length + failures.length > 0
+    })
     const problems = [...failures, ...this.problems]
     if (problems.length > 0) throw new Error(problems.slice(0, 5).join('\n'))
     this.note(`STEP: ${goal}`)
