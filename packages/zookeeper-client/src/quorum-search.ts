@@ -1,4 +1,5 @@
 import { type Address, backoff, type Clock, type Network, sleep } from '@vivarium/platform'
+import { nullOnFailure } from '@vivarium/platform/internal/base'
 import { fourLetterWord } from './four-letter-word.ts'
 
 const retries = { initialMs: 100, maxMs: 10_000 }
@@ -17,13 +18,14 @@ export function searchQuorum(
   const { signal } = stopping
   // A server answers `isro` with `rw` if it accepts writes. Ignore errors, because the loop below asks every
   // server again.
-  const ask = (host: Address) => fourLetterWord(host, 'isro', { network, clock, timeoutMs }).catch(() => '')
+  const ask = (host: Address) =>
+    fourLetterWord(host, 'isro', { network, clock, timeoutMs }).catch(nullOnFailure)
   const search = async () => {
     for (let round = 0; ; round++) {
       await sleep(clock, backoff(retries, round), signal)
       if (signal.aborted) return
       const answers = await Promise.all(hosts.map(ask))
-      const host = hosts[answers.findIndex(answer => answer.trim() === 'rw')]
+      const host = hosts[answers.findIndex(answer => answer?.trim() === 'rw')]
       if (host !== undefined && !signal.aborted) return found(host)
     }
   }

@@ -1,4 +1,5 @@
 import { describeLogDirs, errorCode } from '@vivarium/kafka-protocol'
+import { nullOnFailure } from '@vivarium/platform/internal/base'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 
@@ -39,7 +40,10 @@ export default handler(describeLogDirs, [0, 4], async (request, _context, { repl
       add(topic, { partitionIndex: partition, partitionSize: copy.copiedBytes, offsetLag, isFutureKey: true })
     }
     // The space on a failed disk may be unknown.
-    const space = await disk.space(directory.path).catch(() => ({ totalBytes: -1, usableBytes: -1 }))
+    const space = (await disk.space(directory.path).catch(nullOnFailure)) ?? {
+      totalBytes: -1,
+      usableBytes: -1,
+    }
     return {
       ...space,
       errorCode: directory.failure === null ? errorCode.NONE : errorCode.KAFKA_STORAGE_ERROR,

@@ -9,6 +9,7 @@ import {
   pathWarning,
   refuseMisreadDirectory,
 } from '@vivarium/platform'
+import { nullOnFailure } from '@vivarium/platform/internal/base'
 import type { BrokerValues } from './keys.ts'
 
 const embeddedFolder = 'embedded-zookeeper'
@@ -70,7 +71,7 @@ async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySettin
 export async function findStandaloneFolder(disk: Disk, logDirs: readonly string[]): Promise<string | null> {
   for (const folder of logDirs.map(path => join(path, embeddedFolder))) {
     // A failing disk is reported when the broker opens it.
-    if ((await disk.stat(folder).catch(() => null)) !== null) return folder
+    if ((await disk.stat(folder).catch(nullOnFailure)) !== null) return folder
   }
   return null
 }

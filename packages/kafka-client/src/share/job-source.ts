@@ -1,4 +1,5 @@
 import type { Timer } from '@vivarium/platform'
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Lane } from '../cluster/connection-pool.ts'
 import { internalsOf, logOf } from '../cluster/internals.ts'
@@ -166,7 +167,7 @@ export class JobSource {
       this.#interruptWaits()
       await this.#reported()
       // The broker releases jobs without a session by itself.
-      await Promise.all([...this.#leaders.values()].map(({ session }) => session.close().catch(() => {})))
+      await Promise.all([...this.#leaders.values()].map(({ session }) => session.close().catch(reportIfBug)))
     }
     await Promise.all([this.#member.close(), settlesWithin(this.#cluster.clock, restoring, leaveTimeoutMs)])
     this.#cleanUp()
@@ -229,7 +230,7 @@ export class JobSource {
       if (!leader.isWaiting) continue
       leader.isWaiting = false
       // If there is no connection any more, the request has ended, too.
-      leader.session.interrupt().catch(() => {})
+      leader.session.interrupt().catch(reportIfBug)
     }
   }
 

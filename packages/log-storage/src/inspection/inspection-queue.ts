@@ -1,3 +1,4 @@
+import { nullOnFailure } from '@vivarium/platform/internal/base'
 import type { Findings } from './inspection.ts'
 
 /**
@@ -19,7 +20,7 @@ export class InspectionQueue {
     const before = this.#last
     this.#last = (async () => {
       // A thread that has exited never responds.
-      const findings = found === null ? null : await found.catch(() => null)
+      const findings = found === null ? null : await found.catch(nullOnFailure)
       await before
       this.#waiting--
       append(findings)

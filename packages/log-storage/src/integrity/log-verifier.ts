@@ -15,6 +15,7 @@
  */
 import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
 import { background } from '@vivarium/platform'
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { AppendableLog, LogInternals } from '../appendable-log.ts'
 import { readSnapshot } from '../producers/producer-snapshots.ts'
 import { ProducerState } from '../producers/producer-state.ts'
@@ -266,8 +267,9 @@ export class LogVerifier {
         if (!isExcused && !fitsEpoch(batch, this.#log.leaderEpochs.epochOf(batch.baseOffset))) break
         if (batch.position === batch.end) return batch.end
       }
-    } catch {
+    } catch (error) {
       // Fall through to a full verification, which either finds the damage or throws the underlying error.
+      reportIfBug(error)
     }
     await this.#verifyNow(files.info)
     return maxBytes
@@ -298,8 +300,9 @@ export class LogVerifier {
         if (slice !== null || this.isCompacted(info) || this.excused.has(info)) return slice
         if (offset >= info.nextOffset || info.nextOffset > Math.min(upTo, this.#log.readableOffset))
           return null
-      } catch {
+      } catch (error) {
         // Fall through to a full verification, which either finds the damage or throws the underlying error.
+        reportIfBug(error)
       }
       await this.#verifyNow(info)
       if (this.#internals.files.get(info) === undefined) return 'damaged'

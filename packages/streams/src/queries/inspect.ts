@@ -1,5 +1,6 @@
 import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '@vivarium/kafka-client'
 import { availableOffsets } from '@vivarium/kafka-client/internal'
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { DescribedTopology } from '../describe.ts'
 import type { TaskWatermark } from '../diagnostics.ts'
 import { type DropReason, droppedNote, dropReasons } from '../drops.ts'
@@ -129,7 +130,8 @@ async function ask(address: string, path: string, access: QueryClientOptions): P
       maxBytes: maxAnswerBytes,
     })
     return status === 200 ? JSON.parse(body) : null
-  } catch {
+  } catch (error) {
+    reportIfBug(error)
     return null
   }
 }

@@ -1,3 +1,4 @@
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import { errorCode } from '@vivarium/zookeeper-protocol'
 import { abortable, signalOf } from '../abortable.ts'
 import { checkPath } from '../arguments.ts'
@@ -91,7 +92,7 @@ async function take(
     // is empty, and the item names then start over. So if this process was paused after the first read,
     // `path` may now be a newer item. The second read sees the newer item, unless this client's server has
     // not yet applied its creation. If the second read fails, use the data from the first read.
-    const latest = read().catch(() => undefined)
+    const latest = read().catch(error => void reportIfBug(error))
     const dataOfItem = async () => ((await latest) ?? found).data ?? Buffer.alloc(0)
     try {
       const isUntouched = async () => (await zk.exists(path))?.czxid === found.stat.czxid

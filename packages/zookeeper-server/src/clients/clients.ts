@@ -8,6 +8,7 @@ import {
   type Timer,
   type TlsServer,
 } from '@vivarium/platform'
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { ConnectRequest } from '@vivarium/zookeeper-protocol'
 import type { ClientLogins } from '../access/client-logins.ts'
 import { listenWithRetries } from '../listen-with-retries.ts'
@@ -222,8 +223,8 @@ export class Clients implements ConnectionHost {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#sweep?.cancel()
-    await this.#listener?.close().catch(() => {})
-    await this.#secureListener?.close().catch(() => {})
+    await this.#listener?.close().catch(reportIfBug)
+    await this.#secureListener?.close().catch(reportIfBug)
     this.end('shutdown')
     for (const connection of this.connections) connection.close()
   }

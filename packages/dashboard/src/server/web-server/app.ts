@@ -1,4 +1,5 @@
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { prometheusText } from '@vivarium/platform'
+import { bugsMetric, reportIfBug } from '@vivarium/platform/internal/base'
 import { type Context, Hono, type MiddlewareHandler } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { except } from 'hono/combine'
@@ -69,7 +70,8 @@ export function createApp(options: {
   )
   app.get('/metrics', may('read', 'see the metrics'), compress(), async c => {
     try {
-      return c.text(await exporter.text({ allPartitions: c.req.query('partitions') === 'all' }))
+      const ofCluster = await exporter.text({ allPartitions: c.req.query('partitions') === 'all' })
+      return c.text([ofCluster, ...prometheusText([bugsMetric], null)].join(''))
     } catch (error) {
       reportIfBug(error)
       return c.text(`The brokers do not answer: ${(error as Error).message}`, 503)

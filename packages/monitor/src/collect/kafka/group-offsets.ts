@@ -8,6 +8,7 @@ import {
 } from '@vivarium/kafka-client'
 import { decodeSubscription, groupProgress, offsetsOf } from '@vivarium/kafka-client/internal'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import { nullIfUnavailable } from './broker-clients.ts'
 
 export interface GroupOffsets extends Pick<GroupInfo, 'groupId' | 'type' | 'state' | 'members'> {
@@ -105,7 +106,8 @@ export function subscribedTopics({ state, members }: GroupOffsets): Set<string> 
         ...partitions.map(({ topic }) => topic),
       ]),
     )
-  } catch {
+  } catch (error) {
+    reportIfBug(error)
     // The members use a custom metadata format, so their subscription is unknown.
     return null
   }

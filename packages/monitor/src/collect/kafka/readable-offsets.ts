@@ -1,6 +1,7 @@
 import { type Cluster, KafkaError, type PartitionOffset } from '@vivarium/kafka-client'
 import { RecordCursor } from '@vivarium/kafka-client/internal'
 import { errorCode, fetch } from '@vivarium/kafka-protocol'
+import { reportIfBug } from '@vivarium/platform/internal/base'
 
 /** Limits the requests of one scrape. The other offsets follow in later ones. */
 const maxFetches = 500
@@ -97,7 +98,8 @@ export class ReadableOffsets {
       return records.next()
         ? { next: records.offset, isFinal: true, timestampMs: records.timestampMs }
         : { next: records.nextOffset, isFinal: false }
-    } catch {
+    } catch (error) {
+      reportIfBug(error)
       // A corrupt batch is not a marker: consumers have to get past it.
       return { next: offset, isFinal: true }
     }
