@@ -95,3 +95,8 @@ test('every panel of the Grafana dashboard has data, and groups have their lag',
   const [lag] = await resultOf('kafka_consumergroup_lag{consumergroup="shop"}')
   assert.equal(lag?.value[1], '3')
 })
+
+test('the dashboard counts its programming errors', { skip }, async () => {
+  const [bugs] = await resultOf(`vivarium_bugs_total{instance="127.0.0.1:${cluster.dashboardPort}"}`)
+  assert.equal(bugs?.value[1], '0')
+})
