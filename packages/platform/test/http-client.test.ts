@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -51,6 +52,15 @@ test('an address with another scheme is an ordinary error, too', async () => {
 
 test('a body without a length is not taken for complete when the deadline closes the connection', async () => {
   await assert.rejects(askHttp(`${origin}/without-length`, { timeoutMs: 200 }), /no response within/)
+})
+
+test('a body without a length is not taken for complete when the server resets the connection', async t => {
+  const received = once(server, 'request')
+  const reset = () => received.then(([request]) => request.socket.resetAndDestroy())
+  // Despite its name, this channel reports that the client has received the headers.
+  subscribe('http.client.response.finish', reset)
+  t.after(() => unsubscribe('http.client.response.finish', reset))
+  await assert.rejects(askHttp(`${origin}/without-length`, patient), { code: 'ECONNRESET' })
 })
 
 test('a request fails if the server switches to another protocol', async () => {

@@ -34,6 +34,8 @@ export async function askHttp(url: string, request: HttpRequest): Promise<HttpRe
       const sent = client.request(url, { ...options, signal }, resolve).on('error', reject)
       // After status 101, Node closes the request without a response or an error, and ignores the signal.
       sent.on('close', () => reject(new Error('the connection was closed without a response')))
+      // Node would take a reset for the end of a body that has no length.
+      sent.on('response', received => sent.on('error', error => received.complete || received.destroy(error)))
       // Node would send the body of a DELETE request without its length.
       if (body !== undefined) sent.setHeader('content-length', Buffer.byteLength(body))
       sent.end(body)
