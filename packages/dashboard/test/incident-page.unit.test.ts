@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { AlertRecord } from '@vivarium/monitor'
+import { nodeClock } from '@vivarium/platform/node'
 import { Incidents } from '../src/server/alerts/incidents.ts'
 import { alertEvents } from '../src/server/history/events.ts'
 import { stepsFor } from '../src/web/incident-advice.ts'
@@ -85,7 +86,7 @@ function pageOf(
       brokers: isOpen ? { partitions: 40, ...sample } : null,
     }),
   }
-  return new Incidents(history as never, live as never).describe(id)
+  return new Incidents(nodeClock, history as never, live as never).describe(id)
 }
 
 test('a request for an unknown incident id fails with "not found"', async t => {

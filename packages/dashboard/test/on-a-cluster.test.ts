@@ -62,7 +62,7 @@ before(async () => {
     () => moves.close(),
     () => cluster.close(),
   )
-  const history = new History(new StoredHistory(cluster), new RecentHistory())
+  const history = new History(nodeClock, new StoredHistory(cluster), new RecentHistory())
   const topics = new Topics(cluster)
   const live = new LiveState('vivarium', [])
   const offsets = { get: () => readAllOffsets(cluster) }
@@ -80,7 +80,7 @@ before(async () => {
     znodeAudit: new ZnodeAudit(cluster),
     silences,
     history,
-    incidents: new Incidents(history, live),
+    incidents: new Incidents(nodeClock, history, live),
     brokers: new Brokers(cluster, new Topics(cluster)),
     access: new Access(cluster),
     moves,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import type { AlertRecord, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '@vivarium/monitor'
+import { nodeClock } from '@vivarium/platform/node'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import { History } from '../src/server/history/history.ts'
 import { RecentHistory } from '../src/server/history/recent-history.ts'
@@ -21,7 +22,7 @@ let past: History
 before(async () => {
   cluster = await startCluster()
   client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
-  past = new History(new StoredHistory(client), new RecentHistory())
+  past = new History(nodeClock, new StoredHistory(client), new RecentHistory())
   for (const topic of [
     'zookeeper-metrics',
     'kafka-metrics',
@@ -169,7 +170,7 @@ test('a time range that is held in memory is not read from Kafka', async t => {
     recent.addBrokers({ ts, written: ts } as BrokersRecord)
   }
   const requests = t.mock.method(client, 'broker')
-  const history = new History(new StoredHistory(client), recent)
+  const history = new History(nodeClock, new StoredHistory(client), recent)
   const [, charts] = await loadIncidentPage(history, { from: nightMs + 60_000, to: nightMs + 360_000 })
   assert.deepEqual([charts.throughput.length, requests.mock.callCount()], [51, 0])
 })

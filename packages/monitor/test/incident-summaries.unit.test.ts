@@ -2,6 +2,7 @@
 // monitor's real rules, so that rewording a summary cannot break the incident page unnoticed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { nodeClock } from '@vivarium/platform/node'
 import { Incidents } from '../../dashboard/src/server/alerts/incidents.ts'
 import { BrokerProber } from '../src/collect/kafka/broker-prober.ts'
 import { broker, type Scene, Story } from './scenes.ts'
@@ -24,7 +25,9 @@ function incidentOf(rule: string, scene: Scene, logged: readonly object[] = [], 
     snapshot: () => ({ alerts: story.engine.alerts, history: [], servers: [], brokers: null }),
     vivariumServers: new Set(),
   }
-  return new Incidents(history as never, live as never).describe(`${alert.fingerprint}-${alert.startsAt}`)
+  return new Incidents(nodeClock, history as never, live as never).describe(
+    `${alert.fingerprint}-${alert.startsAt}`,
+  )
 }
 
 const position = { topic: 'orders-2025', partition: 11, offset: 1_234_567 }

@@ -211,7 +211,12 @@ export class Dashboard {
     const offsets = new Cached(() => readAllOffsets(this.#cluster))
     const isKafkaImpaired = () =>
       this.#feed.areTopicsStale || (this.#store === this.#cluster && this.#state.isAnyBrokerDown)
-    const history = new History(new StoredHistory(this.#store), this.#recent, isKafkaImpaired)
+    const history = new History(
+      this.#world.clock,
+      new StoredHistory(this.#store),
+      this.#recent,
+      isKafkaImpaired,
+    )
     const services = {
       live: this.#state,
       topics,
@@ -227,7 +232,7 @@ export class Dashboard {
       znodeAudit: new ZnodeAudit(this.#store),
       silences: new Silences(this.#store, this.#monitor),
       history,
-      incidents: new Incidents(history, this.#state),
+      incidents: new Incidents(this.#world.clock, history, this.#state),
       brokers: new Brokers(this.#cluster, topics),
       flow: new Flow(this.#cluster, { topics, offsets, live: this.#state }),
       usage: new TopicUsage(this.#cluster, topics, offsets),

@@ -1,6 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises'
 import type { AlertRecord } from '@vivarium/monitor'
 import { episodeOf } from '@vivarium/monitor/internal'
+import type { Clock } from '@vivarium/platform'
+import { within } from '@vivarium/platform/internal/base'
 import type { Incident, IncidentStatus, TimelineEvent } from '../../api/incidents.ts'
 import { alertEvents } from '../history/events.ts'
 import type { History } from '../history/history.ts'
@@ -31,10 +32,12 @@ const maxLogKinds = 25
 
 /** Builds incident reports from the alerts, samples and logs that the monitor has recorded. */
 export class Incidents {
+  readonly #clock: Clock
   readonly #history: History
   readonly #live: LiveState
 
-  constructor(history: History, live: LiveState) {
+  constructor(clock: Clock, history: History, live: LiveState) {
+    this.#clock = clock
     this.#history = history
     this.#live = live
   }
@@ -56,7 +59,7 @@ export class Incidents {
     // status of an open incident does not depend on earlier alerts, so wait only briefly. The read continues,
     // and its result is cached for a later request.
     const isOpen = this.#live.snapshot(nowMs).alerts.some(alert => episodeOf(alert) === id)
-    const stored = await (isOpen ? Promise.race([reading, delay(storedAlertsTimeoutMs, null)]) : reading)
+    const stored = await (isOpen ? within(this.#clock, storedAlertsTimeoutMs, reading) : reading)
     const transitions = stored ?? this.#history.recentTransitions
     const { alerts, history: latest, brokers, servers } = this.#live.snapshot(nowMs)
     const samples = this.#history.recentBrokers

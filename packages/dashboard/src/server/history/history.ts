@@ -9,8 +9,9 @@
  *     from                  start of memory                  to
  *       |---- topics, cached ----|---------- memory ----------|
  */
-import { setTimeout as delay } from 'node:timers/promises'
 import type { AlertRecord, BrokersRecord, MetricsRecord } from '@vivarium/monitor'
+import type { Clock } from '@vivarium/platform'
+import { within } from '@vivarium/platform/internal/base'
 import type { ClusterEvent, PastCharts, PastGroup, TimeRange } from '../../api/history.ts'
 import { stepOf } from './chart-points.ts'
 import { alertEvents, brokerEvents, serverEvents } from './events.ts'
@@ -48,13 +49,20 @@ interface Samples<T> {
 }
 
 export class History {
+  readonly #clock: Clock
   readonly #stored: StoredHistory
   readonly #recent: RecentHistory
   readonly #isKafkaImpaired: () => boolean
   readonly #olderTransitions = new ReadCache<AlertRecord[]>(rememberedIncidents)
   readonly #olderNotableLogs = new ReadCache<Remembered[]>(rememberedIncidents)
 
-  constructor(stored: StoredHistory, recent: RecentHistory, isKafkaImpaired: () => boolean = () => false) {
+  constructor(
+    clock: Clock,
+    stored: StoredHistory,
+    recent: RecentHistory,
+    isKafkaImpaired: () => boolean = () => false,
+  ) {
+    this.#clock = clock
     this.#stored = stored
     this.#recent = recent
     this.#isKafkaImpaired = isKafkaImpaired
@@ -166,7 +174,11 @@ export class History {
       return sample
     })
     const throughput = brokers.slice(1).map((sample, index) => throughputOf(sample, brokers[index]!))
-    return { stepMs: servers.stepMs, samples: within(samples, range), throughput: within(throughput, range) }
+    return {
+      stepMs: servers.stepMs,
+      samples: inRange(samples, range),
+      throughput: inRange(throughput, range),
+    }
   }
 
   /**
@@ -185,7 +197,7 @@ export class History {
             this.brokers(range).then(({ samples }) => finest(samples, recent.brokers)),
           ])
     const events = [...alertEvents(transitions), ...serverEvents(servers), ...brokerEvents(brokers)]
-    return within(events, range).sort((a, b) => a.ts - b.ts)
+    return inRange(events, range).sort((a, b) => a.ts - b.ts)
   }
 
   async #samples<T extends { ts: number }>(
@@ -199,13 +211,13 @@ export class History {
     const older = { from: range.from, to: Math.min(range.to, memorySinceMs) }
     const stored = range.from < memorySinceMs ? await this.#unlessDown(read(older, stepMs), range) : null
     // Include samples just before the range, which are needed to compute the rates of the first point.
-    const all = within([...(stored ?? []), ...recent], { from: range.from - 2 * stepMs, to: range.to })
+    const all = inRange([...(stored ?? []), ...recent], { from: range.from - 2 * stepMs, to: range.to })
     all.sort((a, b) => a.ts - b.ts)
     const steps = [...Map.groupBy(all, ({ ts }) => roundedDown(ts, stepMs)).values()]
     // A newly started cluster has too little history to fill `minSteps` chart points. In that case, plot
     // every sample instead of one per `stepMs`.
     const isYoung = steps.length < minSteps && (all[0]?.ts ?? 0) >= memorySinceMs
-    if (isYoung) return { stepMs: recentStepMs, samples: within(recent, range) }
+    if (isYoung) return { stepMs: recentStepMs, samples: inRange(recent, range) }
     return { stepMs, samples: steps.flatMap(pick) }
   }
 
@@ -213,12 +225,12 @@ export class History {
    * Awaits a read from Kafka. If Kafka is impaired and memory covers part of the range, a failed or slow read
    * yields null instead of an error.
    */
-  #unlessDown<T>(reading: Promise<T>, { to }: TimeRange): Promise<T | null> {
+  async #unlessDown<T>(reading: Promise<T>, { to }: TimeRange): Promise<T | null> {
     const oldest = this.#recent.servers[0] ?? this.#recent.brokers[0]
     if (oldest === undefined || oldest.ts > to) return reading
     const unlessImpaired = reading.catch(error => (this.#isKafkaImpaired() ? null : Promise.reject(error)))
     if (!this.#isKafkaImpaired()) return unlessImpaired
-    return Promise.race([unlessImpaired, delay(impairedTimeoutMs, null, { ref: false })])
+    return (await within(this.#clock, impairedTimeoutMs, unlessImpaired)) ?? null
   }
 }
 
@@ -226,12 +238,12 @@ function roundedDown(ms: number, stepMs: number): number {
   return ms - (ms % stepMs)
 }
 
-function within<T extends { ts: number }>(all: readonly T[], { from, to }: TimeRange): T[] {
+function inRange<T extends { ts: number }>(all: readonly T[], { from, to }: TimeRange): T[] {
   return all.filter(({ ts }) => ts >= from && ts <= to)
 }
 
 function distinct(transitions: readonly AlertRecord[], range: TimeRange): AlertRecord[] {
-  const byId = new Map(within(transitions, range).map(alert => [alert.id, alert]))
+  const byId = new Map(inRange(transitions, range).map(alert => [alert.id, alert]))
   return [...byId.values()].sort((a, b) => a.ts - b.ts)
 }
 
