@@ -226,5 +226,11 @@ export const monitor: Breaches = {
       test: 'monitor/test/stale-addresses.unit.test.ts',
       title: 'before the monitor can reach the previous broker',
     },
+    {
+      right: ' && isListCurrent',
+      wrong: '',
+      test: 'monitor/test/stale-addresses.unit.test.ts',
+      title: 'a registration gives no longer grace period',
+    },
   ],
 }

@@ -16,6 +16,8 @@
  * - The full grace period applies only while no other process of the same kind is down.
  * - A restarted broker that is registered again keeps the full grace period, even if the monitor cannot reach
  *   it yet. A pod comes back with a new IP address, and DNS may still return the old address.
+ * - A registration counts only if it is current. Without a working controller, the other brokers list a
+ *   stopped broker indefinitely.
  */
 import type { BrokerStatus, LogRecord, MetricsRecord } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
@@ -32,8 +34,10 @@ interface Absence {
    * only broker, and the monitor has no log that could show its start.
    */
   isStarting?: boolean
-  /** Whether the other brokers listed this broker as registered in the latest sample. */
+  /** Whether this broker had a current registration in the latest sample. */
   isRegistered?: boolean
+  /** Set until the metadata shows that the controller has noticed the end of this broker's process. */
+  hasOldRegistration?: boolean
 }
 
 /** Which servers and brokers are down, and whether that may be a planned restart. By name. */
@@ -134,13 +138,14 @@ export function followServer(
 
 /**
  * Tracks whether a broker is up, restarting or failed. `isFirst` marks the broker's first sample since the
- * monitor started. `isOnly` is set in a single-broker cluster.
+ * monitor started. `isOnly` is set in a single-broker cluster. `isListCurrent` is false if the
+ * brokers' list of each other may be outdated.
  */
 export function followBroker(
   presence: Presence,
   broker: BrokerStatus,
   ts: number,
-  { isFirst, isOnly }: { isFirst: boolean; isOnly: boolean },
+  { isFirst, isOnly, isListCurrent }: { isFirst: boolean; isOnly: boolean; isListCurrent: boolean },
 ): void {
   const name = `broker-${broker.id}`
   if (broker.isUp) {
@@ -155,9 +160,10 @@ export function followBroker(
   // In a single-broker cluster without logs, a restart looks the same as a crash, so allow the broker time to
   // start.
   const isStarting = isFirst || (isOnly && !(name in presence.logged))
-  presence.away[name] ??= { sinceMs: ts, isRestart, isStarting }
+  presence.away[name] ??= { sinceMs: ts, isRestart, isStarting, hasOldRegistration: !isStarting }
   const absence = presence.away[name]
-  absence.isRegistered = broker.isRegistered === true
+  if (broker.hasLeft || broker.leads === 0) absence.hasOldRegistration = false
+  absence.isRegistered = broker.isRegistered === true && isListCurrent && !absence.hasOldRegistration
   // If a broker leads no partitions, the only sign of its graceful shutdown is that it deregisters
   // immediately.
   const hasLeft = broker.hasLeft && broker.leads === 0 && ts - absence.sinceMs < deregistrationMs

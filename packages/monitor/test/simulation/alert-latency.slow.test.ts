@@ -17,10 +17,7 @@ const kinds = { BrokerDown: 'brokers', ServerDown: 'servers' } as const
 async function startSite(): Promise<MonitoredSite> {
   const site = new MonitoredSite(1, { isPaired: false })
   site.monitor.machine.disk.install('/alerts.json', JSON.stringify(settings))
-  for (const process of [site.monitor, ...site.members]) process.boot()
-  await site.world.until('the brokers are up', 60_000, () =>
-    site.brokers.every(({ program }) => program?.metadata.liveBrokers().length === 3),
-  )
+  await site.start()
   await site.world.pass(5_000)
   return site
 }

@@ -58,6 +58,10 @@ export class Judge {
     return [...this.open.values()].filter(isCritical)
   }
 
+  hasCriticalAlertAbout(name: string): boolean {
+    return this.critical.some(alert => names(alert, name))
+  }
+
   /** Call it once a second. Throws if the monitor violates an invariant. */
   check(): void {
     const { world, members, monitors, receiver, heartbeatMs } = this.#site
@@ -98,7 +102,7 @@ export class Judge {
     if (this.planned.has(member) && isAlone)
       this.#graceUsed.set(member, Math.min(nowMs - sinceMs, graceMs[member.isBroker ? 'broker' : 'server']))
     const dueAfterMs = alertWithinMs + (this.planned.has(member) ? (this.#graceUsed.get(member) ?? 0) : 0)
-    const isNamed = this.critical.some(alert => names(alert, member.name))
+    const isNamed = this.hasCriticalAlertAbout(member.name)
     if (isNamed && nowMs - Math.max(sinceMs, enabledMs) > dueAfterMs) this.#reported.add(member)
     if (isNamed) return
     assert.ok(!this.#reported.has(member), `the alert about ${member.name} was resolved while it is down`)

@@ -49,11 +49,7 @@ export async function live(
 }
 
 async function start({ site, pass }: Scene, workload: Workload): Promise<void> {
-  // As with `npm start`, the monitor starts together with the cluster.
-  for (const process of [...site.monitors, ...site.members]) process.boot()
-  await site.world.until('the brokers are up', 60_000, () =>
-    site.brokers.every(({ program }) => program?.metadata.liveBrokers().length === 3),
-  )
+  await site.start()
   await site.during('the workload starts', workload.start())
   await pass(site.chance.between(4_000, 8_000))
 }

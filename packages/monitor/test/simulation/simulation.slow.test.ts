@@ -28,13 +28,10 @@ test('a monitor whose clock is a day behind publishes no log entry twice when it
 
 test('a full shared disk causes one notification, and the ensemble’s failure 30 seconds later causes a second', async () => {
   const site = new MonitoredSite(110_059_848)
-  const { world, monitors, members, brokers, diary } = site
+  const { world, diary } = site
   const workload = new Workload(site)
   const judge = new Judge(site, workload)
-  for (const process of [...monitors, ...members]) process.boot()
-  await world.until('the brokers are up', 60_000, () =>
-    brokers.every(({ program }) => program?.metadata.liveBrokers().length === 3),
-  )
+  await site.start()
   await site.during('the workload starts', workload.start())
   await world.pass(8_000)
   judge.isFaulty = true

@@ -109,6 +109,14 @@ export class MonitoredSite {
     return this.brokers.map(({ host }) => `${host}:9092`)
   }
 
+  /** Starts the monitors together with the cluster, as `npm start` does, and waits for the brokers. */
+  async start(): Promise<void> {
+    for (const process of [...this.monitors, ...this.members]) process.boot()
+    await this.world.until('the brokers are up', 60_000, () =>
+      this.brokers.every(({ program }) => program?.metadata.liveBrokers().length === 3),
+    )
+  }
+
   note(event: string, detail = ''): void {
     this.events.add(event)
     this.diary.push(`${(this.world.nowMs / 1000).toFixed(1)} s: ${event} ${detail}`)

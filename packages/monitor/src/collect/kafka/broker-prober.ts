@@ -83,6 +83,25 @@ export class BrokerProber {
     }
   }
 
+  /** Asks some brokers again that were up in a probe. Those that no longer respond are down in the result. */
+  async confirm(probe: Probe, ids: ReadonlySet<number>): Promise<Probe> {
+    const up = new Map(probe.up)
+    const down = new Map(probe.down)
+    const silent = new Set(probe.silent)
+    const doubtful = [...up].filter(([id]) => ids.has(id))
+    await Promise.all(
+      doubtful.map(async ([id, address]) => {
+        const answer = await this.#ask(address, undefined)
+        if (!(answer instanceof Error)) return
+        up.delete(id)
+        down.set(id, answer.message)
+        silent.add(id)
+      }),
+    )
+    const error = probe.error ?? (up.size > 0 ? null : [...down.values()].join('; '))
+    return { ...probe, up, down, silent, error }
+  }
+
   async #ask(address: string, quorumLeader: number | undefined): Promise<Answer | Error> {
     try {
       const request = { topics: [], allowAutoTopicCreation: false }

@@ -130,15 +130,14 @@ export class BrokerScraper implements AsyncDisposable {
     const probe = await this.#prober.probe(quorumLeader)
     this.listed = probe.listed
     for (const id of probe.down.keys()) this.#pageRequests.delete(id)
-    const summary = `${probe.controllerId} ${[...probe.up.keys()].sort()} ${probe.listed.size}`
     const isHealthy = !this.#stalled.hasSuspects && this.#last?.underReplicated.count === 0
-    const isCalm = summary === this.#lastProbe && (isHealthy || startMs < this.#restsUntilMs)
+    const isCalm = summaryOf(probe) === this.#lastProbe && (isHealthy || startMs < this.#restsUntilMs)
     if (isCalm && !isDue) return null
-    this.#lastProbe = summary
-    const error = probe.error ?? (await this.#readMetadata(probe))
+    const metadataError = probe.error ?? (await this.#readMetadata(probe))
     const partitions = this.#partitions ?? []
     await this.#pause()
-    const sizes = error === null && this.#traffic.isDue(startMs) ? new Map<string, number>() : undefined
+    const sizes =
+      metadataError === null && this.#traffic.isDue(startMs) ? new Map<string, number>() : undefined
     const pages = new Map<number, string>()
     const readAt = {
       nowMs: this.#options.awakeMs?.() ?? this.#clock.monotonicMs(),
@@ -152,8 +151,12 @@ export class BrokerScraper implements AsyncDisposable {
     const leaders = new Map(partitions.map(({ name, leader }) => [name, leader]))
     const written = this.#written.add(leaders.keys(), ends, leaders)
     await this.#pause()
-    const brokers = this.#brokersIn(partitions, probe, `it ${absenceWith(quorumLeader)}`)
     const experience = await this.#experienceOfClients(probe, { pages, ends }, readAt)
+    await this.#pause()
+    const confirmed = await this.#confirmReturns(probe)
+    this.#lastProbe = summaryOf(confirmed)
+    const error = metadataError ?? confirmed.error
+    const brokers = this.#brokersIn(partitions, confirmed, `it ${absenceWith(quorumLeader)}`)
     await this.#pause()
     if (error === null) await this.#readOptional(partitions, ends, brokers)
     await this.#pause()
@@ -192,6 +195,15 @@ export class BrokerScraper implements AsyncDisposable {
     this.sizes = sizes
     await this.#pause()
     return { ...this.#last, traffic: this.#traffic.sample({ partitions, ends, sizes, pages }, startMs) }
+  }
+
+  /**
+   * While a broker hangs, a scrape ends many seconds after its probe. A broker that was down therefore counts
+   * as back only if it still responds, so that its alert is not resolved after it has failed again.
+   */
+  #confirmReturns(probe: Probe): Promise<Probe> {
+    const wereDown = this.#last?.brokers.filter(({ isUp }) => !isUp).map(({ id }) => id)
+    return this.#prober.confirm(probe, new Set(wereDown))
   }
 
   get #isLarge(): boolean {
@@ -422,6 +434,11 @@ export class BrokerScraper implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([this.#cluster.close(), this.#clients.close()])
   }
+}
+
+/** A text that changes when a broker or the controller comes or goes. */
+function summaryOf({ controllerId, up, listed }: Probe): string {
+  return `${controllerId} ${[...up.keys()].sort()} ${listed.size}`
 }
 
 /** The numbers of replicas and of leaders, by broker id. */
