@@ -278,7 +278,7 @@ test('a pending alert does not age while the monitor is not running', () => {
 test('a logged shutdown excuses one downtime, even if the log does not show the next start', () => {
   const presence = presenceFrom()
   const isRestartAfter = (isUp: boolean, ts: number) => {
-    followBroker(presence, { ...broker(2), isUp }, ts, { isFirst: false, isOnly: false })
+    followBroker(presence, { ...broker(2), isUp }, ts, { isFirst: false, isOnly: false, isListCurrent: true })
     return presence.away['broker-2']?.isRestart
   }
   noteLogEntry(presence, { server: 'broker-2', message: shuttingDown, ts: 0 } as LogRecord)

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { restartSeconds } from '../../../cli/src/commands/up/plan/watchers.ts'
 import { MonitoredSite } from './site.ts'
@@ -37,3 +38,18 @@ for (const [rule, kind] of Object.entries(kinds))
         for (const victim of victims) victim[fault]()
         await site.world.until('the alerts have arrived', alertWithinMs, () => unreported.size === 0)
       })
+
+// A notification waits 7 s for the other processes that share a full disk. A later alert would page again.
+test('a full disk of a quiet remote server is noticed within 7 s, whenever it fills', async () => {
+  const { world, servers, monitor } = await startSite()
+  const fullDisks = () => monitor.program!.status()!.alerts!.filter(({ rule }) => rule === 'ServerDiskFull')
+  for (let second = 0; second < 5; second++) {
+    await world.pass(5_000 - (world.nowMs % 5_000) + second * 1_000)
+    for (const { machine } of servers) machine.disk.faults.isFull = true
+    await world.pass(7_000)
+    assert.equal(fullDisks().length, 3)
+    for (const { machine } of servers) machine.disk.faults.isFull = false
+    await world.pass(15_000)
+    assert.deepEqual(fullDisks(), [])
+  }
+})

@@ -44,13 +44,14 @@ export class ServerScraper {
 
   /**
    * Samples the server. A full scrape runs only if `isDue` is set or the server's role has changed. Otherwise
-   * the record repeats the previous values, and `isScraped` is false.
+   * the record repeats the previous values, and `isScraped` is false. The disk is read every time, so that
+   * the alerts of processes that share a full disk fire in time for one notification.
    */
   async sample(isDue: boolean): Promise<{ record: MetricsRecord; isScraped: boolean }> {
     const probed = isDue ? null : await this.#probe()
     const last = this.#last?.record
     if (probed !== null && probed.role === last?.role)
-      return { record: { ...last, ...probed }, isScraped: false }
+      return { record: await this.#withDisk({ ...last, ...probed }), isScraped: false }
     const atMs = this.#world.clock.monotonicMs()
     const record = await this.#withDisk(probed ?? (await this.#scrape()))
     this.#last = { record, atMs }
