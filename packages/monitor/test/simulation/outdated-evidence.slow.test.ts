@@ -1,4 +1,4 @@
-// A broker is down, although other brokers still list it, or although it responded when a scrape began.
+// The monitor must not rely on an outdated list of brokers, or on what a broker reported some time ago.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Judge } from './judge.ts'
@@ -67,3 +67,17 @@ for (const fault of ['kill', 'freeze'] as const)
       }
     }
   })
+
+test('the disk of an isolated broker is still read, although that broker closes its connections', async () => {
+  const { site } = await startSite()
+  const { world, brokers, members, monitor } = site
+  const isolated = brokers[0]!
+  for (const member of members) if (member !== isolated) member.kill()
+  await world.until('it is isolated', 30_000, () => isolated.program!.replicas.isolation.isIsolated)
+  for (const capacityBytes of [2 ** 38, 2 ** 37, 2 ** 36]) {
+    isolated.machine.disk.capacityBytes = capacityBytes
+    await world.pass(3_000)
+    const { isUp, disk } = monitor.program!.status()!.brokers!.brokers[0]!
+    assert.ok(isUp && disk!.freeBytes < capacityBytes, JSON.stringify({ isUp, disk }))
+  }
+})

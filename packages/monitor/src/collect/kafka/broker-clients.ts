@@ -1,11 +1,11 @@
-import { Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
+import { Cluster, type ClusterOptions, ConnectionError, KafkaError } from '@vivarium/kafka-client'
 
 /** A broker that takes longer to respond to a probe counts as down. */
 const timeoutMs = 3_000
 
 /**
- * One client per broker, which never retries or falls back to another broker. A cluster-wide client would
- * make every probe wait for hung brokers.
+ * One client per broker, which never waits to retry or falls back to another broker. A cluster-wide client
+ * would make every probe wait for hung brokers.
  */
 export class BrokerClients {
   readonly #options: ClusterOptions
@@ -16,13 +16,22 @@ export class BrokerClients {
     this.#options = { ...options, connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs, retryForMs: 0 }
   }
 
-  /** The client for `host:port`. */
+  /**
+   * The client for `host:port`. A request is repeated once if the broker has closed the connection: an
+   * isolated broker does that after a probe, to send its clients elsewhere.
+   */
   at(address: string): Pick<Cluster, 'any'> {
     const client =
       this.#clients.get(address) ?? new Cluster({ ...this.#options, bootstrapServers: [address] })
     this.#clients.set(address, client)
     if (this.#isClosed) void client.close()
-    return client
+    return {
+      any: (api, body) =>
+        client.any(api, body).catch(error => {
+          if (!isDisconnection(error)) throw error
+          return client.any(api, body)
+        }),
+    }
   }
 
   /** Closes the clients of all other addresses. */
@@ -36,6 +45,10 @@ export class BrokerClients {
     this.#isClosed = true
     return this.keep(new Set())
   }
+}
+
+function isDisconnection(error: unknown): boolean {
+  return error instanceof ConnectionError && /closed the connection|ECONNRESET|EPIPE/.test(error.message)
 }
 
 /** Timeouts for the Kafka clients that scrape the whole cluster. */
