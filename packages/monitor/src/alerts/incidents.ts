@@ -197,13 +197,13 @@ export class Incidents {
         (isRoot(alert) && isRoot(other)) ||
         (isFailover(other) && inhibits(alert, other)) ||
         (depthOf(other) < depthOf(alert) && inhibits(other, alert))
-      const leads = isCause(alert) && !isSilenced(alert)
+      const leads = (isCause(alert) || isFatal(alert)) && !isSilenced(alert)
       const candidates = leads
         ? sorted.filter(other => other !== alert && !taken.has(other.fingerprint) && !isSilenced(other))
         : []
       const causes = [
         alert,
-        ...candidates.filter(other => isRoot(alert) && isRoot(other) && isAtLeastAsSevere(alert, other)),
+        ...candidates.filter(other => areSentTogether(alert, other) && isAtLeastAsSevere(alert, other)),
       ]
       const effects = (leads ? [...candidates, ...pending] : []).filter(
         other =>
@@ -257,7 +257,12 @@ export class Incidents {
 }
 
 function causesOf({ sent }: Incident): AlertRecord[] {
-  return sent.filter((alert, index) => index === 0 || isRoot(alert))
+  return sent.filter((alert, index) => index === 0 || isRoot(alert) || areSentTogether(sent[0]!, alert))
+}
+
+/** Failed components share a notification. So do the fatal errors of processes that are already back. */
+function areSentTogether(one: AlertRecord, other: AlertRecord): boolean {
+  return (isRoot(one) && isRoot(other)) || (isFatal(one) && isFatal(other))
 }
 
 /**
