@@ -1,4 +1,5 @@
 import type { Process, Program } from '../../../test-support/src/simulation/host.ts'
+import { disbeliefMs } from '../../src/cluster/known-topics.ts'
 import {
   type Cluster,
   DamagedRecordsError,
@@ -131,7 +132,8 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
     maxPollIntervalMs,
     sessionTimeoutMs: 2_000,
     heartbeatMs: 300,
-    ...(!handled.hasSlowHandlers && { rebalanceTimeoutMs: 5_000 }),
+    // A rebalance must outlast a commit that waits to see whether a topic was deleted.
+    ...(!handled.hasSlowHandlers && { rebalanceTimeoutMs: disbeliefMs + 3_000 }),
     onAssigned: partitions => void (partitions.length > 0 && site.note('partitions assigned')),
   })
   // Records that were handled since then are handled again if the program fails. `eachRecord` commits those

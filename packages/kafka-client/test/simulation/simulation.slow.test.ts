@@ -25,6 +25,8 @@ const mendedSeeds = [
   611_642,
   // A reader waited for the first offset of a partition that had vanished with its cluster.
   1_003_770,
+  // A commit waited for a deleted topic during a rebalance.
+  924_375_012,
 ]
 
 test('programs lose no record, and get records twice only after a crash', async () => {

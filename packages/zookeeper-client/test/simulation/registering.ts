@@ -90,18 +90,20 @@ export function registering(site: RecipeSite): Workload {
       roll(world.chance.pick(pairs))
     },
     async check(zk) {
-      const alive = pairs.map(pair => pair.flatMap(({ process }) => (process === null ? [] : [process.name])))
+      // A process that was asked to stop during an outage may exit only now.
+      const alive = () =>
+        pairs.map(pair => pair.flatMap(({ process }) => (process === null ? [] : [process.name])))
       const isRight = (view: string) => {
         const listed = new Map(view.split(' ').map(entry => entry.split('=') as [string, string]))
         return ids.every((id, i) =>
-          listed.has(id) ? alive[i]!.includes(listed.get(id)!) : alive[i]!.length === 0,
+          listed.has(id) ? alive()[i]!.includes(listed.get(id)!) : alive()[i]!.length === 0,
         )
       }
       for (const host of observers) if (host.process === null) host.start()
       await site.eventually(() => {
         const seen = observers.map(({ process }) => views.get(process!))
         const isAgreed = seen.every(view => view !== undefined && view === seen[0] && isRight(view))
-        return isAgreed ? null : `the observers list ${seen.join(' and ')}, but ${alive.flat()} are alive`
+        return isAgreed ? null : `the observers list ${seen.join(' and ')}, but ${alive().flat()} are alive`
       })
       const lastChange = async () => (await site.run(zk.sync().then(() => zk.exists(path))))?.pzxid
       // The session of a process that has exited without a server may still have to expire.

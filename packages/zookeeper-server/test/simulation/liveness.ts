@@ -179,8 +179,10 @@ async function recover(site: FailoverSite): Promise<void> {
     world.machine(member.host).thaw()
     if (!member.isUp) member.boot()
   }
-  await world.pass(2_500)
   const isReady = ({ isServing, server }: Member) => isServing && server!.view.notReadyBecause().length === 0
+  // For 4 s after a member has reconnected, its suspicions do not count. The next suspicion must come later.
+  await world.until('every member has reconnected', 5_000, () => members.every(({ isServing }) => isServing))
+  await world.pass(2_500)
   await world.until('every member is ready', 5_000, () => members.every(isReady))
   await world.pass(world.chance.between(1_000, 1_500))
 }

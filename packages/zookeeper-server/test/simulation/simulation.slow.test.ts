@@ -10,6 +10,8 @@ const mendedSeeds = [
   165,
   // An injected disk stall lasted longer than the time that is allowed for recovery.
   270_992_798,
+  // The leader was paused just after a follower had reconnected.
+  760_544_089,
 ]
 const seeds =
   process.env.SEED === undefined

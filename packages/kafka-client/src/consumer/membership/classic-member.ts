@@ -15,7 +15,10 @@ export interface GroupMemberOptions {
   groupId: string
   /** Time without heartbeats after which the group removes a member. */
   sessionTimeoutMs?: number
-  /** Longest time that a rebalance waits for members. A consumer derives it from `maxPollIntervalMs`. */
+  /**
+   * Longest time that a rebalance waits for members. A consumer derives it from `maxPollIntervalMs`. Keep it
+   * well above 5 s, which is how long a commit can wait after one of its topics was deleted.
+   */
   rebalanceTimeoutMs?: number
   heartbeatMs?: number
   /**
