@@ -127,6 +127,7 @@ export interface BrokersRecord extends ClientExperience {
     ts: number;
     cluster: string;
     brokers: BrokerStatus[];
+    namesNoController?: true;
     quorum?: QuorumStatus;
     lag?: number;
     topics: number;

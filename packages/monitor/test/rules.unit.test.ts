@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { AlertRecord, LogRecord, MetricsRecord, ServerRole } from '../src/records.ts'
 import { RuleEngine } from '../src/rules/engine.ts'
 import { followBroker, noteLogEntry, presenceFrom } from '../src/rules/presence.ts'
-import { broker, type Scene, Story } from './scenes.ts'
+import { broker, healthyBrokers, type Scene, Story } from './scenes.ts'
 
 const servers = ['server-1', 'server-2', 'server-3']
 
@@ -278,7 +278,7 @@ test('a pending alert does not age while the monitor is not running', () => {
 test('a logged shutdown excuses one downtime, even if the log does not show the next start', () => {
   const presence = presenceFrom()
   const isRestartAfter = (isUp: boolean, ts: number) => {
-    followBroker(presence, { ...broker(2), isUp }, ts, { isFirst: false, isOnly: false, isListCurrent: true })
+    followBroker(presence, { ...broker(2), isUp }, healthyBrokers(ts), false)
     return presence.away['broker-2']?.isRestart
   }
   noteLogEntry(presence, { server: 'broker-2', message: shuttingDown, ts: 0 } as LogRecord)

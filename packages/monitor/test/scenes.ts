@@ -162,7 +162,7 @@ export class Story {
   }
 }
 
-function healthyBrokers(ts: number): BrokersRecord {
+export function healthyBrokers(ts: number): BrokersRecord {
   return {
     ts,
     cluster: 'c',

@@ -2,8 +2,8 @@
 // other brokers then list a broker that the monitor cannot reach.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { BrokerStatus } from '../src/records.ts'
-import { broker, type Scene, Story } from './scenes.ts'
+import type { BrokersRecord } from '../src/records.ts'
+import { broker, Story } from './scenes.ts'
 
 const stopped = (id: number) => ({ ...broker(id), isUp: false, hasLeft: true as const })
 const unreachable = (id: number) => ({ ...broker(id), isUp: false, isRegistered: true as const })
@@ -50,41 +50,49 @@ test('a broker that crashes gets no grace period, although it is still registere
   assert.equal(isBrokerDown(story), true)
 })
 
-const down = { role: 'down' } as const
-const noController = { leaderId: null, epoch: 3, voters: [], error: 'timed out' }
-const signsOfAnOutdatedList: Record<string, Scene> = {
-  'ZooKeeper has no quorum': { metrics: { all: down, 'server-1': { role: 'looking' } } },
-  'the controller quorum has no leader': { brokers: { quorum: noController } },
-  'writes wait for a follower': { brokers: { stalled: { count: 1, names: ['orders-0'] } } },
+const orders = { count: 1, names: ['orders-0'] }
+const signsOfAnOutdatedList: Record<string, Partial<BrokersRecord>> = {
+  'the brokers name no controller': { namesNoController: true },
+  'the controller quorum has no leader': {
+    quorum: { leaderId: null, epoch: 3, voters: [], error: 'timed out' },
+  },
+  'writes wait for a follower': { stalled: orders },
 }
 
-for (const [sign, scene] of Object.entries(signsOfAnOutdatedList))
+for (const [sign, fields] of Object.entries(signsOfAnOutdatedList)) {
   test(`a registration gives no longer grace period while ${sign}`, () => {
     const story = afterRestartOfBroker2()
-    story.play(19, { ...scene, brokers: { ...scene.brokers, ...onlyBroker2Unreachable } })
+    story.play(19, { brokers: { ...fields, ...onlyBroker2Unreachable } })
     assert.ok(story.firing().includes('BrokerDown'))
   })
 
-test('a registration still counts during an election in ZooKeeper', () => {
-  const story = afterRestartOfBroker2()
-  story.play(20, { brokers: onlyBroker2Unreachable })
-  story.play(8, { metrics: { all: { role: 'looking' } }, brokers: onlyBroker2Unreachable })
+  test(`a graceful shutdown excuses offline partitions only if the broker has left, while ${sign}`, () => {
+    const areReported = [stopped(2), unreachable(2)].map(status => {
+      const story = new Story()
+      story.play(5, { logs: logOf(2, 'shutting down') })
+      story.play(17, { brokers: { ...fields, offline: orders, brokers: [broker(0), broker(1), status] } })
+      return story.firing().includes('OfflinePartitions')
+    })
+    assert.deepEqual(areReported, [false, true])
+  })
+}
+
+test('no alert fires if the monitor sees neither that a broker leaves nor that it starts', () => {
+  const story = new Story()
+  story.play(5, { logs: logOf(2, 'shutting down') })
+  story.play(1, { logs: logOf(1, 'shutting down'), brokers: onlyBroker2Unreachable })
+  story.play(14, { brokers: { brokers: [broker(0), stopped(1), unreachable(2)] } })
   assert.equal(isBrokerDown(story), false)
 })
 
-/** Stops broker 2, whose start the monitor cannot see in its log, and then broker 1. */
-function restartTwo(firstSample: BrokerStatus): Story {
-  const story = new Story()
-  story.play(5)
-  story.play(1, { logs: logOf(2, 'shutting down') })
-  story.play(1, { brokers: { brokers: [broker(0), broker(1), firstSample] } })
-  story.play(1, { logs: logOf(1, 'shutting down'), brokers: onlyBroker2Unreachable })
-  story.play(14, { brokers: { brokers: [broker(0), stopped(1), unreachable(2)] } })
-  return story
-}
-
-test('a stopped broker counts as registered again only after it has left or handed over its partitions', () => {
-  assert.equal(isBrokerDown(restartTwo(stopped(2))), false)
-  assert.equal(isBrokerDown(restartTwo({ ...unreachable(2), leads: 0 })), false)
-  assert.deepEqual(restartTwo(unreachable(2)).firing(), ['BrokerDown', 'BrokerDown'])
+test('a restart that ends before a probe fails has a grace period, until the new process has responded', () => {
+  const areReported = [3_000, 1].map(scrapeMs => {
+    const story = new Story()
+    story.play(5, { logs: logOf(2, 'shutting down') })
+    story.play(1, { logs: logOf(2, 'started'), silent: ['brokers'] })
+    story.play(1, { brokers: { scrapeMs } })
+    story.play(30, { brokers: onlyBroker2Unreachable })
+    return isBrokerDown(story)
+  })
+  assert.deepEqual(areReported, [false, true])
 })

@@ -227,7 +227,7 @@ export const monitor: Breaches = {
       title: 'before the monitor can reach the previous broker',
     },
     {
-      right: ' && isListCurrent',
+      right: ' && !isBrokerListOutdated(record)',
       wrong: '',
       test: 'monitor/test/stale-addresses.unit.test.ts',
       title: 'a registration gives no longer grace period',

@@ -25,6 +25,8 @@ export interface BrokersRecord extends ClientExperience {
   cluster: string
   /** Every broker that is up or has replicas. */
   brokers: BrokerStatus[]
+  /** Set if brokers that use ZooKeeper respond, but name no controller, as an isolated broker does. */
+  namesNoController?: true
   /** The state of the controller quorum. Present only for KRaft clusters. */
   quorum?: QuorumStatus
   /**

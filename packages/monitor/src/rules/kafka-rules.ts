@@ -2,7 +2,7 @@ import type { GroupRecord } from '../records.ts'
 import { notesAbout, raisedMinIsr } from './blame.ts'
 import { listsOf } from './group-lists.ts'
 import { findingAbout, type OneOrMany } from './layout-rules.ts'
-import { isRestarting } from './presence.ts'
+import { isBrokerListOutdated, isRestarting } from './presence.ts'
 import { type Declaration, fullRatio, percent, type Rule, rule, thresholdRules } from './rule.ts'
 import { brokersIn } from './view.ts'
 
@@ -21,8 +21,11 @@ function partitionsIn(
       const trouble = view.brokers?.[kind]
       if (trouble === undefined || trouble.count === 0) return []
       // A planned restart keeps a new alert from starting, but does not resolve an alert that is already
-      // firing.
-      const isExcused = brokersIn(view).some(({ name }) => isRestarting(view, name, limits.restartSeconds))
+      // firing. It is no excuse if no controller was there to move the broker's partitions.
+      const isOutdated = isBrokerListOutdated(view.brokers!)
+      const isExcused = brokersIn(view).some(
+        ({ name, hasLeft }) => (hasLeft || !isOutdated) && isRestarting(view, name, limits.restartSeconds),
+      )
       const change = kind === 'underMinIsr' ? raisedMinIsr(view, trouble.names) : undefined
       return [{ ...findingAbout(trouble, summarize), isExcused, notes: notesAbout(change) }]
     },

@@ -19,7 +19,7 @@
  * - A registration counts only if it is current. Without a working controller, the other brokers list a
  *   stopped broker indefinitely.
  */
-import type { BrokerStatus, LogRecord, MetricsRecord } from '../records.ts'
+import type { BrokerStatus, BrokersRecord, LogRecord, MetricsRecord } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
 import { shutdownMessage, startMessage } from './lifecycle-messages.ts'
 import type { Suspension } from './suspension.ts'
@@ -36,8 +36,6 @@ interface Absence {
   isStarting?: boolean
   /** Whether this broker had a current registration in the latest sample. */
   isRegistered?: boolean
-  /** Set until the metadata shows that the controller has noticed the end of this broker's process. */
-  hasOldRegistration?: boolean
 }
 
 /** Which servers and brokers are down, and whether that may be a planned restart. By name. */
@@ -47,6 +45,8 @@ export interface Presence {
   stops: Dictionary<number>
   /** When each was last seen to come back, and whether that was a planned restart. */
   starts: Dictionary<{ ts: number; isRestart: boolean }>
+  /** When a broker logged the end of a restart that no probe has noticed yet. */
+  quickRestarts: Dictionary<number>
   /** Servers and brokers whose log the monitor reads. */
   logged: Dictionary<true>
   /**
@@ -63,6 +63,7 @@ export function presenceFrom(saved: Partial<Presence> = {}): Presence {
     away: dictionary(saved.away),
     stops: dictionary(saved.stops),
     starts: dictionary(saved.starts),
+    quickRestarts: dictionary(saved.quickRestarts),
     logged: dictionary(saved.logged),
     processes: dictionary(saved.processes),
     hasLed: dictionary(saved.hasLed),
@@ -93,6 +94,7 @@ export function noteLogEntry(presence: Presence, { server, message, ts }: LogRec
   const absence = presence.away[server]
   // A logged start ends the restart, even if the broker crashes again before any probe reaches it.
   if (startMessage.test(message)) {
+    if (absence === undefined && isStopping(presence, server, ts)) presence.quickRestarts[server] = ts
     delete presence.stops[server]
     if (absence !== undefined && absence.sinceMs < ts)
       presence.away[server] = { sinceMs: ts, isRestart: false, isStarting: true }
@@ -137,17 +139,33 @@ export function followServer(
 }
 
 /**
- * Tracks whether a broker is up, restarting or failed. `isFirst` marks the broker's first sample since the
- * monitor started. `isOnly` is set in a single-broker cluster. `isListCurrent` is false if the
- * brokers' list of each other may be outdated.
+ * Whether there is a sign that no controller removes stopped brokers from the metadata. Stalled writes are
+ * such a sign, because a leader is then waiting for a follower that still counts as in sync.
+ */
+export function isBrokerListOutdated({ namesNoController, quorum, stalled }: BrokersRecord): boolean {
+  return namesNoController === true || quorum?.error !== undefined || (stalled?.count ?? 0) > 0
+}
+
+/**
+ * Tracks whether a broker of a sample is up, restarting or failed. `isFirst` marks the broker's first sample
+ * since the monitor started.
  */
 export function followBroker(
   presence: Presence,
   broker: BrokerStatus,
-  ts: number,
-  { isFirst, isOnly, isListCurrent }: { isFirst: boolean; isOnly: boolean; isListCurrent: boolean },
+  record: BrokersRecord,
+  isFirst: boolean,
 ): void {
+  const { ts, scrapeMs, brokers } = record
   const name = `broker-${broker.id}`
+  const restartedMs = presence.quickRestarts[name]
+  if (restartedMs !== undefined) {
+    // A whole restart can take less time than a probe takes to fail.
+    if (!broker.isUp && ts - scrapeMs - restartedMs < startingMs)
+      presence.away[name] ??= { sinceMs: restartedMs, isRestart: false, isStarting: true }
+    // A scrape that began before the start has reached only the previous process.
+    if (ts - scrapeMs > restartedMs) delete presence.quickRestarts[name]
+  }
   if (broker.isUp) {
     if (name in presence.away) noteReturn(presence, name, ts, false)
     if (broker.leads > 0) presence.hasLed[name] = true
@@ -159,11 +177,10 @@ export function followBroker(
   const isRestart = isStopping(presence, name, ts) || hasHandedOver
   // In a single-broker cluster without logs, a restart looks the same as a crash, so allow the broker time to
   // start.
-  const isStarting = isFirst || (isOnly && !(name in presence.logged))
-  presence.away[name] ??= { sinceMs: ts, isRestart, isStarting, hasOldRegistration: !isStarting }
+  const isStarting = isFirst || (brokers.length === 1 && !(name in presence.logged))
+  presence.away[name] ??= { sinceMs: ts, isRestart, isStarting }
   const absence = presence.away[name]
-  if (broker.hasLeft || broker.leads === 0) absence.hasOldRegistration = false
-  absence.isRegistered = broker.isRegistered === true && isListCurrent && !absence.hasOldRegistration
+  absence.isRegistered = broker.isRegistered === true && !isBrokerListOutdated(record)
   // If a broker leads no partitions, the only sign of its graceful shutdown is that it deregisters
   // immediately.
   const hasLeft = broker.hasLeft && broker.leads === 0 && ts - absence.sinceMs < deregistrationMs

@@ -309,32 +309,14 @@ export function applyBrokers(view: View, record: BrokersRecord): void {
   view.brokers = record
   view.changes = withChanges(view, record.changes)
   if (record.brokers.some(({ lastBackupMs }) => lastBackupMs)) view.awaitsBackupSinceMs = null
-  const isListCurrent = hasCurrentBrokerList(view, record)
   for (const broker of record.brokers) {
     const name = `broker-${broker.id}`
-    followBroker(view.presence, broker, record.ts, {
-      isFirst: isFirst || !known.has(broker.id),
-      isOnly: record.brokers.length === 1,
-      isListCurrent,
-    })
+    followBroker(view.presence, broker, record, isFirst || !known.has(broker.id))
     noteBrokerEvents(view.logEvidence, broker, record.ts)
     if (broker.disk !== null)
       followDisk(view.disks, name, { ts: record.ts, freeBytes: broker.disk.freeBytes })
     if (broker.counters !== undefined) remember(view, name, record.ts, trackedOfBrokers, broker.counters)
   }
-}
-
-/** An ensemble may be without a leader for this long while it elects another. */
-const electionMs = 10_000
-
-/**
- * Whether a broker that has stopped would be removed from the metadata. That takes a quorum of ZooKeeper
- * servers or of KRaft controllers. Stalled writes show that a follower has stopped without being removed.
- */
-function hasCurrentBrokerList(view: View, { quorum, stalled, ts }: BrokersRecord): boolean {
-  if (stalled !== undefined && stalled.count > 0) return false
-  if (quorum !== undefined) return quorum.error === undefined
-  return view.expected.length === 0 || serving(view).length > 0 || ts - view.leaderSeenMs < electionMs
 }
 
 /** null: the group is gone. */

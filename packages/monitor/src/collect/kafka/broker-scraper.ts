@@ -164,6 +164,7 @@ export class BrokerScraper implements AsyncDisposable {
     if (this.#isLarge) this.#restsUntilMs = nowMs + partitions.length * restMsPerPartition
     const topicNames = new Set(partitions.map(({ topic }) => topic))
     this.topics = topicNames
+    const namesNoController = probe.error === null && quorumLeader === undefined && probe.controllerId < 0
     const judged = {
       topics: topicNames.size,
       systemTopics: [...topicNames].filter(isSystemTopic).length,
@@ -174,6 +175,7 @@ export class BrokerScraper implements AsyncDisposable {
     }
     const {
       error: _,
+      namesNoController: _namesNoController,
       quorum: _quorum,
       lag: _lag,
       canary: _canary,
@@ -188,6 +190,7 @@ export class BrokerScraper implements AsyncDisposable {
       brokers,
       written,
       ...experience,
+      ...(namesNoController && { namesNoController }),
       ...(error !== null && { error }),
       scrapeMs: Math.round(nowMs - startMs),
     }
