@@ -179,10 +179,9 @@ async function recover(site: FailoverSite): Promise<void> {
     world.machine(member.host).thaw()
     if (!member.isUp) member.boot()
   }
-  const isReady = ({ isServing, server }: Member) => isServing && server!.view.notReadyBecause().length === 0
-  // For 4 s after a member has reconnected, its suspicions do not count. The next suspicion must come later.
-  await world.until('every member has reconnected', 5_000, () => members.every(({ isServing }) => isServing))
   await world.pass(2_500)
+  const isReady = ({ isServing, server }: Member) => isServing && server!.view.notReadyBecause().length === 0
   await world.until('every member is ready', 5_000, () => members.every(isReady))
-  await world.pass(world.chance.between(1_000, 1_500))
+  // For 4 s after a member has reconnected, its suspicions do not count. The next one takes 1 s to arise.
+  await world.pass(world.chance.between(3_500, 4_000))
 }
