@@ -268,15 +268,16 @@ export class ServerWatch {
 
   /**
    * Repeatedly asks other servers whether the current server has failed, until the current server responds or
-   * the client disconnects from it.
+   * the client disconnects from it. The `previous` question stays open during the next one, because it may
+   * have gone to the only server that can answer.
    */
-  #ask(terms: FailoverTerms): void {
+  #ask(terms: FailoverTerms, previous?: Timer): void {
     const current = this.#host!
     const others = this.#options.hosts.filter(host => host !== current)
     const count = Math.min(askedServers, others.length)
     const hosts = Array.from({ length: count }, () => others[this.#nextServerIndex++ % others.length]!)
     const timeouts = count < others.length ? questionTimeouts.furtherServers : questionTimeouts.sameServers
-    const timeoutMs = timeouts * terms.timeoutMs
+    const timeoutMs = questionTimeouts.sameServers * terms.timeoutMs
     const message = encodeFailoverQuestion(terms.serverId)
     const inquiry = inquire(this.#options, { hosts, message, timeoutMs }, (host, reply) => {
       if (reply !== failoverAnswer) return
@@ -286,9 +287,13 @@ export class ServerWatch {
         `this server is not responding, and ${host.host}:${host.port} reports that the ensemble has replaced it`,
       )
     })
-    const next = this.#options.clock.after(timeoutMs, () => this.#ask(terms))
+    const next = this.#options.clock.after(timeouts * terms.timeoutMs, () => {
+      previous?.cancel()
+      this.#ask(terms, inquiry)
+    })
     this.#question = {
       cancel: () => {
+        previous?.cancel()
         inquiry.cancel()
         next.cancel()
       },

@@ -150,7 +150,8 @@ const episodes: Record<string, (run: Run) => Promise<void>> = {
   'every fsync is slow': run =>
     assertHarmless(run, async ({ site, clients }) => {
       const disks = site.members.map(({ host }) => site.world.machine(host).disk)
-      for (const disk of disks) disk.faults = { ...healthyDisk, latencyMs: [800, 1_500] }
+      // A stall takes a hundred times as long, and would outlast this episode by minutes.
+      for (const disk of disks) disk.faults = { ...healthyDisk, stallRate: 0, latencyMs: [800, 1_500] }
       await site.msUntilWritten(clients[0]!)
       for (const disk of disks) disk.faults = { ...healthyDisk }
       await site.world.pass(2_000)

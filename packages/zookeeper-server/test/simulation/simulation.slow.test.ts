@@ -12,6 +12,8 @@ const mendedSeeds = [
   270_992_798,
   // The leader was paused just after a follower had reconnected.
   760_544_089,
+  // A client withdrew its question from the only server that could answer it.
+  253_667_313, 379_752_321,
 ]
 const seeds =
   process.env.SEED === undefined
