@@ -47,8 +47,8 @@ export const monitor: Breaches = {
       title: 'a warning never suppresses a critical alert',
     },
     {
-      right: 'isCause(alert) && !isSilenced(alert)',
-      wrong: 'isCause(alert)',
+      right: 'isFatal(alert)) && !isSilenced(alert)',
+      wrong: 'isFatal(alert))',
       test: 'monitor/test/incidents.unit.test.ts',
       title: 'silencing a failure does not suppress',
     },
