@@ -263,7 +263,7 @@ export class Task implements TaskContext {
   }
 
   isHolding(node: Node): boolean {
-    return (this.watermarks.held.get(node)?.count ?? 0) > 0
+    return Number.isFinite(this.watermarks.held.get(node)?.earliestMs)
   }
 
   probe(node: Node): Probe | undefined {

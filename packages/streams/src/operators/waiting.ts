@@ -8,6 +8,9 @@
  * - A table waits for `earlier records`, and gets its records sorted by time: when the watermark has reached them,
  *   or when a probe shows that nothing is on its way. No record waits for further input.
  *
+ * A probe clears all timestamps up to the highest that had arrived when it was sent, because older records existed
+ * by then. That is not true of a timestamp that is ahead of the clock, so such records wait in a room of their own.
+ *
  * Only the records that still wait at a commit are serialized.
  */
 import { deserialize, serialize } from 'node:v8'
@@ -39,7 +42,9 @@ export function withWaiting(operator: Operator, waiting: Waiting): Operator {
     waitsFor: waiting.waitsFor,
     build: (task, next, node) => {
       const [first, ...others] = operator.build(task, next, node)
-      const room = new WaitingRoom(task, node, waiting, first!)
+      const roomAt = (firstRank: number) => new WaitingRoom(task, node, waiting, first!, firstRank)
+      const room =
+        waiting.waitsFor === 'table' ? roomAt(0) : new TwoRooms(task, roomAt(0), roomAt(ranksPerRoom))
       task.hold(node, room)
       return [(key, value) => room.add(key, value), ...others]
     },
@@ -60,7 +65,8 @@ interface Place {
 
 const maxTickets = 1_000
 const warnAfterMs = 60_000
-const afterAll = '\u{ffff}'
+/** The rooms of a step share a store, in which each has a range of ranks. */
+const ranksPerRoom = 2 ** 52
 
 function directTopicsOf({ source, operator, inputs }: Node): string[] | null {
   if (source !== null) return source.internal || source.pattern ? null : [...source.topics]
@@ -70,6 +76,49 @@ function directTopicsOf({ source, operator, inputs }: Node): string[] | null {
     : (topics as string[][]).flat()
 }
 
+/** Sorts the records that are ahead of the clock apart from the others, and merges them as they leave. */
+class TwoRooms implements Held {
+  readonly ahead: WaitingRoom
+  readonly #task: TaskContext
+  readonly #ordinary: WaitingRoom
+
+  constructor(task: TaskContext, ordinary: WaitingRoom, ahead: WaitingRoom) {
+    this.#task = task
+    this.#ordinary = ordinary
+    this.ahead = ahead
+  }
+
+  get earliestMs(): number {
+    return Math.min(this.#ordinary.earliestMs, this.ahead.earliestMs)
+  }
+
+  get begun(): number {
+    return this.#ordinary.begun
+  }
+
+  get count(): number {
+    return this.#ordinary.count
+  }
+
+  add(key: unknown, value: unknown): void {
+    const { at, wallClockMs } = this.#task
+    const room = at.timestampMs > wallClockMs ? this.ahead : this.#ordinary
+    room.add(key, value)
+  }
+
+  poll(): void {
+    this.#ordinary.poll()
+    this.ahead.poll()
+  }
+
+  releaseNext(): boolean {
+    const { ahead } = this
+    if (ahead.earliestMs <= this.#ordinary.earliestMs) return ahead.releaseNext()
+    // Steady input always has an earlier record that waits, so a record from a wrong clock may overtake it.
+    return this.#ordinary.releaseNext() || (ahead.earliestMs > this.#task.wallClockMs && ahead.releaseNext())
+  }
+}
+
 class WaitingRoom implements Held {
   readonly #task: TaskContext
   readonly #node: Node
@@ -77,6 +126,8 @@ class WaitingRoom implements Held {
   readonly #handler: Handler
   readonly #isByTime: boolean
   readonly #store: StateStore
+  /** The room adds this to the ranks in its ids. */
+  readonly #firstRank: number
   readonly #probe: Probe
   readonly #queue: DueQueue<Place>
   readonly #unsaved = new Map<Id, WaitingRecord>()
@@ -92,7 +143,7 @@ class WaitingRoom implements Held {
   /** Probes have cleared the records up to this rank. */
   #clearedRank = -1
 
-  constructor(task: TaskContext, node: Node, waiting: Waiting, handler: Handler) {
+  constructor(task: TaskContext, node: Node, waiting: Waiting, handler: Handler, firstRank: number) {
     this.#task = task
     this.#node = node
     this.#formats = waiting
@@ -100,9 +151,10 @@ class WaitingRoom implements Held {
     this.#isByTime = waiting.waitsFor === 'earlier records'
     this.#tableTopics = this.#isByTime ? null : directTopicsOf(node.inputs[1]!)
     this.#store = task.store(waiting.spec)
+    this.#firstRank = firstRank
     this.#probe = task.probe(node)!
-    for (const [id] of this.#store.scan('', afterAll)) {
-      this.#highestRank = timeOf(id, 0)
+    for (const { name: id, atMs: rank } of this.#placesFrom('')) {
+      this.#highestRank = rank
       this.#sequence = Math.max(this.#sequence, timeOf(id, 8) + 1)
       this.#needsTicket = true
     }
@@ -128,10 +180,10 @@ class WaitingRoom implements Held {
     if (isFree && this.#queue.first === undefined) return this.#handler(key, value, null)
     this.#newestMs = this.#queue.first === undefined ? timestampMs : Math.max(this.#newestMs, timestampMs)
     const kept = this.#task.keep()
-    const rank = this.#isByTime ? Math.max(0, kept.info.timestampMs) : this.#sequence
-    const id = timeId(rank) + timeId(this.#sequence++)
+    const rank = this.#isByTime ? Math.min(Math.max(0, timestampMs), ranksPerRoom - 2) : this.#sequence
+    const id = timeId(this.#firstRank + rank) + timeId(this.#sequence++)
     const record = { ...kept, key, value }
-    // Once a record from the future has left, it must not clear the ordinary records that follow.
+    // Once a record that is far ahead has left, it must not clear the records that follow.
     if (this.#queue.first === undefined) {
       this.#highestRank = rank
       this.#clearedRank = -1
@@ -179,8 +231,9 @@ class WaitingRoom implements Held {
 
   *#placesFrom(from: Id) {
     this.#save()
-    for (const [id] of this.#store.scan(from, afterAll))
-      yield { atMs: timeOf(id, 0), name: id, what: { id, record: null } }
+    const first = this.#firstRank
+    for (const [id] of this.#store.scan(from || timeId(first), timeId(first + ranksPerRoom - 1)))
+      yield { atMs: timeOf(id, 0) - first, name: id, what: { id, record: null } }
   }
 
   #save(): void {

@@ -45,6 +45,8 @@ export interface TimeHost {
 export interface Held extends Pending {
   /** If they are sorted by time, the timestamp of the first one. */
   readonly earliestMs: number
+  /** The records that are ahead of the clock, if they wait apart. `begun` and `count` then leave them out. */
+  readonly ahead?: Pending
   /** Finds out which records need not wait any longer. Call it regularly. */
   poll(): void
   /** Hands the first such record to the step, and returns whether there was one. */
@@ -181,8 +183,9 @@ export class TaskWatermarks {
     const { waitsFor } = node.operator
     if (waitsFor === undefined) return input
     const held = () => this.held.get(node)!
-    if (waitsFor === 'earlier records' && !domain.isProbe) return () => Math.min(input(), held().earliestMs)
-    return this.#addBarrier(node, input, held)
+    if (waitsFor === 'table') return this.#addBarrier(node, input, held)
+    if (!domain.isProbe) return () => Math.min(input(), held().earliestMs)
+    return this.#addBarrier(node, this.#addBarrier(node, input, held), () => held().ahead!)
   }
 
   #addBarrier(node: Node, input: Gauge, pending: () => Pending): Gauge {

@@ -137,3 +137,59 @@ test('a last record from the future still closes the windows after a move to a m
   await world.pass(10_000)
   assert.deepEqual(results, ['1'])
 })
+
+/** Starts an application that sorts the words of three partitions into a table, and joins other records with it. */
+async function sorting() {
+  const stage = await shopStage((app, report) => {
+    const table = app
+      .stream(words)
+      .keyBy(() => 'all')
+      .toTable('latest')
+    table.toStream().peek(word => report(word!))
+    app
+      .stream(others)
+      .join('known', table, () => 'joined')
+      .peek(report)
+  }, 3)
+  const { world, admin } = stage
+  const { tasks, cluster } = await stage.run(first)
+  // Simulated clocks differ by seconds.
+  world.machine(first).shiftClock(admin.clock.wallMs() - cluster.clock.wallMs())
+  await world.pass(3_000)
+  return { ...stage, tasks: tasks.running }
+}
+
+for (const [clock, aheadMs] of [
+  ['four seconds fast', 4_000],
+  ['an hour fast', hourMs],
+] as const) {
+  test(`a clock that is ${clock} does not disturb the order in which a table gets other records`, async t => {
+    const { tasks, send, at, nowMs, world, results } = await sorting()
+    const tables = [...tasks.values()].filter(({ sub }) => sub.stores.length > 0)
+    const busy = tables.map(({ task }) => t.mock.method(task, 'release', () => 0))
+    await send(at(nowMs(), { partition: 2 }), at(nowMs() + aheadMs, { value: 'fog', partition: 2 }))
+    await world.pass(1_500)
+    const lagging = t.mock.method(tasks.get('0_0')!, 'run', () => 0)
+    await send(at(nowMs() - 1, { value: 'first' }), at(nowMs(), { value: 'second', partition: 1 }))
+    for (const delays of [busy, [lagging]]) {
+      await world.pass(500)
+      for (const { mock } of delays) mock.restore()
+    }
+    await world.pass(2_000)
+    assert.deepEqual(
+      results.filter(word => word !== 'fog'),
+      ['tea', 'first', 'second'],
+    )
+  })
+
+  test(`under steady input, a clock that is ${clock} delays neither its own record nor a join`, async () => {
+    const { send, at, nowMs, world, results } = await sorting()
+    for (let i = 0; i < 100; i++) {
+      await send(at(nowMs(), { partition: i % 3 }))
+      if (i === 10) await send(at(nowMs() + aheadMs, { value: 'fog' }))
+      if (i === 15) await send(at(nowMs(), { topic: others.name, key: 'all', partition: undefined }))
+      await world.pass(20)
+    }
+    assert.deepEqual(results.filter(word => word !== 'tea').sort(), ['fog', 'joined'])
+  })
+}
