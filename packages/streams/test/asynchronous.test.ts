@@ -64,6 +64,33 @@ test('calls with the same key run sequentially, others concurrently', async () =
   )
 })
 
+test('calls for equal keys run sequentially, however the keys were computed', async () => {
+  const keys = [
+    { ids: [1, 2] },
+    { ids: [0.5, 1].map(half => 2 * half) },
+    { ids: Array.from({ length: 2 }, (_, i) => i + 1) },
+  ]
+  let underWay = 0
+  const application = app('asking')
+  application
+    .stream(words)
+    .keyBy(word => keys[Number(word)]!, json())
+    .mapValuesAsync(async () => {
+      underWay++
+      await setImmediate()
+      return `${underWay--}`
+    })
+    .keyBy(() => 'all')
+    .to(answers)
+  const driver = testDriver(application)
+  for (const i of keys.keys()) driver.send(words, 'a', `${i}`)
+  await driver.settle()
+  assert.deepEqual(
+    driver.read(answers).map(({ value }) => value),
+    ['1', '1', '1'],
+  )
+})
+
 test('a call is tried three times, by default, before its record counts as failed', async () => {
   let tries = 0
   const ask = async (word: string) => {
