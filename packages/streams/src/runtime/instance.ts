@@ -443,8 +443,10 @@ export class Instance {
           this.work = decodeWork(assignment)
           this.#producers = this.work.producers ?? []
           this.#saveIdentity()
-          // A static member that restarts gets the assignment of its predecessor, which may predate a deployment.
-          if (isFirst && this.#options.instanceId !== undefined && !hasShapeOf(this.topology, this.work)) {
+          // A member that restarts may get the assignment of its predecessor, which may predate a deployment.
+          const hasPredecessor =
+            this.#options.instanceId !== undefined || this.#folders.identity.inherited !== null
+          if (isFirst && hasPredecessor && !hasShapeOf(this.topology, this.work)) {
             this.work = { ...noWork }
             return this.#requestRebalance()
           }

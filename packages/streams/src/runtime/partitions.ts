@@ -29,15 +29,15 @@ export function planPartitions(
   // count of at least one more topic, so one round per topic is enough.
   for (let round = 0; round <= own.size; round++) {
     for (const [name, wanted] of own) {
-      const partners = meeting.filter(topics => topics.includes(name)).flat()
-      const given = partners.filter(topic => !own.has(topic)).map(topic => counts.get(topic)!)
-      const upstream = writersOf(topology, name)
-        .flatMap(node => sourcesOf(node))
+      const group = [...groupOf(name, meeting)]
+      const given = group.filter(topic => !own.has(topic)).map(topic => counts.get(topic)!)
+      // An existing internal topic keeps its size, even if its source topics have grown. Its partners follow it.
+      const fixed = group.flatMap(topic => own.get(topic) ?? existing.get(topic) ?? [])
+      const upstream = group
+        .flatMap(topic => writersOf(topology, topic).flatMap(sourcesOf))
         .map(topic => counts.get(topic) ?? 0)
-      const others = partners.map(topic => counts.get(topic) ?? 0)
-      // An existing internal topic keeps its size, even if its source topics have grown.
-      const current = existing.get(name) ?? Math.max(0, ...upstream, ...others)
-      const count = given.length > 0 ? Math.max(...given) : (wanted ?? current)
+      const derived = Math.max(0, ...(fixed.length > 0 ? fixed : upstream))
+      const count = given.length > 0 ? Math.max(...given) : (wanted ?? derived)
       if (count > 0) counts.set(name, count)
     }
   }
@@ -52,6 +52,14 @@ export function copartitionedTopics(topology: Topology): string[][] {
     ...topology.nodes.map(joinedTopics),
     ...topology.stores.map(spec => sharingTopics(topology, spec)),
   ].filter(topics => topics.length > 1)
+}
+
+/** Returns a topic, and all topics that must have as many partitions, directly or through others. */
+function groupOf(name: string, meeting: readonly (readonly string[])[]): Set<string> {
+  const group = new Set([name])
+  for (const member of group)
+    for (const topic of meeting.filter(topics => topics.includes(member)).flat()) group.add(topic)
+  return group
 }
 
 /** One task for each partition of the sub-topology's largest topic. */

@@ -76,6 +76,43 @@ test('a static member that does not lead its group can be the first to start wit
   assert.equal(changed.work.shape.length, 2)
 })
 
+test('a killed instance that does not lead its group can be the first to start with a new topology', async () => {
+  const { start, world, site } = await deploying({ guarantee: 'at-least-once', sessionTimeout: '10s' })
+  const changed = joins['a table behind a repartition']!
+  await start(plain, second)
+  await world.pass(4_000)
+  // The instance joins the old version's group, and is killed before it learns of the difference.
+  await start(changed)
+  await world.pass(50)
+  world.machine(first).kill()
+  await world.pass(4_000)
+  world.machine(second).kill()
+  const successor = await start(changed)
+  await world.pass(20_000)
+  assert.deepEqual(site.problems, [])
+  assert.equal(successor.work.shape.length, 2)
+})
+
+test('a join with a repartitioned table can be added after the input has got more partitions', async () => {
+  const keyed = (application: App) =>
+    application
+      .stream(words)
+      .keyBy((_, key) => key)
+      .repartition('keyed')
+  const joined = counting(application => {
+    const counts = application
+      .stream(others)
+      .groupBy(value => value)
+      .count('others-per-value')
+    return keyed(application).leftJoin('joined', counts, word => word)
+  })
+  const { deploy, manage, results } = await deploying()
+  await deploy(counting(keyed), 0)
+  for (const { name } of [words, others]) await manage(admin => admin.createPartitions(name, 3))
+  await deploy(joined, 1, minuteMs)
+  assert.deepEqual(results, ['2'])
+})
+
 test('a reset forgets the clocks, although the offset of a removed join still has them', async () => {
   const { deploy, manage, results, world } = await deploying()
   await deploy(joins['a table']!, 0, minuteMs)
