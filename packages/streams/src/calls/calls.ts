@@ -1,12 +1,9 @@
-import { inspect } from 'node:util'
 import { CircuitBreaker } from '@vivarium/kafka-client/internal'
 import { Fifo } from '@vivarium/platform'
 import type { KeptRecord, RecordInfo } from '../task-context.ts'
 import { Caller, type CallTimers } from './caller.ts'
+import { idOfKey } from './key-id.ts'
 import { type CallLimits, maxCallsPerKey } from './limits.ts'
-
-/** Equal keys must have equal ids, which `v8.serialize` does not give them: it encodes a number in several ways. */
-const wholeValue = { depth: null, maxArrayLength: null, maxStringLength: null, sorted: true }
 
 /** Maximum number of records that a paused step accepts as probes, beyond its concurrency. */
 const maxProbeRecords = 1_000
@@ -156,7 +153,7 @@ export class Calls {
   /** Serializes the calls of one key. */
   #serialize<T>(key: unknown, act: () => Promise<T>): Promise<T> {
     if (key === null) return act()
-    const id = typeof key === 'object' ? inspect(key, wholeValue) : key
+    const id = typeof key === 'object' ? idOfKey(key) : key
     const row = this.#rows.get(id) ?? { last: Promise.resolve(), length: 0 }
     this.#rows.set(id, row)
     row.length++
