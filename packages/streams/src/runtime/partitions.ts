@@ -37,7 +37,7 @@ export function planPartitions(
         .flatMap(topic => writersOf(topology, topic).flatMap(sourcesOf))
         .map(topic => counts.get(topic) ?? 0)
       const derived = Math.max(0, ...(fixed.length > 0 ? fixed : upstream))
-      const count = given.length > 0 ? Math.max(...given) : (wanted ?? derived)
+      const count = given.length > 0 ? Math.max(...given) : (wanted ?? existing.get(name) ?? derived)
       if (count > 0) counts.set(name, count)
     }
   }
