@@ -22,6 +22,7 @@ import type { StateStore } from '../state/state-store.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { KeptRecord, TaskContext } from '../task-context.ts'
 import type { Handler, Node, Operator } from '../topology.ts'
+import { CallBarrier } from '../watermarks/call-barrier.ts'
 import type { Probe } from '../watermarks/probe.ts'
 import type { Held } from '../watermarks/task-watermarks.ts'
 import { DueQueue } from './due-queue.ts'
@@ -81,6 +82,8 @@ class TwoRooms implements Held {
   readonly ahead: WaitingRoom
   readonly #task: TaskContext
   readonly #ordinary: WaitingRoom
+  /** Follows the cleared rank of `ahead`, once the ordinary records that arrived before the answer have left. */
+  readonly #overtaking = new CallBarrier(() => this.ahead.clearedRank)
 
   constructor(task: TaskContext, ordinary: WaitingRoom, ahead: WaitingRoom) {
     this.#task = task
@@ -109,13 +112,20 @@ class TwoRooms implements Held {
   poll(): void {
     this.#ordinary.poll()
     this.ahead.poll()
+    this.#overtaking.settle(this.#ordinary)
   }
 
   releaseNext(): boolean {
     const { ahead } = this
     if (ahead.earliestMs <= this.#ordinary.earliestMs) return ahead.releaseNext()
-    // Steady input always has an earlier record that waits, so a record from a wrong clock may overtake it.
-    return this.#ordinary.releaseNext() || (ahead.earliestMs > this.#task.wallClockMs && ahead.releaseNext())
+    if (this.#ordinary.releaseNext()) return true
+    // Steady input always has an earlier record that waits, so a record from a wrong clock may overtake it. It must
+    // not overtake the records that existed when it arrived, because the wrong clock may be this machine's.
+    this.#overtaking.settle(this.#ordinary)
+    const { earliestMs } = ahead
+    return (
+      earliestMs > this.#task.wallClockMs && earliestMs <= this.#overtaking.outputMs && ahead.releaseNext()
+    )
   }
 }
 
@@ -174,10 +184,14 @@ class WaitingRoom implements Held {
     return Math.max(0, this.begun - this.earliestMs)
   }
 
+  get clearedRank(): number {
+    return this.#clearedRank
+  }
+
   add(key: unknown, value: unknown): void {
     const { timestampMs } = this.#task.at
     const isFree = this.#probe.answered === Number.POSITIVE_INFINITY || timestampMs < this.#tableReadUntilMs()
-    if (isFree && this.#queue.first === undefined) return this.#handler(key, value, null)
+    if (isFree && !this.#task.isHolding(this.#node)) return this.#handler(key, value, null)
     this.#newestMs = this.#queue.first === undefined ? timestampMs : Math.max(this.#newestMs, timestampMs)
     const kept = this.#task.keep()
     const rank = this.#isByTime ? Math.min(Math.max(0, timestampMs), ranksPerRoom - 2) : this.#sequence

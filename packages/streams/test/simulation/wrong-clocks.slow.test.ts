@@ -193,3 +193,40 @@ for (const [clock, aheadMs] of [
     assert.deepEqual(results.filter(word => word !== 'tea').sort(), ['fog', 'joined'])
   })
 }
+
+test('on a machine whose clock is behind, a table gets a backlog before the live records', async t => {
+  const { tasks, send, at, nowMs, world, results } = await sorting()
+  world.machine(first).shiftClock(-10 * minuteMs)
+  const stalled = t.mock.method(tasks.get('0_0')!, 'run', () => 0)
+  // This task stays twenty records behind a replay, so only probes can release later records.
+  const slow = tasks.get('0_2')!
+  const run = slow.run.bind(slow)
+  let sent = 0
+  t.mock.method(slow, 'run', () => run(Math.max(0, sent - 20 - slow.task.processed)))
+  for (; sent < 150; sent++) {
+    await send(at(sent - 2 * hourMs, { partition: 2 }))
+    if (sent === 25) await send(at(-hourMs, { value: 'old' }), at(nowMs(), { value: 'new', partition: 1 }))
+    if (sent === 75) stalled.mock.restore()
+    await world.pass(20)
+  }
+  assert.deepEqual(
+    results.filter(word => word !== 'tea'),
+    ['old', 'new'],
+  )
+})
+
+test('without probes, a record that is ahead of the clock still follows the records that wait', async t => {
+  const { tasks, send, at, nowMs, world, results } = await sorting()
+  const tables = [...tasks.values()].filter(({ sub }) => sub.stores.length > 0).map(({ task }) => task)
+  const busy = tables.map(task => t.mock.method(task, 'release', () => 0))
+  await send(at(nowMs() - 1, { value: 'first' }))
+  await world.pass(1_000)
+  // An instance of a release without probes joins the group.
+  for (const { watermarks } of tables)
+    Object.defineProperty(watermarks, 'hasProbes', { get: () => false, set: () => {} })
+  await send(at(nowMs() + 4_000, { value: 'second' }))
+  await world.pass(1_000)
+  for (const { mock } of busy) mock.restore()
+  await world.pass(1_000)
+  assert.deepEqual(results, ['first', 'second'])
+})
