@@ -1,6 +1,7 @@
 // Records with a wrong clock cost no other record, and programs can still close their windows on purpose.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { partitionOf } from '@vivarium/kafka-client/internal'
 import type { Stream } from '../../src/index.ts'
 import { countMinutes, hourMs, minuteMs, shopStage } from './shop-stage.ts'
 import { first, others, second, words } from './stage.ts'
@@ -156,7 +157,7 @@ async function sorting() {
   // Simulated clocks differ by seconds.
   world.machine(first).shiftClock(admin.clock.wallMs() - cluster.clock.wallMs())
   await world.pass(3_000)
-  return { ...stage, tasks: tasks.running }
+  return { ...stage, tasks: tasks.running, restart: (id: string) => tasks.restart(id) }
 }
 
 for (const [clock, aheadMs] of [
@@ -187,7 +188,10 @@ for (const [clock, aheadMs] of [
     for (let i = 0; i < 100; i++) {
       await send(at(nowMs(), { partition: i % 3 }))
       if (i === 10) await send(at(nowMs() + aheadMs, { value: 'fog' }))
-      if (i === 15) await send(at(nowMs(), { topic: others.name, key: 'all', partition: undefined }))
+      if (i === 15)
+        await send(
+          at(nowMs(), { topic: others.name, key: 'all', partition: partitionOf(Buffer.from('all'), 3) }),
+        )
       await world.pass(20)
     }
     assert.deepEqual(results.filter(word => word !== 'tea').sort(), ['fog', 'joined'])
@@ -213,6 +217,17 @@ test('on a machine whose clock is behind, a table gets a backlog before the live
     results.filter(word => word !== 'tea'),
     ['old', 'new'],
   )
+})
+
+test('a waiting record with an absurd timestamp survives a restart', async t => {
+  const { tasks, restart, send, at, world, results } = await sorting()
+  const tables = [...tasks.values()].filter(({ sub }) => sub.stores.length > 0)
+  for (const { task } of tables) t.mock.method(task, 'release', () => 0)
+  await send(at(0, { timestampMs: 8e15 }))
+  await world.pass(3_000)
+  for (const { id } of tables) restart(id)
+  await world.pass(5_000)
+  assert.deepEqual(results, ['tea'])
 })
 
 test('without probes, a record that is ahead of the clock still follows the records that wait', async t => {
