@@ -191,7 +191,7 @@ export class Instance {
     try {
       const deployment = new Deployment(this.cluster, this.topology, this.warn)
       await deployment.check()
-      await prepareTopics(this.cluster, this.topology, replicationFactor)
+      await prepareTopics(this.cluster, this.topology, replicationFactor, this.warn)
       await deployment.describe(replicationFactor)
       if (typeof onError === 'object')
         await prepareDeadLetters(this.cluster, onError.deadLetters, replicationFactor, this.warn)

@@ -2,7 +2,7 @@ import { Admin, type Cluster, KafkaError, type NewTopic } from '@vivarium/kafka-
 import type { StoreSpec } from '../state/store-spec.ts'
 import { matching, type Topology } from '../topology.ts'
 import type { Plan } from './membership.ts'
-import { checkExisting, planPartitions, TopologyError, taskCount } from './partitions.ts'
+import { checkExisting, planPartitions, splitKeyWarnings, TopologyError, taskCount } from './partitions.ts'
 
 const dayMs = 86_400_000
 const timeSetting = 'message.timestamp.type'
@@ -14,6 +14,7 @@ export async function prepareTopics(
   cluster: Cluster,
   topology: Topology,
   replicationFactor: number,
+  warn: (message: string) => void = () => {},
 ): Promise<Omit<Plan, 'assignment'>> {
   const topics = await cluster.topics(null)
   const existing = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
@@ -26,6 +27,7 @@ export async function prepareTopics(
   for (const { source } of topology.nodes)
     if (source?.pattern !== undefined) source.topics = matching(topology, source.pattern, others)
   const counts = planPartitions(topology, existing)
+  for (const message of splitKeyWarnings(topology, counts)) warn(message)
   const wanted: NewTopic[] = topology.repartitionTopics.map(({ name }) => ({
     name,
     partitions: counts.get(name)!,

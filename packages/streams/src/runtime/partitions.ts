@@ -1,3 +1,4 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, SubTopology, Topology } from '../topology.ts'
 
@@ -52,6 +53,24 @@ export function copartitionedTopics(topology: Topology): string[][] {
     ...topology.nodes.map(joinedTopics),
     ...topology.stores.map(spec => sharingTopics(topology, spec)),
   ].filter(topics => topics.length > 1)
+}
+
+/** Returns a warning for each pair of merged topics whose equal keys would reach different tasks of a step with state. */
+export function splitKeyWarnings({ nodes }: Topology, counts: ReadonlyMap<string, number>): string[] {
+  const warnings = new Map<string, string>()
+  for (const node of nodes.filter(({ operator }) => operator.stores?.length)) {
+    const [first = '', ...others] = sourcesOf(node)
+    const odd = others.find(topic => counts.get(topic) !== counts.get(first))
+    if (odd === undefined) continue
+    const pair = `topics '${first}' (${counts.get(first)} partitions) and '${odd}' (${counts.get(odd)})`
+    getOrInsert(
+      warnings,
+      pair,
+      () =>
+        `step '${node.name}' keeps state for ${pair}, so a key that is in both can get two separate results. Add .repartition('name') in front of the step, unless the topics have no key in common`,
+    )
+  }
+  return [...warnings.values()]
 }
 
 /** Returns a topic, and all topics that must have as many partitions, directly or through others. */

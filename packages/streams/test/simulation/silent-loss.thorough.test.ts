@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32 } from 'node:zlib'
+import { Admin } from '@vivarium/kafka-client'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
 import { type App, inspectApplication, tumbling } from '../../src/index.ts'
 import { Disk } from './disk.ts'
@@ -56,6 +57,21 @@ test('a join warns once if librdkafka has partitioned the table’s topic, even 
   await world.pass(6_000)
   assert.deepEqual(warnings, [warnings[0], warnings[0]])
 })
+
+for (const isRepartitioned of [false, true])
+  test(`a count of merged topics of different sizes ${isRepartitioned ? 'is quiet after a repartition' : 'warns'}`, async () => {
+    const { run, world, admin, warnings } = await setUp(application => {
+      const merged = application.stream(words).merge(application.stream(others))
+      const input = isRepartitioned ? merged.repartition('by-key') : merged
+      input.groupByKey().count('counts').suppress('settled', '1s')
+    }, 2)
+    await during(world, 'the growth', new Admin(admin).createPartitions(others.name, 3))
+    await world.pass(1_000)
+    await run(first)
+    assert.equal(warnings.length, isRepartitioned ? 0 : 1)
+    for (const warning of warnings)
+      assert.match(warning, /step 'counts' .* 'words' \(2 partitions\) and 'others' \(3\).*\.repartition/)
+  })
 
 test('a join warns if the stream’s topic was written with a custom partitioner', async () => {
   const { warnings } = await joining('java', 'custom')
