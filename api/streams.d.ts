@@ -218,6 +218,7 @@ export declare class GroupedTable<K, V> {
 export type Handler = (key: unknown, value: unknown, old: unknown) => void;
 export interface Held extends Pending {
     readonly earliestMs: number;
+    readonly ahead?: Pending;
     poll(): void;
     releaseNext(): boolean;
 }
