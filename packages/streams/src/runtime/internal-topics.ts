@@ -1,4 +1,11 @@
-import { Admin, type Cluster, KafkaError, type NewTopic } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  errorCodes,
+  KafkaError,
+  type NewTopic,
+  ServerError,
+} from '@vivarium/kafka-client'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { matching, type Topology } from '../topology.ts'
 import type { Plan } from './membership.ts'
@@ -60,11 +67,32 @@ export async function prepareTopics(
       `no topic matches ${patterns.join(' or ')}; create one before the application starts, because '${unsized.name}' needs the same number of partitions`,
     )
   }
+  const repartitions = missing.filter(({ name }) => counts.has(name))
+  if (await awaitUnannounced(cluster, repartitions))
+    return prepareTopics(cluster, topology, replicationFactor)
   await new Admin(cluster).createTopics(missing)
   const sources = topology.subTopologies.flatMap(({ sources }) =>
     sources.flatMap(({ source }) => (source!.internal ? [] : source!.topics)),
   )
   return { tasks, partitionCounts: Object.fromEntries(sources.map(name => [name, counts.get(name)!])) }
+}
+
+/**
+ * Waits for the topics that another deployment has just created, but that the metadata does not show yet. Returns
+ * whether there were any. Their sizes may differ from the plan, and the topics that they are joined with must follow.
+ */
+async function awaitUnannounced(cluster: Cluster, topics: readonly NewTopic[]): Promise<boolean> {
+  if (topics.length < 2) return false
+  const admin = new Admin(cluster)
+  for (const topic of topics)
+    try {
+      await admin.createTopics([topic], { validateOnly: true, mustBeNew: true })
+    } catch (error) {
+      if (!(error instanceof ServerError) || error.code !== errorCodes.TOPIC_ALREADY_EXISTS) throw error
+      await admin.createTopics([topic])
+      return true
+    }
+  return false
 }
 
 /**

@@ -1,6 +1,7 @@
 // A changed topology continues where the previous one stopped, or is refused with a reason.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Cluster } from '@vivarium/kafka-client'
 import { type App, mean, type Stream, session, sum, tumbling } from '../../src/index.ts'
 import { Disk } from './disk.ts'
 import { countMinutes, hourMs, minuteMs, shopStage } from './shop-stage.ts'
@@ -93,23 +94,38 @@ test('a killed instance that does not lead its group can be the first to start w
   assert.equal(successor.work.shape.length, 2)
 })
 
+const keyed = (application: App) =>
+  application
+    .stream(words)
+    .keyBy((_, key) => key)
+    .repartition('keyed')
+const joinedByKey = counting(application => {
+  const counts = application
+    .stream(others)
+    .groupBy(value => value)
+    .count('others-per-value')
+  return keyed(application).leftJoin('joined', counts, word => word)
+})
+
 test('a join with a repartitioned table can be added after the input has got more partitions', async () => {
-  const keyed = (application: App) =>
-    application
-      .stream(words)
-      .keyBy((_, key) => key)
-      .repartition('keyed')
-  const joined = counting(application => {
-    const counts = application
-      .stream(others)
-      .groupBy(value => value)
-      .count('others-per-value')
-    return keyed(application).leftJoin('joined', counts, word => word)
-  })
   const { deploy, manage, results } = await deploying()
   await deploy(counting(keyed), 0)
   for (const { name } of [words, others]) await manage(admin => admin.createPartitions(name, 3))
-  await deploy(joined, 1, minuteMs)
+  await deploy(joinedByKey, 1, minuteMs)
+  assert.deepEqual(results, ['2'])
+})
+
+test('a new join follows the size of a repartition topic that the metadata does not show yet', async t => {
+  const { deploy, manage, results } = await deploying()
+  await deploy(counting(keyed), 0)
+  await manage(admin => admin.createPartitions(others.name, 3))
+  const { topics } = Cluster.prototype
+  let staleAnswers = 2
+  t.mock.method(Cluster.prototype, 'topics', async function (this: Cluster, names: string[] | null) {
+    const all = await topics.call(this, names)
+    return names === null && staleAnswers-- > 0 ? all.filter(({ name }) => !name.startsWith('app-')) : all
+  })
+  await deploy(joinedByKey, 1, minuteMs)
   assert.deepEqual(results, ['2'])
 })
 
