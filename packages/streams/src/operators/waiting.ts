@@ -64,7 +64,7 @@ interface Place {
   readonly record: WaitingRecord | null
 }
 
-const maxTickets = 1_000
+const maxQuestions = 1_000
 const warnAfterMs = 60_000
 /** The rooms of a step share a store, in which each has a range of ranks. */
 const ranksPerRoom = 2 ** 52
@@ -142,8 +142,8 @@ class WaitingRoom implements Held {
   readonly #queue: DueQueue<Place>
   readonly #unsaved = new Map<Id, WaitingRecord>()
   /** The probes that are under way, each with the highest rank that had arrived when it was sent. */
-  readonly #tickets = new Fifo<{ ticket: number; rank: number; askedAtMs: number }>()
-  #needsTicket = false
+  readonly #questions = new Fifo<{ question: number; rank: number; askedAtMs: number }>()
+  #needsQuestion = false
   #sequence = 0
   #highestRank = -1
   /** The highest timestamp of the waiting records; unknown for those of an earlier owner. */
@@ -166,7 +166,7 @@ class WaitingRoom implements Held {
     for (const { name: id, atMs: rank } of this.#placesFrom('')) {
       this.#highestRank = rank
       this.#sequence = Math.max(this.#sequence, timeOf(id, 8) + 1)
-      this.#needsTicket = true
+      this.#needsQuestion = true
     }
     this.#queue = new DueQueue<Place>({ isSorted: true, scan: ({ name }) => this.#placesFrom(name) }, 0)
     task.onFlush(() => this.#save())
@@ -201,27 +201,27 @@ class WaitingRoom implements Held {
     if (this.#queue.first === undefined) {
       this.#highestRank = rank
       this.#clearedRank = -1
-      while (this.#tickets.length > 0) this.#tickets.shift()
+      while (this.#questions.length > 0) this.#questions.shift()
     }
     this.#highestRank = Math.max(this.#highestRank, rank)
-    this.#needsTicket = true
+    this.#needsQuestion = true
     this.#unsaved.set(id, record)
     this.#queue.push(rank, id, { id, record })
   }
 
   /** Sends a probe for the records that have arrived since the last one, and takes the answers. Call it regularly. */
   poll(): void {
-    const tickets = this.#tickets
+    const questions = this.#questions
     const nowMs = this.#task.wallClockMs
     const isEmpty = this.#queue.first === undefined
     if (this.#newestMs < this.#tableReadUntilMs()) this.#clearedRank = this.#highestRank
-    if (this.#needsTicket && !isEmpty && tickets.length < maxTickets) {
-      tickets.push({ ticket: this.#probe.ask(nowMs), rank: this.#highestRank, askedAtMs: nowMs })
-      this.#needsTicket = false
+    if (this.#needsQuestion && !isEmpty && questions.length < maxQuestions) {
+      questions.push({ question: this.#probe.pose(), rank: this.#highestRank, askedAtMs: nowMs })
+      this.#needsQuestion = false
     }
-    while (tickets.length > 0 && (isEmpty || tickets.peek()!.ticket <= this.#probe.answered))
-      this.#clearedRank = Math.max(this.#clearedRank, tickets.shift()!.rank)
-    if (!this.#isByTime && nowMs - (tickets.peek()?.askedAtMs ?? nowMs) > warnAfterMs)
+    while (questions.length > 0 && (isEmpty || this.#probe.isAnswered(questions.peek()!.question)))
+      this.#clearedRank = Math.max(this.#clearedRank, questions.shift()!.rank)
+    if (!this.#isByTime && nowMs - (questions.peek()?.askedAtMs ?? nowMs) > warnAfterMs)
       this.#task.warn(
         `has waited for over a minute at step ${this.#node.name}, until all earlier records of its table are processed. Unless they are a backlog, check their topics for an offline partition or an open transaction`,
       )

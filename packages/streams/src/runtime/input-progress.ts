@@ -62,7 +62,9 @@ export class InputProgress {
     if (!watermarks.isTentative(input, reportedMs)) this.#withdraw()
     const timeMs = watermarks.limited(input, reportedMs)
     const isNew = timeMs > Math.max(input.watermarkMs, this.#lastTarget.timeMs)
-    return isNew && !this.isAsking && this.#mayAdopt ? timeMs : null
+    if (!isNew || this.isAsking || !this.#mayAdopt) return null
+    input.aimedMs = Math.max(input.aimedMs, timeMs)
+    return timeMs
   }
 
   /** Gives up a time from the future, whether it is adopted or only expected. */

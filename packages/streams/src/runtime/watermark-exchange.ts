@@ -4,7 +4,8 @@ import { sleep } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Node, Topology } from '../topology.ts'
 import type { TimeDomain } from '../watermarks/domains.ts'
-import { DomainProgress, type Report } from '../watermarks/reports.ts'
+import type { Probe } from '../watermarks/probe.ts'
+import { DomainProgress, highestTicket, type Report } from '../watermarks/reports.ts'
 import { Silence } from '../watermarks/silence.ts'
 import type { InputProgress } from './input-progress.ts'
 import { partitionOfTask, subOf, type Work } from './membership.ts'
@@ -81,6 +82,10 @@ export class WatermarkExchange {
     const { cluster, topology, running, onError } = this.#parts
     const work = this.#parts.work()
     if (!work.hasWatermarks) return
+    const asking = new Set(
+      running.values().flatMap(({ task }) => task.watermarks.probes.values().filter(probe => probe.seal())),
+    )
+    if (asking.size > 0) this.#activeAtMs = cluster.clock.monotonicMs()
     if (running.values().some(({ time }) => time.isShared)) await this.#readRemote(work)
     if (work !== this.#parts.work()) return
     const tasks = [...running.values()]
@@ -88,12 +93,18 @@ export class WatermarkExchange {
       task,
       notes: running.get(task)?.time.acknowledged ?? new Map(),
     }))
-    const reportsOf = this.#byNode([...(this.#remote.work === work ? this.#remote.reports : []), ...local])
+    const remote = this.#remote.work === work ? this.#remote.reports : []
+    const reportsOf = this.#byNode([...remote, ...local])
     const own = new Map(tasks.map(({ id, task }) => [id, { task: id, notes: task.watermarks.report() }]))
     const ownOf = this.#byNode([...own.values()])
     const targets = topology.timeDomains.flatMap(domain => {
       const isShared = domain.writers.length > 0
       const all = new DomainProgress(domain, isShared ? reportsOf : ownOf)
+      if (domain.isProbe && asking.size > 0) {
+        const highest = all.hasAllWriters ? highestTicket(domain, [...remote, ...own.values()]) : null
+        for (const probe of probesOf(domain, tasks))
+          if (asking.has(probe)) probe.draw(highest, cluster.clock.wallMs())
+      }
       const silence = getOrInsert(this.#silences, domain, () => new Silence())
       const isSilent = silence.observe(all.newestMs, all.futureMs, cluster.clock.wallMs())
       return tasks.flatMap(task => {
@@ -169,6 +180,10 @@ export class WatermarkExchange {
     })
     for (const { progress } of targets) progress.isAsking = false
   }
+}
+
+function probesOf({ steps }: TimeDomain, tasks: readonly RunningTask[]): Probe[] {
+  return tasks.flatMap(({ task }) => [...steps.keys()].flatMap(step => task.probe(step) ?? []))
 }
 
 /** Tells a task about the progress of a domain, and returns the watermarks that its inputs should get. */

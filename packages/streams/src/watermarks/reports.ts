@@ -5,7 +5,7 @@ import type { Jump } from './source-time.ts'
 
 /** The names of the notes. They cannot collide with the notes of steps, whose names contain no colon. */
 export const reportNotes = {
-  /** The highest ordinary timestamp in the task's source partitions, or the highest ticket of its probes. */
+  /** The highest ordinary timestamp in the task's source partitions, or the highest ticket that it knows of. */
   newest: ({ name }: TimeDomain) => `newest:${name}`,
   /** The highest timestamp from the future that no ordinary record has followed. */
   future: ({ name }: TimeDomain) => `future:${name}`,
@@ -99,10 +99,23 @@ export class DomainProgress {
     return sent ?? { task: null, timeMs: Math.max(this.newestMs, followsFuture ? this.futureMs : -1) }
   }
 
+  /** Whether every task that writes a repartition topic has reported a watermark. */
+  get hasAllWriters(): boolean {
+    return this.#sent.values().every(slowest => slowest === undefined || slowest.timeMs >= 0)
+  }
+
   /** Returns the task, other than `task`, whose source partitions are furthest behind. */
   slowestBeside(task: string): Reported | undefined {
     return this.#read.find(reported => reported.task !== task)
   }
+}
+
+/** Returns the highest ticket that any task has drawn, or is passing on. */
+export function highestTicket(domain: TimeDomain, reports: readonly Report[]): number {
+  return reports.reduce(
+    (highest, { notes }) => Math.max(highest, notes.get(reportNotes.newest(domain)) ?? -1),
+    -1,
+  )
 }
 
 function latestJump(domain: TimeDomain, reports: readonly Report[]): Jump | null {

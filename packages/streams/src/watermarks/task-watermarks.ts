@@ -21,6 +21,8 @@ export interface TimeInput {
   /** The timestamps of its records, if they advance the watermark. */
   readonly times: SourceTime | null
   watermarkMs: number
+  /** The highest watermark that it has set out to adopt. */
+  aimedMs: number
   /** The last watermark that did not lie in the future. */
   sureMs: number
   /** The number of its records that were not from the future. */
@@ -127,7 +129,9 @@ export class TaskWatermarks {
     if (!domain.isProbe) this.#addSourceReports(domain)
     else {
       const probes = nodes.flatMap(node => (domain.steps.has(node) ? this.probes.get(node)! : []))
-      const gauge = () => Math.max(-1, ...probes.map(({ asked }) => asked))
+      const own = this.inputs.filter(input => input.domain === domain)
+      const gauge = () =>
+        Math.max(-1, ...probes.map(({ asked }) => asked), ...own.map(({ aimedMs }) => aimedMs))
       this.#reports.push({ name: reportNotes.newest(domain), domain, gauge })
     }
   }
@@ -171,6 +175,7 @@ export class TaskWatermarks {
       isOrigin,
       times: isOrigin && !domain.isProbe ? new SourceTime() : null,
       watermarkMs: -1,
+      aimedMs: -1,
       sureMs: -1,
       ordinaryRecords: 0,
     }))

@@ -113,8 +113,8 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'joins a record with a table that is still catching up': {
     file: 'streams/src/operators/waiting.ts',
-    right: 'tickets.peek()!.ticket <= this.#probe.answered',
-    wrong: '!this.#isByTime || tickets.peek()!.ticket <= this.#probe.answered',
+    right: 'this.#probe.isAnswered(questions.peek()!.question)',
+    wrong: '!this.#isByTime || this.#probe.isAnswered(questions.peek()!.question)',
   },
   'joins a record with a row from after its time': {
     file: 'streams/src/operators/table-join.ts',

@@ -245,3 +245,35 @@ test('without probes, a record that is ahead of the clock still follows the reco
   await world.pass(1_000)
   assert.deepEqual(results, ['first', 'second'])
 })
+
+for (const guarantee of ['at-least-once', 'exactly-once'] as const)
+  test(`with ${guarantee}, a join finds the latest row although the clocks of its instances differ`, async t => {
+    const { run, send, at, nowMs, world, results } = await shopStage((app, report) => {
+      const prices = app
+        .stream(others)
+        .keyBy((_, key) => key)
+        .toTable('prices')
+      app
+        .stream(words)
+        .join('priced', prices, (order, price) => (order === price ? 'right' : `${order} got ${price}`))
+        .peek(report)
+    }, 3)
+    world.machine(second).shiftClock(minuteMs)
+    const instances = [await run(first, { guarantee }), await run(second, { guarantee })]
+    await world.pass(15_000)
+    // The prices of one partition lag, so that several probes are under way at all times.
+    const slow = instances.flatMap(({ tasks }) => tasks.running.get('0_0') ?? [])[0]!
+    const take = slow.run.bind(slow)
+    let allowed = 0
+    t.mock.method(slow, 'run', () => take(Math.max(0, allowed - slow.task.processed)))
+    for (let i = 0; i < 100; i++) {
+      const [key, value] = [`${i % 7}`, `${i}`]
+      await send(at(nowMs() - hourMs, { topic: others.name, key, value }))
+      await send(at(nowMs() - hourMs + 1, { key, value, partition: partitionOf(Buffer.from(key), 3) }))
+      allowed = i - 20
+      await world.pass(50)
+    }
+    allowed = Number.POSITIVE_INFINITY
+    await world.pass(5_000)
+    assert.deepEqual(results, Array(100).fill('right'))
+  })
