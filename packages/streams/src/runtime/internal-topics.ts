@@ -68,7 +68,7 @@ export async function prepareTopics(
     )
   }
   const repartitions = missing.filter(({ name }) => counts.has(name))
-  if (await awaitUnannounced(cluster, repartitions))
+  if (missing.length > 1 && (await awaitUnannounced(cluster, repartitions)))
     return prepareTopics(cluster, topology, replicationFactor)
   await new Admin(cluster).createTopics(missing)
   const sources = topology.subTopologies.flatMap(({ sources }) =>
@@ -79,10 +79,9 @@ export async function prepareTopics(
 
 /**
  * Waits for the topics that another deployment has just created, but that the metadata does not show yet. Returns
- * whether there were any. Their sizes may differ from the plan, and the topics that they are joined with must follow.
+ * whether there were any. Their sizes may differ from the plan, and their partners and changelogs must follow.
  */
 async function awaitUnannounced(cluster: Cluster, topics: readonly NewTopic[]): Promise<boolean> {
-  if (topics.length < 2) return false
   const admin = new Admin(cluster)
   for (const topic of topics)
     try {

@@ -115,19 +115,27 @@ test('a join with a repartitioned table can be added after the input has got mor
   assert.deepEqual(results, ['2'])
 })
 
-test('a new join follows the size of a repartition topic that the metadata does not show yet', async t => {
-  const { deploy, manage, results } = await deploying()
-  await deploy(counting(keyed), 0)
-  await manage(admin => admin.createPartitions(others.name, 3))
-  const { topics } = Cluster.prototype
-  let staleAnswers = 2
-  t.mock.method(Cluster.prototype, 'topics', async function (this: Cluster, names: string[] | null) {
-    const all = await topics.call(this, names)
-    return names === null && staleAnswers-- > 0 ? all.filter(({ name }) => !name.startsWith('app-')) : all
+for (const [step, build, expected] of [
+  ['join', joinedByKey, ['2']],
+  [
+    'store',
+    counting(application => keyed(application).groupByKey().count('seen').toStream().mapValues(String)),
+    ['2'],
+  ],
+] as const)
+  test(`a new ${step} follows the size of a repartition topic that the metadata does not show yet`, async t => {
+    const { deploy, manage, results } = await deploying()
+    await deploy(counting(keyed), 0)
+    for (const { name } of [words, others]) await manage(admin => admin.createPartitions(name, 3))
+    const { topics } = Cluster.prototype
+    let staleAnswers = 2
+    t.mock.method(Cluster.prototype, 'topics', async function (this: Cluster, names: string[] | null) {
+      const all = await topics.call(this, names)
+      return names === null && staleAnswers-- > 0 ? all.filter(({ name }) => !name.startsWith('app-')) : all
+    })
+    await deploy(build, 1, minuteMs)
+    assert.deepEqual(results, expected)
   })
-  await deploy(joinedByKey, 1, minuteMs)
-  assert.deepEqual(results, ['2'])
-})
 
 test('a reset forgets the clocks, although the offset of a removed join still has them', async () => {
   const { deploy, manage, results, world } = await deploying()
