@@ -3,7 +3,7 @@ import { confirmedEnds } from '@vivarium/kafka-client/internal'
 import { sleep } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Node, Topology } from '../topology.ts'
-import type { TimeDomain } from '../watermarks/domains.ts'
+import { type TimeDomain, writersBefore } from '../watermarks/domains.ts'
 import type { Probe } from '../watermarks/probe.ts'
 import { DomainProgress, highestTicket, type Report } from '../watermarks/reports.ts'
 import { Silence } from '../watermarks/silence.ts'
@@ -101,9 +101,12 @@ export class WatermarkExchange {
       const isShared = domain.writers.length > 0
       const all = new DomainProgress(domain, isShared ? reportsOf : ownOf)
       if (domain.isProbe && asking.size > 0) {
-        const highest = all.hasAllWriters ? highestTicket(domain, [...remote, ...own.values()]) : null
-        for (const probe of probesOf(domain, tasks))
-          if (asking.has(probe)) probe.draw(highest, cluster.clock.wallMs())
+        const highest = highestTicket(domain, [...remote, ...own.values()])
+        for (const step of domain.steps.keys()) {
+          const isKnown = all.hasHeardFrom(writersBefore(step, domain))
+          for (const probe of probesOf(step, tasks))
+            if (asking.has(probe)) probe.draw(isKnown ? highest : null, cluster.clock.wallMs())
+        }
       }
       const silence = getOrInsert(this.#silences, domain, () => new Silence())
       const isSilent = silence.observe(all.newestMs, all.futureMs, cluster.clock.wallMs())
@@ -182,8 +185,8 @@ export class WatermarkExchange {
   }
 }
 
-function probesOf({ steps }: TimeDomain, tasks: readonly RunningTask[]): Probe[] {
-  return tasks.flatMap(({ task }) => [...steps.keys()].flatMap(step => task.probe(step) ?? []))
+function probesOf(step: Node, tasks: readonly RunningTask[]): Probe[] {
+  return tasks.flatMap(({ task }) => task.probe(step) ?? [])
 }
 
 /** Tells a task about the progress of a domain, and returns the watermarks that its inputs should get. */

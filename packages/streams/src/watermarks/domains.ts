@@ -100,6 +100,12 @@ export function isRepartitioned(node: Node): boolean {
     .some(({ source }) => source?.internal)
 }
 
+/** Returns the writers through which a domain reaches one of its steps. The others may be waiting for that step. */
+export function writersBefore(step: Node, { steps, writers }: TimeDomain): Node[] {
+  const upstream = withUpstream(steps.get(step)!, writers)
+  return writers.filter(writer => upstream.has(writer))
+}
+
 function needsProbe(node: Node): boolean {
   return node.operator.waitsFor !== undefined || (node.operator.hasIdle === true && isRepartitioned(node))
 }

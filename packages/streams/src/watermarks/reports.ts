@@ -99,9 +99,11 @@ export class DomainProgress {
     return sent ?? { task: null, timeMs: Math.max(this.newestMs, followsFuture ? this.futureMs : -1) }
   }
 
-  /** Whether every task that writes a repartition topic has reported a watermark. */
-  get hasAllWriters(): boolean {
-    return this.#sent.values().every(slowest => slowest === undefined || slowest.timeMs >= 0)
+  /** Whether every task that runs one of these writers has reported a watermark. */
+  hasHeardFrom(writers: readonly Node[]): boolean {
+    return writers
+      .flatMap(({ sink }) => this.#sent.get(sink!.topic!) ?? [])
+      .every(slowest => slowest.timeMs >= 0)
   }
 
   /** Returns the task, other than `task`, whose source partitions are furthest behind. */

@@ -277,3 +277,23 @@ for (const guarantee of ['at-least-once', 'exactly-once'] as const)
     await world.pass(5_000)
     assert.deepEqual(results, Array(100).fill('right'))
   })
+
+test('a join whose results fill the table of a second join does not wait for itself', async () => {
+  const { run, send, at, world, results } = await shopStage((app, report) => {
+    const events = app.stream(others)
+    const counts = events.groupBy(value => value).count('counts')
+    const totals = events
+      .keyBy(value => value)
+      .join('counted', counts, (_, count) => count)
+      .groupBy(() => 'k')
+      .reduce('totals', (a, b) => a + b)
+    app
+      .stream(words)
+      .join('totalled', totals, (word, total) => `${word} ${total}`)
+      .peek(report)
+  })
+  await send(at(-2_000, { topic: others.name }), at(-1_000))
+  await run(first)
+  await world.pass(10_000)
+  assert.deepEqual(results, ['tea 1'])
+})
