@@ -22,25 +22,34 @@ export function advanceWhenIdle(
   const probe = () => (Number.isFinite(task.readUntilMs) ? task.probe(node) : undefined)
   let lastInputAtMs = task.wallClockMs
   let countedUntilMs = 0
+  /** The question that is under way. */
+  let open: { question: number; atMs: number } | null = null
+  /** All records that existed at this wall-clock time have come through. */
+  let confirmedMs = -1
   task.addTimer({
     everyMs: task.probe(node) === undefined ? everyMs : Math.min(everyMs, 100),
     by: 'wall-clock',
     run: nowMs => {
       if (task.isHolding(node)) lastInputAtMs = nowMs
       if (clock.newestMs < 0 || nowMs - lastInputAtMs < idleMs) return
+      const upstream = probe()
+      if (open !== null && upstream!.isAnswered(open.question)) {
+        confirmedMs = open.atMs
+        open = null
+      }
       // Records may be waiting during a pause, a rebalance or an outage, here or in a task before a repartition,
       // so that time does not count.
-      const untilMs = Math.min(nowMs, task.readUntilMs, probe()?.answered ?? nowMs)
+      const untilMs = Math.min(nowMs, task.readUntilMs, upstream === undefined ? nowMs : confirmedMs)
       const quietMs = untilMs - Math.max(lastInputAtMs, countedUntilMs)
       if (quietMs >= idleMs) {
         clock.pass(quietMs)
         countedUntilMs = untilMs
         advance()
       }
-      const upstream = probe()
       const intervalMs = Math.max(idleMs, Math.min((nowMs - lastInputAtMs) / 10, maxProbeIntervalMs))
       const dueMs = Math.max(lastInputAtMs, countedUntilMs) + intervalMs
-      if (upstream !== undefined && nowMs >= dueMs && upstream.asked < dueMs) upstream.ask(nowMs)
+      if (upstream !== undefined && open === null && nowMs >= dueMs && confirmedMs < dueMs)
+        open = { question: upstream.pose(), atMs: nowMs }
     },
   })
   return () => {

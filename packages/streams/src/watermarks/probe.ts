@@ -32,17 +32,18 @@ export class Probe {
     return this.#answer() ?? Number.POSITIVE_INFINITY
   }
 
-  /** Draws a ticket that is no lower than the wall-clock time, so that `answered` follows that time. */
+  /** Draws a ticket that is no lower than the wall-clock time, which is how earlier releases read it. */
   ask(wallClockMs: number): number {
     this.asked = Math.max(Math.floor(wallClockMs), this.asked, (this.#answer() ?? -1) + 1)
     return this.asked
   }
 
-  /** Returns the number of a question that is answered once all records that exist now have come through. */
+  /** @internal Returns the number of a question that is answered once all records that exist now have come through. */
   pose(): number {
     return ++this.#questions.posed
   }
 
+  /** @internal */
   isAnswered(question: number): boolean {
     const { answered } = this
     while (this.#tickets.length > 0 && this.#tickets.peek()!.ticket <= answered)
@@ -50,7 +51,7 @@ export class Probe {
     return answered === Number.POSITIVE_INFINITY || question <= this.#questions.answered
   }
 
-  /** Call it before the reports are read. Returns whether questions need a ticket. */
+  /** @internal Call it before the reports are read. Returns whether questions need a ticket. */
   seal(): boolean {
     const questions = this.#questions
     questions.sealed = questions.posed
@@ -58,8 +59,8 @@ export class Probe {
   }
 
   /**
-   * Draws a ticket for the sealed questions, above the `highest` in the reports. That is null while a writer has
-   * reported no ticket, and so may have some under way that nobody knows of. It then gets one to report.
+   * @internal Draws a ticket for the sealed questions, above the `highest` in the reports. That is null while a
+   * writer has reported no ticket, and so may have some under way that nobody knows of. It then gets one to report.
    */
   draw(highest: number | null, wallClockMs: number): void {
     const questions = this.#questions

@@ -21,7 +21,7 @@ export interface TimeInput {
   /** The timestamps of its records, if they advance the watermark. */
   readonly times: SourceTime | null
   watermarkMs: number
-  /** The highest watermark that it has set out to adopt. */
+  /** @internal The highest watermark that it has set out to adopt. */
   aimedMs: number
   /** The last watermark that did not lie in the future. */
   sureMs: number
@@ -47,7 +47,7 @@ export interface TimeHost {
 export interface Held extends Pending {
   /** If they are sorted by time, the timestamp of the first one. */
   readonly earliestMs: number
-  /** The records that are ahead of the clock, if they wait apart. `begun` and `count` then leave them out. */
+  /** @internal The records that are ahead of the clock, if they wait apart. `begun` and `count` then leave them out. */
   readonly ahead?: Pending
   /** Finds out which records need not wait any longer. Call it regularly. */
   poll(): void

@@ -260,35 +260,50 @@ test('records wait for a table whose instance reaches no broker, and survive a r
   assert.deepEqual(results, [`7 ${key}`])
 })
 
-test('idle does not take an instance that reaches no broker for a quiet input', async () => {
-  const { run, send, at, world, site, results } = await shopStage(
-    (app, report) =>
-      countMinutes(
-        app.stream(words).keyBy(key => key),
-        report,
-        { idle: '2s' },
-      ),
-    2,
-  )
-  const instances = [await run(first, { sessionTimeout: '5m' }), await run(second, { sessionTimeout: '5m' })]
-  await world.pass(20_000)
-  const taskOf = (i: number, id: number) =>
-    instances[i]!.tasks.running.values().find(({ sub }) => sub.id === id)!
-  const value = numbers(20)
-    .map(String)
-    .find(key => partitionOf(Buffer.from(key), 2) === taskOf(0, 1).partition)!
-  await send(at(-10_000, { value, partition: taskOf(0, 0).partition }))
-  world.partition(
-    [second],
-    site.cluster.brokers.map(({ host }) => host),
-    false,
-  )
-  await send(at(-9_000, { value, partition: taskOf(1, 0).partition }))
-  await world.pass(30_000)
-  site.heal()
-  await world.pass(45_000)
-  assert.deepEqual(results, ['2'])
-})
+for (const [clocks, skewMs] of [
+  ['', 0],
+  [', even if its clock is ahead', hourMs],
+] as const)
+  test(`idle does not take an instance that reaches no broker for a quiet input${clocks}`, async () => {
+    const { run, send, at, world, site, results } = await shopStage(
+      (app, report) =>
+        countMinutes(
+          app.stream(words).keyBy(key => key),
+          report,
+          { idle: '2s' },
+        ),
+      2,
+    )
+    world.machine(second).shiftClock(skewMs)
+    const instances = [
+      await run(first, { sessionTimeout: '5m' }),
+      await run(second, { sessionTimeout: '5m' }),
+    ]
+    await world.pass(20_000)
+    const taskOf = (i: number, id: number) =>
+      instances[i]!.tasks.running.values().find(({ sub }) => sub.id === id)!
+    const [value, other] = [0, 1].map(
+      i =>
+        numbers(20)
+          .map(String)
+          .find(key => partitionOf(Buffer.from(key), 2) === taskOf(i, 1).partition)!,
+    )
+    // The second instance closes a window of its own, for which it sends a probe.
+    await send(at(-10 * minuteMs, { value: other! }))
+    await world.until('that window closes', 2 * minuteMs, () => results.length > 0)
+    results.length = 0
+    await send(at(-10_000, { value: value!, partition: taskOf(0, 0).partition }))
+    world.partition(
+      [second],
+      site.cluster.brokers.map(({ host }) => host),
+      false,
+    )
+    await send(at(-9_000, { value: value!, partition: taskOf(1, 0).partition }))
+    await world.pass(30_000)
+    site.heal()
+    await world.pass(45_000)
+    assert.deepEqual(results, ['2'])
+  })
 
 test('an added partition is read within seconds, and none of its records is late', async () => {
   const { run, send, at, world, manage, admin, results } = await shopStage((app, report) =>
