@@ -8,6 +8,8 @@
  * Invariants:
  * - Processing, commits and assignment changes never overlap, because all of them run in `#exclusively`.
  * - The instance processes and commits only while it has a current group membership.
+ * - After an error, nothing is processed or committed until the tasks have restarted, even while the instance
+ *   closes. Otherwise, it could commit the offsets of records whose results were discarded.
  * - A task restarts if another instance has committed its offsets in the meantime, because its state is
  *   stale.
  */
@@ -108,6 +110,8 @@ export class Instance {
   #closing: Promise<void> | null = null
   /** Whether tasks had more work at the end of the last turn. */
   #isBusy = false
+  /** Whether the positions, state and results of the tasks may disagree, because work on them is unfinished. */
+  #mayBeInconsistent = false
 
   constructor(topology: Topology, options: StartOptions, folders: StateFolders) {
     this.topology = topology
@@ -360,9 +364,12 @@ export class Instance {
 
   /**
    * Runs `act`. After a retriable error, rolls back and restarts all tasks from the last commit. The rollback
-   * is retried for as long as the brokers are down. Other errors stop the instance.
+   * is retried for as long as the brokers are down. Other errors stop the instance. Does nothing if an
+   * earlier attempt has ended without a rollback.
    */
   async #attempt(act: () => Promise<void>): Promise<void> {
+    if (this.#mayBeInconsistent) return
+    this.#mayBeInconsistent = true
     let error = await catchRecoverable(act)
     while (error !== null && !this.#isClosing) {
       this.#emit({ type: 'retrying', error })
@@ -372,6 +379,7 @@ export class Instance {
         for (const id of [...this.tasks.running.keys()]) this.tasks.restart(id)
       })
     }
+    this.#mayBeInconsistent = error !== null
   }
 
   /**
