@@ -56,3 +56,41 @@ test(
     assert.deepEqual(await scene.committed('g'), [1])
   }),
 )
+
+test(
+  'a static member that restarts during a rebalance is not fenced by a coordinator that forgets its new id',
+  simulated(async scene => {
+    await scene.topicWith('t', 1)
+    const predecessor = join(scene, { groupInstanceId: 'one' })
+    await scene.waitFor(() => predecessor.assignment.length === 1)
+    await predecessor.close()
+    join(scene)
+    await scene.sleep(1_000)
+    const cluster = scene.connect()
+    const ask = cluster.broker.bind(cluster)
+    // The coordinator stores a new id only with the assignment, so it crashes between the two.
+    cluster.broker = (async (id, api, body, options) => {
+      const answer = await ask(id, api, body, options)
+      if (api.name !== 'JoinGroup') return answer
+      cluster.broker = ask
+      scene.brokers[0]!.kill()
+      await scene.brokers[0]!.boot()
+      return answer
+    }) as typeof ask
+    const successor = new GroupConsumer(cluster, { groupId: 'g', topics: ['t'], groupInstanceId: 'one' })
+    await successor.poll(20_000)
+    assert.notEqual(successor.groupMetadata, null)
+  }),
+)
+
+test(
+  'of two static members that start together with the same groupInstanceId, exactly one is fenced',
+  simulated(async scene => {
+    await scene.topicWith('t', 1)
+    const twins = [1, 2].map(() => join(scene, { groupInstanceId: 'one', startAt: 'latest' }))
+    const outcomes = await Promise.allSettled(twins.map(twin => twin.poll(20_000)))
+    const errors = outcomes.flatMap(outcome => (outcome.status === 'rejected' ? [`${outcome.reason}`] : []))
+    assert.equal(errors.length, 1)
+    assert.match(errors[0]!, /another member uses the same groupInstanceId/)
+  }),
+)

@@ -13,6 +13,10 @@ export class ClassicMembership {
   readonly #groupId: string
   memberId = ''
   generationId = -1
+  /** The id with which this member last got an assignment. The coordinator has stored that id. */
+  #storedId = ''
+  /** Whether this member was fenced since its last assignment. */
+  #wasFenced = false
 
   constructor(groupId: string) {
     this.#groupId = groupId
@@ -40,7 +44,10 @@ export class ClassicMembership {
   }
 
   synced(code: number): ClassicStep {
-    return code === errorCode.NONE ? 'work' : this.#startOver(code)
+    if (code !== errorCode.NONE) return this.#startOver(code)
+    this.#storedId = this.memberId
+    this.#wasFenced = false
+    return 'work'
   }
 
   /** Handles the answer to a heartbeat. */
@@ -56,8 +63,20 @@ export class ClassicMembership {
     this.generationId = -1
   }
 
+  /**
+   * During a rebalance, a coordinator stores the new id of a static member only with the assignment. If the
+   * group moves before that, the next coordinator still has the earlier id, and fences the new one. A member
+   * therefore asks for another id, but only once, so that a real duplicate is still fenced.
+   */
+  get #mayBeForgotten(): boolean {
+    return this.memberId !== '' && this.memberId !== this.#storedId && !this.#wasFenced
+  }
+
   #startOver(code: number): ClassicStep {
-    if (code === errorCode.UNKNOWN_MEMBER_ID) this.left()
+    if (code === errorCode.FENCED_INSTANCE_ID && this.#mayBeForgotten) {
+      this.#wasFenced = true
+      this.left()
+    } else if (code === errorCode.UNKNOWN_MEMBER_ID) this.left()
     // The id is still valid: if this member joined with a new one, the group would wait for the old one.
     else if (code !== errorCode.ILLEGAL_GENERATION && code !== errorCode.REBALANCE_IN_PROGRESS)
       throw new ServerError(code, `membership in group ${this.#groupId}`, hints[errorName(code)])
