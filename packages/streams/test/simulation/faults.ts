@@ -70,3 +70,16 @@ export function disturb(scene: Scene, isCalm: boolean): void {
   else site.trouble(name)
   possible[name]!(scene)
 }
+
+/** Stops an instance during an outage of all brokers, which may end while the instance is still closing. */
+export async function leaveDuringOutage(scene: Scene): Promise<void> {
+  const { site } = scene
+  const { world } = site
+  site.trouble('all brokers killed')
+  faults['all brokers killed']!(scene)
+  await world.pass(world.chance.between(1, 6_000))
+  site.note('instance left')
+  changes['instance left']!(scene)
+  await world.pass(world.chance.between(1, 6_000))
+  site.heal()
+}

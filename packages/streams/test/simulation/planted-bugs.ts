@@ -22,6 +22,11 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'for (const id of [...this.tasks.running.keys()]) this.tasks.restart(id)',
     wrong: '',
   },
+  'commits while it closes after a failed commit': {
+    file: `${runtime}/instance.ts`,
+    right: 'if (this.#mayBeInconsistent) return',
+    wrong: '',
+  },
   'gives up tasks without a commit': {
     file: `${runtime}/instance.ts`,
     right: 'await this.#attempt(() => this.#commit(true))',

@@ -9,7 +9,7 @@ import { Books } from './books.ts'
 import { changeTopology, reset, startIncompatible } from './deployments.ts'
 import { Disk } from './disk.ts'
 import './equal-sizes.ts'
-import { disturb, type Scene } from './faults.ts'
+import { disturb, leaveDuringOutage, type Scene } from './faults.ts'
 import { running, type Service, type Variant } from './instances.ts'
 import type { Demand, Workload } from './workload.ts'
 
@@ -70,6 +70,7 @@ export async function live(seed: number): Promise<Outcome> {
       else disturb(scene, isCalm)
     }
     await world.pass(chance.between(1, 3_000))
+    if (!isCalm && seed % 13 < 4) await leaveDuringOutage(scene)
     for (const disk of disks) disk.tear = null
     await site.recover()
     await ended(site, [writer])
