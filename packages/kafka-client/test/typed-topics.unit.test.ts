@@ -133,3 +133,28 @@ test(
     assert.deepEqual([seen, await scene.values('dead')], [[1, 2], []])
   }),
 )
+
+for (const call of ['close', 'commit'] as const)
+  test(
+    `${call}() does not commit the records for which a poll still loads a schema`,
+    simulated(async scene => {
+      await scene.topicWith('slow', 0)
+      await new Producer(scene.cluster).send({ topic: 'slow', value: int32.serialize(1) })
+      let isLoading = false
+      const prepareDeserialize = async () => {
+        isLoading = true
+        await scene.sleep(5_000)
+        throw new ConnectionError('the registry is down')
+      }
+      const consumer = new GroupConsumer(scene.cluster, {
+        groupId: 'g',
+        topics: [topic('slow', { value: { ...int32, prepareDeserialize }, startAt: 'earliest' })],
+        commits: call === 'close',
+      })
+      const failure = assert.rejects(consumer.poll(30_000), /the registry is down/)
+      await scene.waitFor(() => isLoading)
+      await consumer[call]()
+      await failure
+      assert.deepEqual(await scene.committed('g'), [0])
+    }),
+  )

@@ -56,6 +56,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   #loop: RecordLoop | null = null
   /** Whether a `for await` loop reads from this consumer. */
   #isIterating = false
+  /** Whether a poll has taken records that it has not returned yet, for example because it loads a schema. */
+  #isDecoding = false
   /** Marks the record that was most recently yielded to the `for await` loop as processed. */
   #finishYielded: (() => void) | null = null
   /** Settles when the running loop ends. */
@@ -284,7 +286,9 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     decoder: Decoder,
     records: readonly ReceivedRecord[],
   ): Promise<ReceivedRecord<unknown, unknown>[]> {
+    this.#isDecoding = true
     const { decoded, error } = await decoder.decodeAll(records)
+    this.#isDecoding = false
     if (error === null) return decoded
     this.giveBack(records.slice(decoded.length))
     if (decoded.length > 0) return decoded
@@ -296,6 +300,11 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#watch(null)
     this.#fetcher.finishAll()
     this.#member.resume()
+  }
+
+  /** Marks the records of the last poll as processed, unless that poll has yet to return them. */
+  #finishPolled(): void {
+    if (!this.#isDecoding) this.#fetcher.finishAll()
   }
 
   /**
@@ -315,7 +324,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     for (const entry of explicit ?? []) checkOffset('commit', entry)
     if (explicit === undefined && this.#loop === null && this.#context.options.commits === false) {
       if (this.#isIterating) this.#finishYielded?.()
-      else this.#fetcher.finishAll()
+      else this.#finishPolled()
     }
     await this.#commits.now(explicit)
   }
@@ -398,7 +407,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
-    if (this.#loop === null && this.#leaving === null && !this.#isIterating) this.#fetcher.finishAll()
+    if (this.#loop === null && this.#leaving === null && !this.#isIterating) this.#finishPolled()
     const leaving = this.#leave()
     if (timeoutMs < Number.POSITIVE_INFINITY) void this.#limit(leaving, timeoutMs)
     // The function may close the consumer, too, but must not wait for its own end.
