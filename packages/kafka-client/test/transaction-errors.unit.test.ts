@@ -45,3 +45,21 @@ for (const [name, other] of Object.entries({
       assert.deepEqual((await scene.values(topic)).sort(), isFinal ? [] : ['0', '1'])
     }),
   )
+
+test(
+  'a transaction cannot be committed after a failed abort has discarded some of its records',
+  simulated(async scene => {
+    await scene.topicWith(topic, 0)
+    const producer = new TransactionalProducer(scene.connect({ retryForMs: 2_000 }), { transactionalId: 't' })
+    await producer.send({ topic, value: 'debit' })
+    scene.brokers[0]!.kill()
+    void producer.send({ topic, value: 'credit' })
+    await assert.rejects(producer.abort())
+    await scene.brokers[0]!.boot()
+    await scene.sleep(10_000)
+    await assert.rejects(producer.commit())
+    await producer.abort()
+    await producer.transaction(tx => tx.send({ topic, value: 'next' }))
+    assert.deepEqual(await scene.values(topic), ['next'])
+  }),
+)

@@ -329,7 +329,8 @@ export class TransactionalProducer extends Producer {
 
   /**
    * Aborts the transaction. The producer continues with a new epoch, so that the brokers reject any delayed
-   * records of the aborted transaction.
+   * records of the aborted transaction. If the brokers are down and the abort fails, the producer refuses
+   * records and commits until another call has succeeded.
    *
    * @throws {KafkaError} If the transaction was in fact committed, and only the response to `commit` was
    *   lost. The producer can still start the next transaction.
@@ -381,6 +382,10 @@ export class TransactionalProducer extends Producer {
       isCommitted = !(await this.#abort())
     } catch (error) {
       if (isFencing(error)) this.#fenced = this.sender.failure = error as Error
+      // The transaction may still be open, and a commit would lack the records that were just discarded.
+      this.sender.refuse(
+        new KafkaError('the transaction could not be aborted; call abort() again', { cause: error }),
+      )
       throw error
     }
     this.#isCommitUnsure = false
