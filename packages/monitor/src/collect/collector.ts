@@ -54,6 +54,8 @@ export class Collector {
   readonly #kafka: KafkaSampler | null
   readonly #visitor: EnsembleVisitor
   readonly #topics: readonly TopicWatcher[]
+  /** The positions at the time of `stop`. Reads that are in progress continue, but their entries are discarded. */
+  #finalPositions: [string, Position][] | null = null
 
   /** `earlier`: what the last run of the monitor knew. */
   constructor(
@@ -76,6 +78,7 @@ export class Collector {
 
   /** The position up to which the rules have read each log. */
   get positions(): [string, Position][] {
+    if (this.#finalPositions !== null) return this.#finalPositions
     return [
       ...this.#logs
         .values()
@@ -114,6 +117,7 @@ export class Collector {
   }
 
   async stop(): Promise<void> {
+    this.#finalPositions = this.positions
     this.#stopping.abort()
     await this.#kafka?.close()
   }
