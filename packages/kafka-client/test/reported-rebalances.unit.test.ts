@@ -64,21 +64,25 @@ test(
     const predecessor = join(scene, { groupInstanceId: 'one' })
     await scene.waitFor(() => predecessor.assignment.length === 1)
     await predecessor.close()
-    join(scene)
-    await scene.sleep(1_000)
+    const startRebalance = () => {
+      join(scene)
+      return scene.sleep(1_000)
+    }
+    await startRebalance()
     const cluster = scene.connect()
     const ask = cluster.broker.bind(cluster)
+    let crashes = 2
     // The coordinator stores a new id only with the assignment, so it crashes between the two.
     cluster.broker = (async (id, api, body, options) => {
       const answer = await ask(id, api, body, options)
-      if (api.name !== 'JoinGroup') return answer
-      cluster.broker = ask
+      if (api.name !== 'JoinGroup' || crashes-- <= 0) return answer
       scene.brokers[0]!.kill()
       await scene.brokers[0]!.boot()
+      await startRebalance()
       return answer
     }) as typeof ask
     const successor = new GroupConsumer(cluster, { groupId: 'g', topics: ['t'], groupInstanceId: 'one' })
-    await successor.poll(20_000)
+    await successor.poll(120_000)
     assert.notEqual(successor.groupMetadata, null)
   }),
 )

@@ -8,6 +8,9 @@ import { ServerError } from '../../common/errors.ts'
  */
 export type ClassicStep = 'join' | 'sync' | 'work' | 'rebalance' | 'lose'
 
+/** Limits how often two duplicates that have no assignment yet can replace each other. */
+const maxFencings = 5
+
 /** Determines the state of a member in a classic group from the coordinator's answers. */
 export class ClassicMembership {
   readonly #groupId: string
@@ -15,8 +18,8 @@ export class ClassicMembership {
   generationId = -1
   /** The id with which this member last got an assignment. The coordinator has stored that id. */
   #storedId = ''
-  /** Whether this member was fenced since its last assignment. */
-  #wasFenced = false
+  /** How often this member was fenced since its last assignment. */
+  #fencings = 0
 
   constructor(groupId: string) {
     this.#groupId = groupId
@@ -46,7 +49,7 @@ export class ClassicMembership {
   synced(code: number): ClassicStep {
     if (code !== errorCode.NONE) return this.#startOver(code)
     this.#storedId = this.memberId
-    this.#wasFenced = false
+    this.#fencings = 0
     return 'work'
   }
 
@@ -66,15 +69,16 @@ export class ClassicMembership {
   /**
    * During a rebalance, a coordinator stores the new id of a static member only with the assignment. If the
    * group moves before that, the next coordinator still has the earlier id, and fences the new one. A member
-   * therefore asks for another id, but only once, so that a real duplicate is still fenced.
+   * therefore asks for another id. Of two real duplicates, one still fails: at the latest, the first that is
+   * fenced after it got an assignment.
    */
   get #mayBeForgotten(): boolean {
-    return this.memberId !== '' && this.memberId !== this.#storedId && !this.#wasFenced
+    return this.memberId !== '' && this.memberId !== this.#storedId && this.#fencings < maxFencings
   }
 
   #startOver(code: number): ClassicStep {
     if (code === errorCode.FENCED_INSTANCE_ID && this.#mayBeForgotten) {
-      this.#wasFenced = true
+      this.#fencings++
       this.left()
     } else if (code === errorCode.UNKNOWN_MEMBER_ID) this.left()
     // The id is still valid: if this member joined with a new one, the group would wait for the old one.
