@@ -32,6 +32,7 @@ export {
 } from './common/circuit-breaker.ts'
 export { type Duration, toMs } from './common/duration.ts'
 export { messageWithCauses, stackWithCauses } from './common/error-text.ts'
+export { DeliveryTimeoutError } from './common/errors.ts'
 export { RecordCursor } from './common/record-cursor.ts'
 export type { ReaderOptions } from './consumer/fetch-options.ts'
 export type { GroupMemberOptions } from './consumer/membership/classic-member.ts'

@@ -20,7 +20,13 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { internalsOf, logOf } from '../cluster/internals.ts'
 import { type Compression, codecOf } from '../common/codecs.ts'
 import { diagnostics } from '../common/diagnostics.ts'
-import { ConnectionError, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
+import {
+  ConnectionError,
+  DeliveryTimeoutError,
+  isRetriable,
+  KafkaError,
+  ServerError,
+} from '../common/errors.ts'
 import type { Content, OutgoingHeader } from '../common/records.ts'
 import { Batch } from './batch.ts'
 import { BatchMemory } from './batch-memory.ts'
@@ -312,7 +318,7 @@ export class Sender {
   #deliveryTimeoutError({ name, problem }: Outbox): Error {
     const detail = problem === null ? '' : `; the last problem: ${problem.message}`
     const message = `${name} took no records within ${this.#options.deliveryTimeoutMs} ms${detail}`
-    return new KafkaError(message, { cause: problem ?? undefined })
+    return new DeliveryTimeoutError(message, { cause: problem ?? undefined })
   }
 
   get #wasClusterRecreated(): boolean {

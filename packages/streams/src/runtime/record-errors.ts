@@ -1,5 +1,5 @@
 import { errorCodes, type Header, KafkaError, ServerError } from '@vivarium/kafka-client'
-import { messageWithCauses, stackWithCauses } from '@vivarium/kafka-client/internal'
+import { DeliveryTimeoutError, messageWithCauses, stackWithCauses } from '@vivarium/kafka-client/internal'
 import type { RecordError } from '../record-error.ts'
 
 /** Backoff after a retriable error. It is short because the client has already backed off. */
@@ -22,6 +22,7 @@ const replaced: ReadonlySet<number> = new Set([
 
 /** Whether the instance can roll back to the last commit and retry. */
 export function isRecoverable(error: unknown): boolean {
+  if (error instanceof DeliveryTimeoutError) return true
   return (
     error instanceof KafkaError &&
     (error.isRetriable || (error instanceof ServerError && replaced.has(error.code)))

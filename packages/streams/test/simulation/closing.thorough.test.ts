@@ -1,4 +1,4 @@
-// An instance is closed while an error keeps it from finishing its records. In virtual time.
+// An error keeps an instance from finishing its records, and the instance waits or is closed. In virtual time.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin } from '@vivarium/kafka-client'
@@ -19,17 +19,28 @@ async function copying(options: Partial<StartOptions>, onValue: (value: string) 
   })
   const instance = await stage.run(first, options)
   await stage.world.until('it runs', 10_000, () => instance.tasks.running.size === 1)
-  return {
-    ...stage,
-    instance,
-    /** Lets another instance continue, and returns the copies, without those that the guarantee allows twice. */
-    async copiesAfterTakeOver(): Promise<string[]> {
-      await stage.run(second, options)
-      await stage.world.pass(15_000)
-      const copies = (await stage.recordsOf(others.name)).map(({ value }) => `${value}`)
-      return options.guarantee === 'exactly-once' ? copies : [...new Set(copies)]
-    },
+  /** Returns the copies, without the repetitions that the guarantee allows. */
+  async function copies(): Promise<string[]> {
+    const all = (await stage.recordsOf(others.name)).map(({ value }) => `${value}`)
+    return options.guarantee === 'exactly-once' ? all : [...new Set(all)]
   }
+  async function copiesAfterTakeOver(): Promise<string[]> {
+    await stage.run(second, options)
+    await stage.world.pass(15_000)
+    return copies()
+  }
+  return { ...stage, instance, copies, copiesAfterTakeOver }
+}
+
+/** Sends the records, and kills all brokers before their copies are written. */
+async function copyingIntoOutage(options: Partial<StartOptions>) {
+  let isFirstTime = true
+  const stage = await copying(options, () => {
+    if (isFirstTime) brokerFaults['all brokers killed']!(stage)
+    isFirstTime = false
+  })
+  await stage.send(...records)
+  return stage
 }
 
 for (const guarantee of ['at-least-once', 'exactly-once'] as const)
@@ -55,15 +66,19 @@ for (const guarantee of ['at-least-once', 'exactly-once'] as const)
     assert.match(stage.warnings.join(), /closing without a final commit/)
   })
 
+for (const guarantee of ['at-least-once', 'exactly-once'] as const)
+  test(`with ${guarantee}, an instance outlasts an outage that is longer than the delivery timeout`, async () => {
+    const stage = await copyingIntoOutage({ guarantee })
+    await stage.world.pass(150_000)
+    await stage.site.recover()
+    await stage.world.pass(10_000)
+    assert.deepEqual([await stage.copies(), stage.site.problems], [values, []])
+  })
+
 for (const outageMs of [3_000, 4_000, 5_000])
   test(`closing during an outage of all brokers that lasts another ${outageMs} ms loses no record`, async () => {
-    let isFirstTime = true
-    const stage = await copying({ guarantee: 'exactly-once', retryForMs: 2_000 }, () => {
-      if (isFirstTime) brokerFaults['all brokers killed']!(stage)
-      isFirstTime = false
-    })
+    const stage = await copyingIntoOutage({ guarantee: 'exactly-once', retryForMs: 2_000 })
     const { world, site, instance } = stage
-    await stage.send(...records)
     await world.pass(5_000)
     void instance.close()
     await world.pass(outageMs)
