@@ -164,3 +164,24 @@ for (const { brokers, partitions, crashAfterMs } of [
       { brokers },
     ),
   )
+
+test(
+  'a failed job is kept for as long as its dead letter cannot be written',
+  simulated(async scene => {
+    await Promise.all([scene.topicWith('jobs', 3), scene.topicWith('dead', 0)])
+    const limitLetters = (bytes: number) =>
+      scene.admin.alterConfigs({ type: 'topic', name: 'dead' }, { 'max.message.bytes': `${bytes}` })
+    await limitLetters(1)
+    const reject = () => Promise.reject(new NonRetriableError('never'))
+    const predecessor = queueOf(scene.connect())
+    void predecessor.eachJob(reject, { deadLetters: 'dead' })
+    await scene.sleep(60_000)
+    assert.ok(scene.hasWarned(/the dead letter of jobs-0 at offset 0 could not be written/))
+    assert.ok((await scene.timeOf(() => predecessor.close())) < 3_000)
+    void queueOf(scene.connect()).eachJob(reject, { deadLetters: 'dead' })
+    await scene.sleep(10_000)
+    await limitLetters(100_000)
+    await scene.sleep(10_000)
+    assert.deepEqual((await scene.values('dead')).sort(), ['0', '1', '2'])
+  }),
+)

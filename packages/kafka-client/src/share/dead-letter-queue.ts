@@ -8,6 +8,7 @@ import type { HeldJob } from './job.ts'
 import { defaultDeliveryLimit } from './quarantine.ts'
 
 const limitKey = 'share.delivery.count.limit'
+const retryBackoffMs = 1_000
 
 /**
  * Writes permanently failed jobs to the dead letter topic before they are acknowledged.
@@ -24,19 +25,26 @@ export class DeadLetterQueue {
   readonly #letters: DeadLetters
   /** Pending writes to the dead letter queue, for jobs on their final delivery attempt. */
   readonly #earlyLetters = new Set<Promise<boolean>>()
+  readonly #isClosing: () => boolean
   /** The broker gives up a job after this many attempts. */
   readonly maxAttempts: number
 
-  private constructor(cluster: Cluster, letters: DeadLetters, maxAttempts: number) {
+  private constructor(cluster: Cluster, letters: DeadLetters, maxAttempts: number, isClosing: () => boolean) {
     this.#cluster = cluster
     this.#letters = letters
     this.maxAttempts = maxAttempts
+    this.#isClosing = isClosing
   }
 
-  static async open(cluster: Cluster, groupId: string, topic: string): Promise<DeadLetterQueue> {
+  static async open(
+    cluster: Cluster,
+    groupId: string,
+    topic: string,
+    isClosing: () => boolean,
+  ): Promise<DeadLetterQueue> {
     const letters = new DeadLetters(cluster, topic, groupId, null)
     await letters.start()
-    return new DeadLetterQueue(cluster, letters, await deliveryLimit(cluster, groupId))
+    return new DeadLetterQueue(cluster, letters, await deliveryLimit(cluster, groupId), isClosing)
   }
 
   /**
@@ -61,8 +69,20 @@ export class DeadLetterQueue {
     this.acquired(job)
     job.retriesHere = job.deliveries === this.maxAttempts - 1
     job.writeDeadLetter = async reason =>
-      (await job.earlyLetter) || this.#write(job, asError(reason ?? 'rejected by the program'))
+      (await job.earlyLetter) || this.#writeWhileHeld(job, asError(reason ?? 'rejected by the program'))
     return this.#earlyLetters.size === 0 ? null : Promise.all(this.#earlyLetters)
+  }
+
+  /**
+   * Retries for as long as this worker can keep the job. Releasing the job would cost it a delivery, and after
+   * the last one, the broker would drop it without a dead letter.
+   */
+  async #writeWhileHeld(job: HeldJob, error: Error): Promise<boolean> {
+    while (!(await this.#write(job, error))) {
+      if (job.isLost || this.#isClosing() || this.#cluster.isClosed) return false
+      await this.#cluster.pause(retryBackoffMs)
+    }
+    return true
   }
 
   async #write(job: HeldJob, error: Error): Promise<boolean> {

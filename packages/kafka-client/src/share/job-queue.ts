@@ -113,7 +113,12 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
       const deadLetters =
         options.deadLetters === undefined
           ? null
-          : await DeadLetterQueue.open(this.#cluster, this.#options.groupId, options.deadLetters)
+          : await DeadLetterQueue.open(
+              this.#cluster,
+              this.#options.groupId,
+              options.deadLetters,
+              () => this.#isClosed,
+            )
       const source = this.#enter()
       if (deadLetters !== null) source.quarantine.deliveryLimit = deadLetters.maxAttempts
       source.deadLetters ??= deadLetters

@@ -61,6 +61,8 @@ export class DeadLetters {
       }
       await this.#producer.send([letter])
     } catch (problem) {
+      // A later attempt begins with the whole letter, because the topic's limit may have been raised by then.
+      if (isOversized && isTooLarge(problem)) this.#oversized.delete(name)
       if (isOversized || !isTooLarge(problem)) throw problem
       this.#oversized.set(name, omitted === 'nothing' ? 'stack' : 'content')
       if (!this.#isShared) return this.add(record, error, attempts)
