@@ -45,7 +45,7 @@ import { memoryLimits } from './memory-limits.ts'
 import { clusterOptionsOf, type StartOptions, type StreamsEvent } from './options.ts'
 import { Output } from './output.ts'
 import { Purger } from './purger.ts'
-import { catchRecoverable, retryDelayMs } from './record-errors.ts'
+import { catchRecoverable, noFinalCommitWarning, retryDelayMs } from './record-errors.ts'
 import { needingCommit, prepareReports } from './reporting.ts'
 import { progressOf, type RunningTask } from './running-task.ts'
 import { subscribedTopics, watchedTopics, watchPartitions } from './source-watch.ts'
@@ -112,6 +112,8 @@ export class Instance {
   #isBusy = false
   /** Whether the positions, state and results of the tasks may disagree, because work on them is unfinished. */
   #mayBeInconsistent = false
+  /** The error that has left the work unfinished; null after a rollback. */
+  #lastError: Error | null = null
 
   constructor(topology: Topology, options: StartOptions, folders: StateFolders) {
     this.topology = topology
@@ -259,9 +261,7 @@ export class Instance {
     if (
       tasks.some(runningTask => runningTask.task.processed > 0 && runningTask.uncommittedOffsets().length > 0)
     )
-      this.warn(
-        'the instance is closing without a final commit, so its most recent records will be processed again',
-      )
+      this.warn(noFinalCommitWarning(this.#lastError))
     // Clear the saved identity. The remaining members will fence this instance's transactional id, so a
     // successor that reused the id would be fenced too.
     else this.#folders.identity.save(null)
@@ -370,7 +370,9 @@ export class Instance {
   async #attempt(act: () => Promise<void>): Promise<void> {
     if (this.#mayBeInconsistent) return
     this.#mayBeInconsistent = true
-    let error = await catchRecoverable(act)
+    let error = await catchRecoverable(act, problem => {
+      this.#lastError = problem
+    })
     while (error !== null && !this.#isClosing) {
       this.#emit({ type: 'retrying', error })
       await sleep(this.#clock, retryDelayMs, this.cluster.closing)
@@ -380,6 +382,7 @@ export class Instance {
       })
     }
     this.#mayBeInconsistent = error !== null
+    this.#lastError = error
   }
 
   /**

@@ -29,15 +29,25 @@ export function isRecoverable(error: unknown): boolean {
   )
 }
 
-/** Runs `act`. Returns its error if that is retriable, and rethrows any other. */
-export async function catchRecoverable(act: () => Promise<void>): Promise<Error | null> {
+/** Runs `act`. Returns its error if that is retriable, and rethrows any other. `onError` sees both kinds. */
+export async function catchRecoverable(
+  act: () => Promise<void>,
+  onError?: (error: Error) => void,
+): Promise<Error | null> {
   try {
     await act()
     return null
   } catch (error) {
+    onError?.(error as Error)
     if (isRecoverable(error)) return error as Error
     throw error
   }
+}
+
+/** `cause` is the error that has prevented the commit, if there was one. */
+export function noFinalCommitWarning(cause: Error | null): string {
+  const detail = cause === null ? '' : `: ${messageWithCauses(cause)}`
+  return `the instance is closing without a final commit, so its most recent records will be processed again${detail}`
 }
 
 /** Headers of a dead letter with its origin and its error, named as in KIP-1034. */

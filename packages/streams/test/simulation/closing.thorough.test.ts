@@ -100,3 +100,19 @@ test('a record that fails while the instance closes is not committed in part', a
   await stage.instance.stop()
   assert.deepEqual(await stage.copiesAfterTakeOver(), values)
 })
+
+for (const guarantee of ['at-least-once', 'exactly-once'] as const)
+  test(`with ${guarantee}, the warning about a failed final commit names the cause`, async () => {
+    const stage = await copying({ guarantee, commitEvery: '1m' }, () => {})
+    const { world, admin, instance } = stage
+    const change = new Admin(admin).alterConfigs(
+      { type: 'topic', name: others.name },
+      { 'max.message.bytes': '1' },
+    )
+    await during(world, 'the change', change)
+    await world.pass(1_000)
+    await stage.send(records[0]!)
+    await world.pass(1_000)
+    await instance.stop()
+    assert.match(stage.warnings.join(), /closing without a final commit.*MESSAGE_TOO_LARGE/)
+  })
