@@ -49,7 +49,8 @@ export class RecordBuffer {
 
   /** Starts writing what has been added. Resolves when all of it is stored, or the connection is closed. */
   flush(): Promise<void> {
-    if (this.#draining === null && this.#waiting.length > 0) {
+    // After the connection has closed, another batch would only replace the unacknowledged one.
+    if (this.#draining === null && this.#waiting.length > 0 && !this.#connection.signal.aborted) {
       this.#draining = this.#drain().finally(() => {
         this.#draining = null
       })
