@@ -63,3 +63,27 @@ test(
     assert.deepEqual(await scene.values(topic), ['next'])
   }),
 )
+
+test(
+  'transaction() discards no later records once abort() has made up for its failed abort',
+  simulated(async scene => {
+    await scene.topicWith(topic, 0)
+    const producer = new TransactionalProducer(scene.connect({ retryForMs: 2_000 }), { transactionalId: 't' })
+    const failing = producer.transaction(async transaction => {
+      await transaction.send({ topic, value: 'aborted' })
+      scene.brokers[0]!.kill()
+      throw new Error('no credit')
+    })
+    await assert.rejects(failing, /no credit/)
+    await scene.brokers[0]!.boot()
+    await scene.sleep(10_000)
+    await producer.abort()
+    await producer.send({ topic, value: 'kept' })
+    await assert.rejects(
+      producer.transaction(() => {}),
+      /records were sent outside of transaction/,
+    )
+    await producer.commit()
+    assert.deepEqual(await scene.values(topic), ['kept'])
+  }),
+)

@@ -167,11 +167,9 @@ export class TransactionalProducer extends Producer {
     return result as T
   }
 
-  async #rollBack(): Promise<boolean> {
+  #rollBack(): Promise<boolean> {
     this.#mustAbort = true
-    const isAborted = await this.#abortAll()
-    this.#mustAbort = false
-    return isAborted
+    return this.#abortAll()
   }
 
   get #isOpen(): boolean {
@@ -389,6 +387,7 @@ export class TransactionalProducer extends Producer {
       throw error
     }
     this.#isCommitUnsure = false
+    this.#mustAbort = false
     this.#transaction.ended()
     this.sender.resume()
     return !isCommitted
