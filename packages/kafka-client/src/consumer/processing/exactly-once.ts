@@ -17,7 +17,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { assert, type Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { logOf } from '../../cluster/internals.ts'
-import { isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
+import { DeliveryTimeoutError, isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
 import type { ReceivedRecord } from '../../common/records.ts'
 import type { TransactionState } from '../../producer/transaction-state.ts'
 import {
@@ -297,5 +297,5 @@ function latest(position: Position): Position {
 /** Whether the same records can be processed in another transaction. */
 function isRecoverable(error: unknown): boolean {
   const hasEnded = error instanceof ServerError && transactionEnded.has(error.code)
-  return hasEnded || isOutdated(error) || isRetriable(error)
+  return hasEnded || isOutdated(error) || isRetriable(error) || error instanceof DeliveryTimeoutError
 }
