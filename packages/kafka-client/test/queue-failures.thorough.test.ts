@@ -185,3 +185,25 @@ test(
     assert.deepEqual((await scene.values('dead')).sort(), ['0', '1', '2'])
   }),
 )
+
+test(
+  'a queue whose dead letters are not acknowledged ends soon after the timeout of close',
+  simulated(
+    async scene => {
+      await Promise.all([scene.topicWith('jobs', 1), scene.topicWith('dead', 0)])
+      const rejecting = Promise.withResolvers<void>()
+      const queue = queueOf(scene.connect())
+      const running = queue.eachJob(job => rejecting.promise.then(job.reject), { deadLetters: 'dead' })
+      await scene.admin.alterConfigs({ type: 'topic', name: 'dead' }, { 'min.insync.replicas': '2' })
+      await scene.sleep(5_000)
+      scene.brokers[1]!.kill()
+      await scene.sleep(20_000)
+      rejecting.resolve()
+      await scene.sleep(5_000)
+      const closingMs = await scene.timeOf(() => Promise.all([queue.close({ timeoutMs: 5_000 }), running]))
+      assert.ok(closingMs <= 7_000, `it took ${closingMs} ms`)
+      assert.ok(scene.hasWarned(/the dead letter of jobs-0 at offset 0 could not be written/))
+    },
+    { brokers: 2 },
+  ),
+)

@@ -42,3 +42,20 @@ for (const isAwaited of [true, false])
       { brokers: 2 },
     ),
   )
+
+test(
+  'a consumer whose dead letter is not acknowledged ends at the timeout of close',
+  simulated(
+    async scene => {
+      await refuseWrites(scene)
+      const consumer = consumerOf(scene)
+      const fail = () => Promise.reject(new Error('never'))
+      const running = consumer.eachRecord(fail, { deadLetters: 'out', retries: 0 })
+      await scene.sleep(10_000)
+      const closingMs = await scene.timeOf(() => Promise.all([consumer.close({ timeoutMs: 5_000 }), running]))
+      assert.ok(closingMs < 7_000, `it took ${closingMs} ms`)
+      assert.ok((await scene.committed('g')).every(offset => offset === 0))
+    },
+    { brokers: 2 },
+  ),
+)

@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
+import type { Timer } from '@vivarium/platform'
 import { describeConfigs } from '../admin/configs.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { logOf } from '../cluster/internals.ts'
@@ -9,6 +10,8 @@ import { defaultDeliveryLimit } from './quarantine.ts'
 
 const limitKey = 'share.delivery.count.limit'
 const retryBackoffMs = 1_000
+/** Time that pending writes still get after the queue's `close` has timed out. */
+const lastWritesMs = 1_000
 
 /**
  * Writes permanently failed jobs to the dead letter topic before they are acknowledged.
@@ -25,7 +28,10 @@ export class DeadLetterQueue {
   readonly #letters: DeadLetters
   /** Pending writes to the dead letter queue, for jobs on their final delivery attempt. */
   readonly #earlyLetters = new Set<Promise<boolean>>()
+  /** All pending writes, including the early ones. */
+  readonly #writes = new Set<Promise<void>>()
   readonly #isClosing: () => boolean
+  #stopTimer: Timer | null = null
   /** The broker gives up a job after this many attempts. */
   readonly maxAttempts: number
 
@@ -86,14 +92,18 @@ export class DeadLetterQueue {
   }
 
   async #write(job: HeldJob, error: Error): Promise<boolean> {
+    const writing = this.#letters.add(job, error, job.deliveries)
+    this.#writes.add(writing)
     try {
-      await this.#letters.add(job, error, job.deliveries)
+      await writing
       return true
     } catch (problem) {
       const { topic, partition, offset } = job
       const message = `the dead letter of ${topic}-${partition} at offset ${offset} could not be written: ${asError(problem).message}`
       logOf(this.#cluster).warn(new KafkaError(message, { cause: problem }))
       return false
+    } finally {
+      this.#writes.delete(writing)
     }
   }
 
@@ -101,8 +111,16 @@ export class DeadLetterQueue {
     return deliveries >= this.maxAttempts
   }
 
-  close(): Promise<void> {
-    return this.#letters.close()
+  /** Lets the writes fail that do not finish soon, so that their jobs are released. */
+  abandon(): void {
+    this.#stopTimer = this.#cluster.clock.after(lastWritesMs, () => this.#letters.stop())
+  }
+
+  /** Waits for the pending writes, each of which reports its own failure. */
+  async close(): Promise<void> {
+    await Promise.allSettled(this.#writes)
+    this.#stopTimer?.cancel()
+    this.#letters.stop()
   }
 }
 

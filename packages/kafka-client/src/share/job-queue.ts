@@ -122,6 +122,7 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
       const source = this.#enter()
       if (deadLetters !== null) source.quarantine.deliveryLimit = deadLetters.maxAttempts
       source.deadLetters ??= deadLetters
+      void this.#abandoned.promise.then(() => deadLetters?.abandon())
       try {
         const policy = { retryBackoffMs, deadLetters }
         const workers = Array.from({ length: concurrency }, () =>

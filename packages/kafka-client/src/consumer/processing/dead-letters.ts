@@ -15,8 +15,8 @@ type Omission = 'nothing' | 'stack' | 'content'
  * Writes records that a program cannot process to a dead letter queue. The headers are named as in KIP-1191.
  */
 export class DeadLetters {
+  readonly topic: string
   readonly #cluster: Cluster
-  readonly #topic: string
   readonly #groupId: string
   readonly #producer: Producer
   readonly #isShared: boolean
@@ -26,7 +26,7 @@ export class DeadLetters {
   /** With a `producer`, dead letters are part of its transactions. */
   constructor(cluster: Cluster, topic: string, groupId: string, producer: TransactionalProducer | null) {
     this.#cluster = cluster
-    this.#topic = topic
+    this.topic = topic
     this.#groupId = groupId
     this.#producer = producer ?? new Producer(cluster)
     this.#isShared = producer !== null
@@ -37,11 +37,11 @@ export class DeadLetters {
   /** Checks that the topic exists, so that a missing one is noticed before the first dead letter. */
   async start(): Promise<void> {
     try {
-      await this.#cluster.topic(this.#topic)
+      await this.#cluster.topic(this.topic)
     } catch (error) {
       if (!(error instanceof ServerError)) throw error
       if (error.code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION) throw error
-      throw new KafkaError(`no topic '${this.#topic}' for dead letters: create it first`, { cause: error })
+      throw new KafkaError(`no topic '${this.topic}' for dead letters: create it first`, { cause: error })
     }
   }
 
@@ -78,13 +78,13 @@ export class DeadLetters {
       topic,
       partition,
       offset,
-      deadLetterTopic: this.#topic,
+      deadLetterTopic: this.topic,
       error,
     })
     const omission = isOversized ? ', without its content, which is too large for that topic' : ''
     logOf(this.#cluster).warn(
       new KafkaError(
-        `group ${this.#groupId}: the record of ${name} went to the dead-letter topic ${this.#topic}${omission}: ${messageWithCauses(error)}`,
+        `group ${this.#groupId}: the record of ${name} went to the dead-letter topic ${this.topic}${omission}: ${messageWithCauses(error)}`,
         { cause: error },
       ),
       // The stack of a first attempt has just been logged.
@@ -107,12 +107,13 @@ export class DeadLetters {
     }
     const reasons = Object.entries(facts).map(([name, fact]) => [`__dlq.errors.${name}`, `${fact}`] as const)
     return isOversized
-      ? { topic: this.#topic, value: null, timestampMs, headers: reasons }
-      : { topic: this.#topic, key, value, timestampMs, headers: [...headers, ...reasons] }
+      ? { topic: this.topic, value: null, timestampMs, headers: reasons }
+      : { topic: this.topic, key, value, timestampMs, headers: [...headers, ...reasons] }
   }
 
-  async close(): Promise<void> {
-    if (!this.#isShared) await this.#producer.close()
+  /** Stops at once. Pending calls of `add` reject. */
+  stop(): void {
+    if (!this.#isShared) this.#producer.stop()
   }
 }
 

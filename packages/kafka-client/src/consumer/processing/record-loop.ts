@@ -110,7 +110,8 @@ export class RecordLoop {
     this.#outages?.stop()
     await this.#transactions?.end()
     this.#transactions?.detach()
-    await this.#deadLetters?.close()
+    // Only an abandoned task can still be writing a dead letter, and its record will be processed again.
+    this.#deadLetters?.stop()
     if (this.#failure !== null) throw this.#failure
   }
 
