@@ -207,3 +207,16 @@ test(
     { brokers: 2 },
   ),
 )
+
+test(
+  'the retries of dead letters share one warning, however many jobs wait',
+  simulated(async scene => {
+    await Promise.all([scene.topicWith('jobs', 10), scene.topicWith('dead', 0)])
+    await scene.admin.alterConfigs({ type: 'topic', name: 'dead' }, { 'max.message.bytes': '1' })
+    void queueOf(scene.connect()).eachJob(job => job.reject(), { deadLetters: 'dead' })
+    await scene.sleep(10_000)
+    scene.warnings.length = 0
+    await scene.sleep(60_000)
+    assert.equal(scene.warnings.length, 2, scene.warnings.join('\n'))
+  }),
+)

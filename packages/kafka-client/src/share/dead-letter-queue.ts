@@ -1,4 +1,4 @@
-import { errorCode } from '@vivarium/kafka-protocol'
+import { errorCode, errorName } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import { describeConfigs } from '../admin/configs.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -84,14 +84,14 @@ export class DeadLetterQueue {
    * the last one, the broker would drop it without a dead letter.
    */
   async #writeWhileHeld(job: HeldJob, error: Error): Promise<boolean> {
-    while (!(await this.#write(job, error))) {
+    for (let isRetry = false; !(await this.#write(job, error, isRetry)); isRetry = true) {
       if (job.isLost || this.#isClosing() || this.#cluster.isClosed) return false
       await this.#cluster.pause(retryBackoffMs)
     }
     return true
   }
 
-  async #write(job: HeldJob, error: Error): Promise<boolean> {
+  async #write(job: HeldJob, error: Error, isRetry = false): Promise<boolean> {
     const writing = this.#letters.add(job, error, job.deliveries)
     this.#writes.add(writing)
     try {
@@ -99,7 +99,11 @@ export class DeadLetterQueue {
       return true
     } catch (problem) {
       const { topic, partition, offset } = job
-      const message = `the dead letter of ${topic}-${partition} at offset ${offset} could not be written: ${asError(problem).message}`
+      const { message: detail } = asError(problem)
+      // The warning about a retry is the same for all jobs, so that the log repeats it only at intervals.
+      const message = isRetry
+        ? `jobs are still waiting for the dead-letter topic ${this.#letters.topic}: ${problem instanceof ServerError ? errorName(problem.code) : detail}`
+        : `the dead letter of ${topic}-${partition} at offset ${offset} could not be written: ${detail}`
       logOf(this.#cluster).warn(new KafkaError(message, { cause: problem }))
       return false
     } finally {
