@@ -22,7 +22,7 @@ export function advanceWhenIdle(
   const probe = () => (Number.isFinite(task.readUntilMs) ? task.probe(node) : undefined)
   let lastInputAtMs = task.wallClockMs
   let countedUntilMs = 0
-  /** The question that is under way. */
+  /** The probe's question that has no answer yet, and the wall-clock time at which it was posed. */
   let open: { question: number; atMs: number } | null = null
   /** All records that existed at this wall-clock time have come through. */
   let confirmedMs = -1

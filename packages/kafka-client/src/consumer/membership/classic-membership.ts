@@ -8,7 +8,7 @@ import { ServerError } from '../../common/errors.ts'
  */
 export type ClassicStep = 'join' | 'sync' | 'work' | 'rebalance' | 'lose'
 
-/** Limits how often two duplicates that have no assignment yet can replace each other. */
+/** Two members with the same instance id replace each other at most this often before their first assignment. */
 const maxFencings = 5
 
 /** Determines the state of a member in a classic group from the coordinator's answers. */
