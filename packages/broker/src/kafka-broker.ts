@@ -15,7 +15,7 @@ import {
   prometheusText,
   type Random,
 } from '@vivarium/platform'
-import { onlyIfBug } from '@vivarium/platform/internal/base'
+import { firstCount, onlyIfBug } from '@vivarium/platform/internal/base'
 import { ZooKeeperError, errorCode as zooKeeperErrorCode } from '@vivarium/zookeeper-client'
 import { type Phase, problemsOf, Readiness } from './admin/condition.ts'
 import { brokerMetrics, type ProcessUse } from './admin/metrics.ts'
@@ -201,6 +201,7 @@ export class KafkaBroker implements Broker {
     this.fetchSessions = new FetchSessions(values['max.incremental.fetch.session.cache.slots'], bound =>
       world.random.below(bound),
     )
+    this.fetchSessions.firstEpoch = firstCount(world.clock, 1)
     this.security = new Security(this)
     const { interBrokerListener, controlPlaneListener } = settings
     this.channels = this.#channelsTo(interBrokerListener)

@@ -1,3 +1,4 @@
+export { type Age, ageOf } from './age.ts'
 export { Chance } from './chance.ts'
 export { type DiskFaults, healthyDisk } from './disk.ts'
 export type { Machine, MachineAccess } from './machine.ts'

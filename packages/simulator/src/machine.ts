@@ -1,5 +1,6 @@
 import type { Clock, Disk, Network, Random } from '@vivarium/platform'
-import type { ChargingClock } from '@vivarium/platform/internal/base'
+import type { AgedClock, ChargingClock } from '@vivarium/platform/internal/base'
+import type { Age } from './age.ts'
 import type { Chance } from './chance.ts'
 import { SimulatedDisk } from './disk.ts'
 import type { SimulatedNetwork } from './network.ts'
@@ -93,6 +94,7 @@ export class Machine {
   readonly #timeline: Timeline
   readonly #network: SimulatedNetwork
   readonly #chance: Chance
+  readonly #age: Age
   #life: ProcessLifetime | null = null
   /** Clock skew: each machine's wall clock has its own offset. */
   #clockOffsetMs: number
@@ -101,11 +103,15 @@ export class Machine {
   /** The longest turn of the processes that have ended. */
   #longestTurnMs = 0
 
-  constructor(host: string, world: { timeline: Timeline; network: SimulatedNetwork; chance: Chance }) {
+  constructor(
+    host: string,
+    world: { timeline: Timeline; network: SimulatedNetwork; chance: Chance; age: Age },
+  ) {
     this.host = host
     this.#timeline = world.timeline
     this.#network = world.network
     this.#chance = world.chance
+    this.#age = world.age
     this.disk = new SimulatedDisk(world.chance)
     this.#clockOffsetMs = world.chance.between(-5_000, 5_000)
   }
@@ -179,11 +185,13 @@ export class Machine {
     this.disk.loseUnsyncedData()
   }
 
-  #clockOf(life: ProcessLifetime): ChargingClock {
+  #clockOf(life: ProcessLifetime): ChargingClock & AgedClock {
     const { processor } = life
+    const { startMs, uptimeMs, headroom } = this.#age
     return {
-      wallMs: () => 1_700_000_000_000 + Math.floor(processor.nowMs) + this.#clockOffsetMs,
-      monotonicMs: () => processor.nowMs,
+      headroom,
+      wallMs: () => startMs + Math.floor(processor.nowMs) + this.#clockOffsetMs,
+      monotonicMs: () => uptimeMs + processor.nowMs,
       charge: durationMs => processor.charge(durationMs),
       soon: task => void life.after(0, task),
       after: (delayMs, task) => ({ cancel: life.after(delayMs, task) }),

@@ -1,4 +1,5 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
+import { type Age, young } from './age.ts'
 import { Chance } from './chance.ts'
 import { Machine } from './machine.ts'
 import { SimulatedNetwork } from './network.ts'
@@ -7,12 +8,14 @@ import { Timeline } from './timeline.ts'
 /** Machines and the network between them. The same seed and the same calls always give the same run. */
 export class World {
   readonly seed: number
+  readonly age: Age
   readonly chance: Chance
   readonly timeline = new Timeline()
   readonly network: SimulatedNetwork
   readonly #machines = new Map<string, Machine>()
 
-  constructor(seed: number) {
+  constructor(seed: number, age: Age = young) {
+    this.age = age
     this.seed = seed
     this.chance = new Chance(seed)
     this.network = new SimulatedNetwork(this.timeline, this.chance)

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '@vivarium/bytes'
 import { assert, Fifo } from '@vivarium/platform'
+import { nextCount } from '@vivarium/platform/internal/base'
 import { errorCode } from '@vivarium/zookeeper-protocol'
 
 /** Limits for requests that wait for a connection or a reply. Beyond them, new requests are rejected. */
@@ -30,7 +31,11 @@ export class PendingRequests {
   readonly #waiting = new Fifo<Request>()
   readonly #sent = new Fifo<Request & { xid: number }>()
   #bytes = 0
-  #nextXid = 1
+  #nextXid: number
+
+  constructor(firstXid: number) {
+    this.#nextXid = firstXid
+  }
 
   get isFull(): boolean {
     return this.#waiting.length + this.#sent.length >= maxRequests || this.#bytes >= maxRequestBytes
@@ -68,7 +73,7 @@ export class PendingRequests {
   /** Returns the next positive xid. Others have special meanings. */
   takeXid(): number {
     const xid = this.#nextXid
-    this.#nextXid = xid === 0x7fff_ffff ? 1 : xid + 1
+    this.#nextXid = nextCount(xid)
     return xid
   }
 

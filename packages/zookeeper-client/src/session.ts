@@ -1,5 +1,6 @@
 import { ByteReader, FrameDecoder, MalformedBytesError } from '@vivarium/bytes'
 import { type Address, background, type Connection, Fifo, type Timer } from '@vivarium/platform'
+import { firstCount } from '@vivarium/platform/internal/base'
 import {
   authPacket,
   connectRequest,
@@ -60,7 +61,7 @@ export class Session {
   #pause: Timer | null = null
   #timer: Timer | null = null
   #timerDueMs = Infinity
-  readonly #requests = new PendingRequests()
+  readonly #requests: PendingRequests
   /** Stops the search for a server that accepts writes. */
   #stopSearch = () => {}
   id = 0n
@@ -79,6 +80,7 @@ export class Session {
   constructor(options: SessionOptions, events: SessionEvents) {
     this.#options = options
     this.#events = events
+    this.#requests = new PendingRequests(firstCount(options.clock, 1))
     this.#lifecycle = new Lifecycle(options.hosts, options.sessionTimeoutMs)
     this.#serverWatch = new ServerWatch(options, {
       avoid: hosts => this.#lifecycle.avoid(hosts, options.clock.monotonicMs()),

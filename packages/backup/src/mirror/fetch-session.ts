@@ -1,7 +1,7 @@
 import type { Cluster } from '@vivarium/kafka-client'
 import { checked } from '@vivarium/kafka-client/internal'
 import { type FetchResponse, fetch, ZERO_UUID } from '@vivarium/kafka-protocol'
-import { getOrInsert } from '@vivarium/platform/internal/base'
+import { firstCount, getOrInsert, nextCount } from '@vivarium/platform/internal/base'
 import type { MirroredPartition } from './mirrored-partition.ts'
 
 export type FetchedPart = FetchResponse['responses'][number]['partitions'][number]
@@ -73,7 +73,8 @@ export class FetchSession {
     // A quota empties the response, which then says nothing about the partitions.
     if (answer.throttleTimeMs > 0 && answer.responses.length === 0) return 'throttled'
     this.#sessionId = answer.sessionId
-    if (answer.sessionId !== 0) this.#sessionEpoch = (sessionEpoch + 1) % 2 ** 31
+    if (answer.sessionId !== 0)
+      this.#sessionEpoch = sessionEpoch === 0 ? firstCount(this.#source.clock, 1) : nextCount(sessionEpoch)
     return partsOf(answer, partitions)
   }
 

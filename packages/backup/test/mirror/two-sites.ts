@@ -1,7 +1,9 @@
 // Two small simulated clusters, and the machines on which mirrors run between them.
+
 import { subscribe } from 'node:diagnostics_channel'
 import { Admin, Cluster } from '@vivarium/kafka-client'
 import { sleep } from '@vivarium/platform'
+import { ageOf } from '@vivarium/simulator'
 import { World } from '../../../simulator/src/index.ts'
 import { clusterOf, SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
 import { during } from '../../../test-support/src/simulation/during.ts'
@@ -72,7 +74,7 @@ export class TwoSites {
   readonly #failure = Promise.withResolvers<never>()
 
   constructor(seed: number, { sourceBrokers = 1, targetBrokers = 1, settings = {} } = {}) {
-    this.world = new World(seed)
+    this.world = new World(seed, ageOf(seed))
     this.#operator = this.world.machine('10.0.9.1').start()
     // The sites share one ZooKeeper server under two chroots, which makes a seed cheaper.
     const { ensemble, brokers } = clusterOf(1, this.world, { settings })

@@ -16,7 +16,7 @@ import {
   receiveInto,
   type Timer,
 } from '@vivarium/platform'
-import { getOrInsert, reportIfBug } from '@vivarium/platform/internal/base'
+import { firstCount, getOrInsert, nextCount, reportIfBug } from '@vivarium/platform/internal/base'
 import {
   chooseVersion,
   type ProtocolVersion,
@@ -69,7 +69,7 @@ class Channel {
   /** The requests that the other end of the working connection supports. Null until one is negotiated. */
   #supported: Promise<SupportedVersions> | null = null
   #waiting: { correlationId: number; waiting: Waiting }[] = []
-  #nextCorrelationId = 0
+  #nextCorrelationId: number
   #lastHeardMs = Number.NEGATIVE_INFINITY
   /** Failed connection attempts since the last success. */
   #failures = 0
@@ -87,6 +87,7 @@ class Channel {
     this.#address = address
     this.#clientId = clientId
     this.#memory = memory
+    this.#nextCorrelationId = firstCount(world.clock, 0)
   }
 
   async request(
@@ -122,7 +123,8 @@ class Channel {
     onMemory: Waiting['onMemory'],
   ): Promise<unknown> {
     if (connection !== this.#current) throw new Error('the connection broke')
-    const correlationId = this.#nextCorrelationId++
+    const correlationId = this.#nextCorrelationId
+    this.#nextCorrelationId = nextCount(correlationId)
     // Encode before anything waits for the response: this throws if the version cannot express the body.
     const frame = encode({ correlationId, clientId: this.#clientId }, apiVersion)
     return new Promise((resolve, reject) => {

@@ -7,7 +7,7 @@ import {
   type RecordToWrite,
 } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Random, type Timer } from '@vivarium/platform'
-import { everyAligned, within } from '@vivarium/platform/internal/base'
+import { everyAligned, firstCount, within } from '@vivarium/platform/internal/base'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import { commitErrors, coordinatorErrors, groupErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
@@ -23,6 +23,7 @@ import type { BrokerSettings } from '../settings.ts'
 import type { KeptTopics } from '../undelete/kept-topics.ts'
 import type { CommittedOffsets } from './committed-offsets.ts'
 import { assignorName } from './consumer/assignors.ts'
+import { emptyGroup } from './consumer/group-state.ts'
 import { type GroupHost, LiveGroup } from './consumer/live-group.ts'
 import { topicsFor } from './consumer/topics.ts'
 import type { Change } from './decisions.ts'
@@ -35,6 +36,7 @@ import { uuidText } from './members.ts'
 import type { GroupOptions } from './membership.ts'
 import { LiveShareGroup, type ShareGroupHost } from './share/membership/live-share-group.ts'
 import { createShareStates, deleteShareStates } from './share/membership/partition-states.ts'
+import { emptyShareGroup } from './share/membership/share-group.ts'
 import type { ShareStateStore } from './share/state/store.ts'
 import { TimeoutSweep } from './timeout-sweep.ts'
 import { TopicDeletions } from './topic-deletions.ts'
@@ -131,6 +133,8 @@ export class GroupCoordinator {
       rebalancing: () => broker.metrics.shareGroupRebalances++,
       log: message => this.#log.info(`[GroupCoordinator ${broker.id}]: ${message}`),
     }
+    const epoch = firstCount(broker.clock, 0)
+    const firstEpochs = { epoch, targetEpoch: epoch }
     this.#runtime = new CoordinatorRuntime(broker, this.#log, {
       topic: offsetsTopic,
       partitionCount: values['offsets.topic.num.partitions'],
@@ -141,8 +145,10 @@ export class GroupCoordinator {
       create: index =>
         new GroupsOfPartition({
           newGroup: groupId => this.#newGroup(groupId),
-          newConsumerGroup: (groupId, state) => new LiveGroup(groupId, this.#consumerGroups, state),
-          newShareGroup: groupId => new LiveShareGroup(groupId, this.#shareGroups),
+          newConsumerGroup: (groupId, state) =>
+            new LiveGroup(groupId, this.#consumerGroups, state ?? { ...emptyGroup, ...firstEpochs }),
+          newShareGroup: groupId =>
+            new LiveShareGroup(groupId, this.#shareGroups, { ...emptyShareGroup, ...firstEpochs }),
           onGroupAdded: () => this.#startTicking(),
           onUnknownRecord: version =>
             this.#log.warn(
@@ -306,6 +312,7 @@ export class GroupCoordinator {
       },
       clock.wallMs(),
     )
+    group.generation = firstCount(clock, 0)
     group.onStateChange = ({ state, generation }) => {
       group.stateSinceMs = clock.wallMs()
       if (state === 'PreparingRebalance') this.#sweep.urgent.add(group)

@@ -1,4 +1,5 @@
 import { encodeStored, errorCode, groupMetadataKey } from '@vivarium/kafka-protocol'
+import { nextCount } from '@vivarium/platform/internal/base'
 import { Members } from './members.ts'
 import {
   allowsSession,
@@ -229,7 +230,7 @@ export class Group {
       this.#rebalanceEndsAtMs = nowMs + this.members.longestRebalanceMs()
       return
     }
-    this.generation++
+    this.generation = nextCount(this.generation)
     this.#rebalanceEndsAtMs = Number.POSITIVE_INFINITY
     this.#mayCompleteAtMs = 0
     if (this.members.size === 0) {

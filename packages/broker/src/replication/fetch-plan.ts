@@ -1,3 +1,4 @@
+import { nextCount } from '@vivarium/platform/internal/base'
 import type { Partition } from './partition.ts'
 import { PartitionMap } from './partition-map.ts'
 
@@ -191,10 +192,10 @@ export class FetchPlan {
   }
 
   /** Call when the leader has responded. `sessionId`: 0 if it has no room for a session. */
-  answered(sessionId: number): void {
+  answered(sessionId: number, firstEpoch = 1): void {
     this.#sessionId = sessionId
     if (sessionId === 0) this.#sessionEpoch = 0
-    else this.#sessionEpoch = this.#sessionEpoch === 2 ** 31 - 1 ? 1 : this.#sessionEpoch + 1
+    else this.#sessionEpoch = this.#sessionEpoch === 0 ? firstEpoch : nextCount(this.#sessionEpoch)
   }
 
   /**

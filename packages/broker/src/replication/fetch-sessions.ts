@@ -1,4 +1,5 @@
 import type { FetchRequest } from '@vivarium/kafka-protocol'
+import { nextCount } from '@vivarium/platform/internal/base'
 import { CatchUpBudget } from './catch-up-budget.ts'
 import type { Partition } from './partition.ts'
 import { PartitionMap } from './partition-map.ts'
@@ -145,6 +146,8 @@ export class FetchSessions {
   readonly #maxSessions: number
   /** Number of sessions that were evicted. */
   evictions = 0
+  /** @internal The epoch of a session's first incremental fetch. */
+  firstEpoch = 1
   readonly #randomBelow: (bound: number) => number
 
   constructor(maxSessions: number, randomBelow: (bound: number) => number) {
@@ -184,7 +187,7 @@ export class FetchSessions {
     const session = this.#sessions.get(sessionId)
     if (session === undefined) return { kind: 'error', error: 'not-found' }
     if (sessionEpoch !== session.epoch) return { kind: 'error', error: 'wrong-epoch' }
-    session.epoch = session.epoch === 2 ** 31 - 1 ? 1 : session.epoch + 1
+    session.epoch = nextCount(session.epoch)
     session.lastUsedMs = nowMs
     for (const { topic, topicId, partitions } of request.forgottenTopicsData) {
       for (const partition of partitions) session.delete(usesIds ? topicId : topic, partition)
@@ -202,6 +205,7 @@ export class FetchSessions {
     do id = 1 + this.#randomBelow(2 ** 31 - 2)
     while (this.#sessions.has(id))
     const session = new FetchSession(id, nowMs)
+    session.epoch = this.firstEpoch
     this.#sessions.set(id, session)
     return session
   }

@@ -9,7 +9,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { LogError, type RemotePart } from '@vivarium/log-storage'
 import { background, backoff, type Clock, type Log } from '@vivarium/platform'
-import { alignedDelayMs, isBug, onlyIfBug, reportIfBug } from '@vivarium/platform/internal/base'
+import { alignedDelayMs, firstCount, isBug, onlyIfBug, reportIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { hasSpaceToFollow, mayAppendFetched, mayCopy } from '../disk-space/full-disks.ts'
 import type { Release } from '../requests/block-pool.ts'
@@ -241,7 +241,7 @@ export class ReplicaFetcher {
       if (planned.sessionEpoch > 0) return
       throw new Error(`the leader returned ${errorName(response.errorCode)}`)
     }
-    this.#plan.answered(response.sessionId)
+    this.#plan.answered(response.sessionId, firstCount(clock, 1))
     await this.#takeAll(response, release)
   }
 

@@ -1,5 +1,6 @@
 import { buildBatch, errorCode } from '@vivarium/kafka-protocol'
 import { background, type Log, sleep, type Timer } from '@vivarium/platform'
+import { firstCount } from '@vivarium/platform/internal/base'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import { coordinatorErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
@@ -133,7 +134,8 @@ export class TransactionCoordinator {
       // Another request may have changed the state while the id was reserved.
       if (newProducerId < 0 && decide.needsProducerId(current, expected))
         return errorCode.CONCURRENT_TRANSACTIONS
-      const decision = decide.initialize(current, { timeoutMs, expected, newProducerId }, nowMs)
+      const firstEpoch = firstCount(this.#broker.clock, 0, decide.lastEpoch)
+      const decision = decide.initialize(current, { timeoutMs, expected, newProducerId, firstEpoch }, nowMs)
       if (typeof decision !== 'number') stored = decision
       return decision
     })

@@ -68,6 +68,8 @@ export interface InitRequest {
   expected: ProducerIdentity | null
   /** An unused producer id, if `needsProducerId` asked for one. */
   newProducerId: number
+  /** The epoch of a new transactional id. Default: 0. */
+  firstEpoch?: number
 }
 
 export function needsProducerId(current: Transaction | null, expected: ProducerIdentity | null): boolean {
@@ -81,7 +83,7 @@ export function needsProducerId(current: Transaction | null, expected: ProducerI
  * the same transactional id. An open transaction is aborted first, and the producer must retry.
  */
 export function initialize(current: Transaction | null, request: InitRequest, nowMs: number): Decision {
-  const { timeoutMs, expected, newProducerId } = request
+  const { timeoutMs, expected, newProducerId, firstEpoch = 0 } = request
   const fresh = {
     timeoutMs,
     status: 'Empty' as const,
@@ -91,7 +93,8 @@ export function initialize(current: Transaction | null, request: InitRequest, no
     nextProducerId: -1,
     protocol: current?.protocol ?? 0,
   }
-  if (current === null) return { ...fresh, producerId: newProducerId, producerEpoch: 0, previous: nobody }
+  if (current === null)
+    return { ...fresh, producerId: newProducerId, producerEpoch: firstEpoch, previous: nobody }
   if (expected !== null && !isKnown(current, expected)) return errorCode.PRODUCER_FENCED
   if (isEnding(current)) return errorCode.CONCURRENT_TRANSACTIONS
   if (current.status === 'Ongoing') return fence(current, nowMs)

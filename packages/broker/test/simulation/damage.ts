@@ -103,7 +103,7 @@ async function append(cluster: SimulatedCluster, sequences: number[]): Promise<v
   const { world } = cluster
   const { chance } = world
   const producerId = chance.below(2)
-  const timestampMs = 1_700_000_000_000 + Math.floor(world.nowMs)
+  const timestampMs = world.age.startMs + Math.floor(world.nowMs)
   const records = Array.from({ length: chance.between(1, 3) }, () => ({
     key: chance.bytes(8),
     value: chance.bytes(40),

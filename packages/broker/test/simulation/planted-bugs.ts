@@ -23,6 +23,11 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'this.#maximalIsr = new Set([...state.isr, ...(proposed ?? [])])',
     wrong: 'this.#maximalIsr = new Set(proposed ?? state.isr)',
   },
+  'lets the correlation id of its requests to other brokers overflow': {
+    file: 'broker/src/cluster/broker-channels.ts',
+    right: 'this.#nextCorrelationId = nextCount(correlationId)',
+    wrong: 'this.#nextCorrelationId = correlationId + 1',
+  },
   'keeps what diverges from the leader': {
     file: `${replication}/truncation.ts`,
     right: 'return Math.min(last.endOffset, leader.endOffset, logEndOffset)',

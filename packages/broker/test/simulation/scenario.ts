@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { World } from '@vivarium/simulator'
+import { ageOf, World } from '@vivarium/simulator'
 import {
   clusterOf,
   during,
@@ -63,7 +63,7 @@ export async function live(seed: number): Promise<Outcome> {
   const features = featuresOf(seed)
   if (!hasRequiredFeatures(features)) return { steps: 0, events: new Set(), acknowledged: 0 }
   const focus = focusOf(features)
-  const world = new World(seed)
+  const world = new World(seed, ageOf(seed))
   const cluster = features.isAboutMachines
     ? machineFailureCluster(world)
     : {

@@ -16,7 +16,7 @@ import {
   saslHandshake,
 } from '@vivarium/kafka-protocol'
 import { type Clock, type Connection, type Network, receiveInto, type Timer } from '@vivarium/platform'
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { firstCount, nextCount, reportIfBug } from '@vivarium/platform/internal/base'
 import { diagnostics } from '../common/diagnostics.ts'
 import { ConnectionError, check, KafkaError, RequestTimeoutError, ServerError } from '../common/errors.ts'
 import { authenticate, mechanismOf, type SaslMechanism } from './authentication.ts'
@@ -106,7 +106,7 @@ export class BrokerConnection {
   readonly #settings: ConnectionSettings
   #lastUsedMs: number
   readonly #waiting = new Map<number, Waiting>()
-  #nextCorrelationId = 0
+  #nextCorrelationId: number
   /** Whether the versions are known and authentication is complete. */
   #isReady = false
   /** Whether the broker has answered any request other than those that open a connection. */
@@ -132,6 +132,7 @@ export class BrokerConnection {
     this.#connection = connection
     this.#clientId = clientId
     this.#clock = clock
+    this.#nextCorrelationId = firstCount(clock, 0)
     const frames = new Frames(maxResponseBytes, frame => this.#take(frame))
     let room = frames.room()
     receiveInto(connection, {
@@ -302,8 +303,14 @@ export class BrokerConnection {
     if (this.#closed !== null) throw this.#closed
     const version = this.versionOf(api)
     if (version === null) throw this.#lacks(api)
-    const header = { correlationId: this.#nextCorrelationId++, clientId: this.#clientId }
+    const header = { correlationId: this.#takeCorrelationId(), clientId: this.#clientId }
     this.#write(encodeRequestPieces(api, version, header, body))
+  }
+
+  #takeCorrelationId(): number {
+    const correlationId = this.#nextCorrelationId
+    this.#nextCorrelationId = nextCount(correlationId)
+    return correlationId
   }
 
   #lacks({ name }: { name: string }, part = ''): ServerError {
@@ -375,8 +382,7 @@ export class BrokerConnection {
     timeoutMs: number,
   ): Promise<Buffer> {
     if (this.#closed !== null) return Promise.reject(this.#closed)
-    const correlationId = this.#nextCorrelationId
-    this.#nextCorrelationId = (correlationId + 1) & 0x7fff_ffff
+    const correlationId = this.#takeCorrelationId()
     const pieces = encodeRequestPieces(api, version, { correlationId, clientId: this.#clientId }, body)
     const response = new Promise<Buffer>((resolve, reject) => {
       const timer = this.#clock.after(timeoutMs, () =>

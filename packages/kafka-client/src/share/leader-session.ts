@@ -8,6 +8,7 @@ import {
   shareFetch,
 } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
+import { firstCount, nextCount } from '@vivarium/platform/internal/base'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Lane } from '../cluster/connection-pool.ts'
 import { logOf } from '../cluster/internals.ts'
@@ -25,7 +26,6 @@ const renewingVersion = 2
 /** Session epochs with a special meaning. */
 const opening = 0
 const closing = -1
-const highestEpoch = 0x7fff_ffff
 /** Makes brokers acquire no more records than requested, instead of whole batches. */
 const exactCount = 1
 const maxFetchBytes = 50 * 1024 * 1024
@@ -180,7 +180,8 @@ export class LeaderSession {
       const { errorCode: code, errorMessage } = answer as { errorCode: number; errorMessage: string | null }
       check(code, `the session of queue ${this.#member.groupId} with broker ${this.#brokerId}`, errorMessage)
       if (epoch === opening) await this.#learnVersion()
-      if (epoch !== closing) this.#epoch = epoch === highestEpoch ? 1 : epoch + 1
+      if (epoch !== closing)
+        this.#epoch = epoch === opening ? firstCount(this.#cluster.clock, 1) : nextCount(epoch)
       return answer
     } catch (error) {
       for (const partition of report.keys()) partition.takeBack()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { subscribe } from 'node:diagnostics_channel'
-import { World } from '@vivarium/simulator'
+import { ageOf, World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
 import { BrokerSite, recoveryMs } from '../../../test-support/src/simulation/site.ts'
@@ -56,7 +56,7 @@ const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): 
  * cluster, or long outages of a handler's database.
  */
 export async function live(seed: number): Promise<Outcome> {
-  const world = new World(seed)
+  const world = new World(seed, ageOf(seed))
   const { chance } = world
   const special = specials[seed % 20]
   if (special !== undefined) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { subscribe } from 'node:diagnostics_channel'
-import { healthyNetwork, World } from '@vivarium/simulator'
+import { ageOf, healthyNetwork, World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
 import { Admin, type Cluster, JobQueue, Producer } from '../../src/index.ts'
@@ -81,7 +81,7 @@ const faults: typeof changes = {
  * job must be done, and in seeds without faults, only once. Returns the names of the events.
  */
 export async function work(seed: number): Promise<ReadonlySet<string>> {
-  const world = new World(seed)
+  const world = new World(seed, ageOf(seed))
   const { chance } = world
   const site = new ClientSite(world)
   const isCalm = seed % 3 === 0

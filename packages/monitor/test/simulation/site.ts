@@ -1,7 +1,7 @@
 import type { KafkaBroker } from '@vivarium/broker'
 import { Cluster } from '@vivarium/kafka-client'
 import { sleep } from '@vivarium/platform'
-import { Chance, type MachineAccess, World } from '@vivarium/simulator'
+import { ageOf, Chance, type MachineAccess, World } from '@vivarium/simulator'
 import type { Transport } from '../../src/alerts/transport.ts'
 import type { MonitorConfig } from '../../src/config.ts'
 import { Monitor } from '../../src/monitor.ts'
@@ -64,7 +64,7 @@ export class MonitoredSite {
       probesWrites = true,
     } = {},
   ) {
-    const world = new World(seed)
+    const world = new World(seed, ageOf(seed))
     const chance = new Chance(~seed)
     this.chance = chance
     this.world = world

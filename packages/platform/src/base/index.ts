@@ -2,6 +2,7 @@
 export { alignedDelayMs, everyAligned, lastMultipleMs, untilNextMultipleMs } from './aligned-timers.ts'
 export { bugsMetric, isBug, logBugsTo, nullOnFailure, onlyIfBug, reportIfBug } from './bugs.ts'
 export { getOrInsert, keepNewest, partitionPoint, pushTo } from './collections.ts'
+export { type AgedClock, firstCount, isLaterCount, maxInt32, nextCount } from './counters.ts'
 export {
   isJsonObject,
   isRawJSON,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { Admin } from '@vivarium/kafka-client'
-import { World } from '@vivarium/simulator'
+import { ageOf, World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process } from '../../../test-support/src/simulation/host.ts'
 import { BrokerSite, recoveryMs } from '../../../test-support/src/simulation/site.ts'
@@ -33,7 +33,7 @@ const cacheSizes = [32e6, 10e3, 100e3, 32e6, 30e3, 300e3, 32e6, 10e3, 100e3, 32e
  * all faults end, and the results must be complete; with exactly once, or without faults, they must be exact.
  */
 export async function live(seed: number): Promise<Outcome> {
-  const world = new World(seed)
+  const world = new World(seed, ageOf(seed))
   const { chance } = world
   const isBatch = process.env.ONLY === 'batch' || seed % 7 >= 4
   const isCalm = seed % 5 === 0

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { World } from '@vivarium/simulator'
+import { ageOf, World } from '@vivarium/simulator'
 import { clientOn } from '../../../test-support/src/simulation/during.ts'
 import { caching } from './caching.ts'
 import { configuring } from './configuring.ts'
@@ -35,7 +35,7 @@ export const workloads: readonly ((site: RecipeSite) => Workload)[] = [
  * ensemble. Then all faults end, and the workload checks its invariants.
  */
 export async function live(seed: number): Promise<Outcome> {
-  const site = new RecipeSite(new World(seed))
+  const site = new RecipeSite(new World(seed, ageOf(seed)))
   try {
     await run(site, workloads[seed % workloads.length]!(site))
     assert.deepEqual(site.problems, [])

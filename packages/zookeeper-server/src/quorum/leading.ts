@@ -1,5 +1,6 @@
 import { MalformedBytesError } from '@vivarium/bytes'
 import { background, type Connection, Fifo, type Listener, sleep, type Timer } from '@vivarium/platform'
+import { firstCount } from '@vivarium/platform/internal/base'
 import { Leader, type Reconfiguration, type Sid } from '@vivarium/zab'
 import { counterOf, errorCode, formatZxid, type ReconfigRequest } from '@vivarium/zookeeper-protocol'
 import {
@@ -55,6 +56,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
   #isPingQueued = false
   /** Resolves when a proposed reconfiguration is stored. This server's own acknowledgements wait for that. */
   #ownAcks: Promise<void> | null = null
+  readonly #lastCounter: bigint
   #hasRolledOver = false
   #end: (reason: string) => void = () => {}
   readonly #ended: Promise<string>
@@ -66,6 +68,9 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
   constructor(context: MemberContext, epochs: EpochFiles) {
     this.#context = context
     this.#epochs = epochs
+    // The zxids of an epoch must begin at 1, so an aged ensemble ends its first epoch early instead.
+    const usedCount = epochs.current === 0n ? firstCount(context.clock, 0, Number(lastCounter)) : 0
+    this.#lastCounter = lastCounter - BigInt(usedCount)
     this.#ended = new Promise(resolve => {
       this.#end = resolve
     })
@@ -282,7 +287,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
   propose(zxid: bigint, entry: Buffer): void {
     // The epoch has no zxids left. Requests that arrive before this server stops leading are lost
     // (ZOOKEEPER-1277).
-    if (counterOf(zxid) === lastCounter) this.#hasRolledOver = true
+    if (counterOf(zxid) === this.#lastCounter) this.#hasRolledOver = true
     if (this.#hasRolledOver)
       return this.#end(
         'zxid lower 32 bits have rolled over, forcing re-election, and therefore new epoch start',

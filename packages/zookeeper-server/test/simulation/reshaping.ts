@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { healthyDisk, World } from '@vivarium/simulator'
+import { ageOf, healthyDisk, World } from '@vivarium/simulator'
 import { type ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import { clientOn, during } from '../../../test-support/src/simulation/during.ts'
 import { type Ensemble, ensembleOf, type Member } from '../../../test-support/src/simulation/ensemble.ts'
@@ -42,7 +42,7 @@ class Reshaping {
   #clients = 0
 
   constructor(seed: number) {
-    this.world = new World(seed)
+    this.world = new World(seed, ageOf(seed))
     const { chance } = this.world
     const voters = chance.happens(0.6) ? chance.between(1, 3) : chance.between(1, maxVoters)
     const observers = chance.between(0, 2)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type Chance, type DiskFaults, healthyDisk, World } from '@vivarium/simulator'
+import { ageOf, type Chance, type DiskFaults, healthyDisk, World } from '@vivarium/simulator'
 import { ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import { clientOn, during } from '../../../test-support/src/simulation/during.ts'
 import { type Ensemble, ensembleOf, type Member } from '../../../test-support/src/simulation/ensemble.ts'
@@ -61,7 +61,7 @@ export async function live(seed: number, { areDisksLying = false }: Faults = {})
   }
   if (seed % 14 === 11) return { ...(await runLiveness(seed)), acknowledged: 0 }
   if (seed % 6 === 3) return runReshaping(seed)
-  const world = new World(seed)
+  const world = new World(seed, ageOf(seed))
   const events = new Set<string>()
   const isGrouped = seed % 8 === 0
   const voters = isGrouped ? 5 : world.chance.pick(voterCounts)

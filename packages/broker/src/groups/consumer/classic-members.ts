@@ -106,7 +106,7 @@ export class ClassicMembers {
       (protocolType ?? 'consumer') === 'consumer' &&
       (protocolName === null || protocolName === member.classic!.protocols[0]!.name)
     if (!isConsistent) return answer(failedSync(errorCode.INCONSISTENT_GROUP_PROTOCOL))
-    const isOutdated = member.state !== 'unrevoked' && member.epoch < this.#group.current.epoch
+    const isOutdated = member.state !== 'unrevoked' && member.epoch !== this.#group.current.epoch
     this.#group.heard(member, nowMs, isOutdated)
     if (isOutdated) return answer(failedSync(errorCode.REBALANCE_IN_PROGRESS))
     answer({ errorCode: errorCode.NONE, assignment: assignmentOf(this.#group.current, member.assigned) })
@@ -117,7 +117,7 @@ export class ClassicMembers {
     if (typeof member === 'number') return member
     const group = this.#group.current
     const mustRejoin =
-      member.epoch < group.epoch ||
+      member.epoch !== group.epoch ||
       member.state === 'unrevoked' ||
       (member.state === 'unreleased' && !awaitsOthers(group, member))
     this.#group.heard(member, nowMs, mustRejoin)

@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
+import { nextCount } from '@vivarium/platform/internal/base'
 import type { Partitions } from './assignors.ts'
 import {
   type ClassicClient,
@@ -62,9 +63,9 @@ export function heartbeat(
   const hasChanged = isNew || hasNewSubscription(found, member)
   if (hasChanged || catalogue.hasChanged) {
     next = withTopics(next, catalogue)
-    if (hasChanged && next.epoch === group.epoch) next = { ...next, epoch: next.epoch + 1 }
+    if (hasChanged && next.epoch === group.epoch) next = { ...next, epoch: nextCount(next.epoch) }
   }
-  if (next.epoch > next.targetEpoch) next = withTargets(next, rules.assignors)
+  if (next.epoch !== next.targetEpoch) next = withTargets(next, rules.assignors)
   const reconciled = reconcile(next, member, request.owned)
   return { group: withMember(next, reconciled), member: reconciled }
 }
@@ -89,7 +90,7 @@ export function without(group: ConsumerGroup, memberId: string): ConsumerGroup {
   const targets = new Map(group.targets)
   members.delete(memberId)
   targets.delete(memberId)
-  return { ...group, epoch: group.epoch + 1, members, targets }
+  return { ...group, epoch: nextCount(group.epoch), members, targets }
 }
 
 export function pause(group: ConsumerGroup, member: ConsumerMember): ConsumerGroup {

@@ -96,7 +96,7 @@ export function newMember(id: string, instanceId: string | null = null): Consume
 
 export function stateOf(group: ConsumerGroup): 'Empty' | 'Assigning' | 'Reconciling' | 'Stable' {
   if (group.members.size === 0) return 'Empty'
-  if (group.epoch > group.targetEpoch) return 'Assigning'
+  if (group.epoch !== group.targetEpoch) return 'Assigning'
   const isDone = ({ state, epoch }: ConsumerMember) => state === 'stable' && epoch === group.targetEpoch
   return [...group.members.values()].every(isDone) ? 'Stable' : 'Reconciling'
 }

@@ -209,7 +209,7 @@ export class LiveGroup {
   #put(next: ConsumerGroup): Promise<number> {
     const before = this.#group
     const settled = this.#decisions.put(next)
-    if (this.#group.epoch > before.epoch) this.#host.rebalancing()
+    if (this.#group.epoch !== before.epoch) this.#host.rebalancing()
     return settled
   }
 

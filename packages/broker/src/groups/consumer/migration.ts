@@ -1,3 +1,4 @@
+import { isLaterCount } from '@vivarium/platform/internal/base'
 import type { Group } from '../group.ts'
 import { electProtocol, type Member } from '../membership.ts'
 import { assignmentIn, subscriptionIn } from '../subscription.ts'
@@ -60,8 +61,9 @@ export function downgraded(group: ConsumerGroup): Parameters<Group['restore']>[0
         assignment: assignmentOf(group, assigned),
       }) satisfies Omit<Member, 'expiresAtMs' | 'joining' | 'syncing'>,
   )
+  const epochs = group.members.values().map(({ epoch }) => epoch)
   return {
-    generation: Math.max(...group.members.values().map(({ epoch }) => epoch)),
+    generation: epochs.reduce((latest, epoch) => (isLaterCount(epoch, latest) ? epoch : latest)),
     protocolType: 'consumer',
     protocol: electProtocol(members),
     leader: members[0]!.id,

@@ -1,3 +1,4 @@
+import { nextCount } from '@vivarium/platform/internal/base'
 import { assignors, type Partitions } from './assignors.ts'
 import type { ConsumerGroup, ConsumerMember, Topic } from './group-state.ts'
 
@@ -48,7 +49,7 @@ export function withTopics(group: ConsumerGroup, catalogue: TopicCatalogue): Con
       if (topic !== null) topics.set(name, topic)
     }
   if (areSame(topics, next.topics, isSameTopic)) return next
-  return { ...next, epoch: next.epoch + 1, topics }
+  return { ...next, epoch: nextCount(next.epoch), topics }
 }
 
 function regexesOf(

@@ -52,7 +52,7 @@ export async function command<T>(
   const access = machine.start()
   const { clock, network, random } = access
   // All commands read the same wall clock, as if the operator ran them on one computer.
-  machine.shiftClock(1_700_000_000_000 + Math.floor(world.nowMs) - clock.wallMs())
+  machine.shiftClock(world.age.startMs + Math.floor(world.nowMs) - clock.wallMs())
   const bootstrapServers = target.brokers.map(({ host }) => `${host}:${brokerPort}`)
   const cluster = new Cluster({
     bootstrapServers,

@@ -1,5 +1,5 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
-import { type Chance, World } from '@vivarium/simulator'
+import { ageOf, type Chance, World } from '@vivarium/simulator'
 import type { Features } from './features.ts'
 import { Fleet } from './fleet.ts'
 import { type Cleanup, RecordModel } from './record-model.ts'
@@ -33,7 +33,7 @@ export class Scene {
   #hosts = 0
 
   constructor(seed: number, features: Features) {
-    this.world = new World(seed)
+    this.world = new World(seed, ageOf(seed))
     this.chance = this.world.chance
     this.features = features
     this.fleet = new Fleet(this.world, features)

@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
+import { nextCount } from '@vivarium/platform/internal/base'
 import type { SharePartitionId } from '../state/share-progress.ts'
 
 /** Epochs in requests that open or close a session. */
@@ -31,9 +32,12 @@ export interface SessionRequest {
 /** The sessions of share group members with this broker. Pure. */
 export class ShareSessions {
   readonly #maxCount: number
+  /** The epoch of the request after the one that opens a session. */
+  readonly #secondEpoch: number
   readonly #sessions = new Map<string, ShareSession>()
 
-  constructor(maxCount: number) {
+  constructor(maxCount: number, secondEpoch: number) {
+    this.#secondEpoch = secondEpoch
     this.#maxCount = maxCount
   }
 
@@ -49,7 +53,13 @@ export class ShareSessions {
     if (epoch === firstEpoch) {
       if (known === undefined && this.#sessions.size >= this.#maxCount)
         return errorCode.SHARE_SESSION_LIMIT_REACHED
-      const session: ShareSession = { groupId, memberId, epoch: 1, partitions: new Map(), onEnd: () => {} }
+      const session: ShareSession = {
+        groupId,
+        memberId,
+        epoch: this.#secondEpoch,
+        partitions: new Map(),
+        onEnd: () => {},
+      }
       for (const id of added) session.partitions.set(partitionKeyOf(id), id)
       known?.onEnd()
       this.#sessions.set(key, session)
@@ -58,7 +68,7 @@ export class ShareSessions {
     if (known === undefined) return errorCode.SHARE_SESSION_NOT_FOUND
     if (epoch === finalEpoch) return known
     if (epoch !== known.epoch) return errorCode.INVALID_SHARE_SESSION_EPOCH
-    known.epoch = epoch === 2 ** 31 - 1 ? 1 : epoch + 1
+    known.epoch = nextCount(epoch)
     for (const id of removed) known.partitions.delete(partitionKeyOf(id))
     for (const id of added) known.partitions.set(partitionKeyOf(id), id)
     return known

@@ -1,5 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, sleep } from '@vivarium/platform'
+import { firstCount } from '@vivarium/platform/internal/base'
 import type { Partition } from '../../../replication/partition.ts'
 import { waitFor } from '../../../replication/purgatory.ts'
 import { groupValue, offsetResetOf } from '../../../settings/group-settings.ts'
@@ -44,7 +45,7 @@ export class Sharing {
     this.#broker = broker
     this.#log = broker.log.named('kafka.server.share.SharePartitionManager')
     const { values } = broker.settings
-    this.sessions = new ShareSessions(values['group.share.max.share.sessions'])
+    this.sessions = new ShareSessions(values['group.share.max.share.sessions'], firstCount(broker.clock, 1))
     this.deadLetters = new DeadLetterWriter(broker, this.#log)
     this.partitions = new SharePartitions({
       metadata: broker.metadata,

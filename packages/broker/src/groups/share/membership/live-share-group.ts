@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
+import { nextCount } from '@vivarium/platform/internal/base'
 import { type Change, Decisions } from '../../decisions.ts'
 import {
   emptyShareGroup,
@@ -63,10 +64,10 @@ export class LiveShareGroup {
   /** Share-partition initializations in flight. */
   #creating: Promise<number> | null = null
 
-  constructor(id: string, host: ShareGroupHost) {
+  constructor(id: string, host: ShareGroupHost, group: ShareGroup) {
     this.id = id
     this.#host = host
-    this.#decisions = new Decisions(emptyShareGroup, {
+    this.#decisions = new Decisions(group, {
       empty: emptyShareGroup,
       changesBetween: (before, after) => shareChangesBetween(id, before, after),
       append: changes => host.append(id, changes),
@@ -118,7 +119,7 @@ export class LiveShareGroup {
   ): Promise<ShareMember | number> {
     const decision = shareHeartbeat(this.current, request, find, this.#host.maxSize)
     if (typeof decision === 'number') return decision
-    const isRebalancing = decision.group.epoch > this.current.epoch
+    const isRebalancing = decision.group.epoch !== this.current.epoch
     const stored = this.#decisions.put(decision.group)
     const isComplete = this.current === decision.group && uninitialized(this.current, find).size === 0
     this.#complete = isComplete ? { group: this.current, topicsVersion } : null
@@ -173,7 +174,7 @@ export class LiveShareGroup {
 
   /** Resets start offsets. The new state epoch fences leaders that still have the old ones. */
   async move(startOffsets: ReadonlyMap<string, SharedTopic & { offsets: ReadonlyMap<number, number> }>) {
-    const code = await this.#decisions.put({ ...this.current, epoch: this.current.epoch + 1 })
+    const code = await this.#decisions.put({ ...this.current, epoch: nextCount(this.current.epoch) })
     return (
       code || this.initialize(startOffsets, (id, partition) => startOffsets.get(id)!.offsets.get(partition)!)
     )

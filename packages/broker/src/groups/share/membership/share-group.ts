@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
+import { nextCount } from '@vivarium/platform/internal/base'
 import type { Partitions } from '../../consumer/assignors.ts'
 import type { Topic } from '../../consumer/group-state.ts'
 import { isSame as isSameList } from '../../consumer/targets.ts'
@@ -131,7 +132,7 @@ function withTargets(group: ShareGroup, hasChanged: boolean, find: FindTopic): S
     partitions,
   )
   if (isAssigned && !hasChanged && group.epoch === group.targetEpoch) return group
-  const epoch = group.epoch === group.targetEpoch || hasChanged ? group.epoch + 1 : group.epoch
+  const epoch = group.epoch === group.targetEpoch || hasChanged ? nextCount(group.epoch) : group.epoch
   const subscribers = Array.from(group.members.values(), ({ id, topicNames }) => ({
     id,
     topicIds: new Set(topicNames.flatMap(name => find(name)?.id ?? [])),
@@ -147,7 +148,7 @@ export function withoutMember(group: ShareGroup, memberId: string): ShareGroup {
   const targets = new Map(group.targets)
   members.delete(memberId)
   targets.delete(memberId)
-  return { ...group, epoch: group.epoch + 1, members, targets }
+  return { ...group, epoch: nextCount(group.epoch), members, targets }
 }
 
 // ---- share-partition state --------------------------------------------------------------------------------

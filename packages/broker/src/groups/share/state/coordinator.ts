@@ -1,5 +1,6 @@
 import { buildBatch, errorCode } from '@vivarium/kafka-protocol'
 import type { Clock, Log, Timer } from '@vivarium/platform'
+import { firstCount, isLaterCount, nextCount } from '@vivarium/platform/internal/base'
 import type { BackgroundTasks } from '../../../background-tasks.ts'
 import { coordinatorErrors } from '../../../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../../../coordination/coordinator-runtime.ts'
@@ -98,10 +99,10 @@ export class ShareStateCoordinator {
     const statePartition = this.#runtime.coordinated(shareKey(id))
     if (typeof statePartition === 'number') return statePartition
     const known = statePartition.state.get(id)?.progress
-    if (known !== undefined && known.stateEpoch > stateEpoch) return errorCode.FENCED_STATE_EPOCH
+    if (known !== undefined && isLaterCount(known.stateEpoch, stateEpoch)) return errorCode.FENCED_STATE_EPOCH
     if (known !== undefined && startOffset < 0) return this.#snapshot(statePartition, id)
     return this.#replace(statePartition, id, {
-      snapshotEpoch: known === undefined ? 0 : known.snapshotEpoch + 1,
+      snapshotEpoch: known === undefined ? firstCount(this.#broker.clock, 0) : nextCount(known.snapshotEpoch),
       stateEpoch,
       leaderEpoch: known?.leaderEpoch ?? 0,
       startOffset,
@@ -152,7 +153,8 @@ export class ShareStateCoordinator {
     if (known === null) return errorCode.INVALID_REQUEST
     const { progress } = known
     if (leaderEpoch !== -1 && progress.leaderEpoch > leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
-    if (stateEpoch !== -1 && progress.stateEpoch > stateEpoch) return errorCode.FENCED_STATE_EPOCH
+    if (stateEpoch !== -1 && isLaterCount(progress.stateEpoch, stateEpoch))
+      return errorCode.FENCED_STATE_EPOCH
     return { statePartition, known }
   }
 
@@ -167,7 +169,7 @@ export class ShareStateCoordinator {
     if (updateCount >= this.#broker.settings.values['share.coordinator.snapshot.update.records.per.snapshot'])
       return this.#replace(statePartition, id, {
         ...progressAfter(progress, change),
-        snapshotEpoch: progress.snapshotEpoch + 1,
+        snapshotEpoch: nextCount(progress.snapshotEpoch),
       })
     return this.#append(statePartition, updateOf(id, change, progress.snapshotEpoch), () =>
       statePartition.state.update(id, change),
@@ -186,7 +188,10 @@ export class ShareStateCoordinator {
   /** Writes a snapshot. Once it is replicated, so are all earlier changes. */
   #snapshot(statePartition: StatePartition, id: SharePartitionId): Promise<number> {
     const { progress } = statePartition.state.get(id)!
-    return this.#replace(statePartition, id, { ...progress, snapshotEpoch: progress.snapshotEpoch + 1 })
+    return this.#replace(statePartition, id, {
+      ...progress,
+      snapshotEpoch: nextCount(progress.snapshotEpoch),
+    })
   }
 
   /** Applies a change as soon as it is in this broker's log, so that the next one builds on it. */
