@@ -6,3 +6,10 @@ export {
   failoverXid,
   readFailoverQuestion,
 } from './failover.ts'
+export {
+  describeSequence,
+  highSequenceNumber,
+  lastSequenceNumber,
+  nextSequenceNumber,
+  sequenceRemedy,
+} from './sequence-numbers.ts'

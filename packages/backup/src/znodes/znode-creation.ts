@@ -1,11 +1,11 @@
 import { createHash, randomUUID } from 'node:crypto'
 import type { Operation, ZooKeeper } from '@vivarium/zookeeper-client'
 import { parentOf, permission } from '@vivarium/zookeeper-protocol'
+import { nextSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import { inParallel } from '../parallel.ts'
 import type { Reporter } from '../reporter.ts'
 import type { SavedZnode } from '../repository/format.ts'
 import { ifDenied } from './paths.ts'
-import { sequenceOf } from './znode-snapshot.ts'
 
 const concurrency = 64
 const temporaryUser = 'vivarium-restore'
@@ -85,7 +85,7 @@ async function advanceSequence(
   warn: Reporter['warn'],
 ): Promise<void> {
   const stat = await zk.exists(path)
-  const steps = stat === null || path === '/' ? 0 : sequence - sequenceOf(stat)
+  const steps = stat === null || path === '/' ? 0 : sequence - nextSequenceNumber(stat)
   if (steps > maxSequenceSteps)
     return warn(`Sequential children of ${path} continue at ${sequence - steps}, not at ${sequence}`)
   const step = (['create', 'delete'] as const).map(

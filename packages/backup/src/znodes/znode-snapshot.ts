@@ -10,6 +10,7 @@ import {
   type Stat,
   writeMultiRequest,
 } from '@vivarium/zookeeper-protocol'
+import { nextSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import { ownerKind } from '@vivarium/zookeeper-server/internal'
 import { BackupError } from '../backup-error.ts'
 import { inParallel } from '../parallel.ts'
@@ -26,12 +27,6 @@ export type LiveZnode = Content & { acl: readonly Acl[] }
 
 export const isEphemeral = (stat: { ephemeralOwner: bigint }): boolean =>
   ownerKind(stat.ephemeralOwner, true) === 'session'
-
-/**
- * Returns the number of children ever created, which is the next sequence number. The `cversion` that clients
- * see counts both creations and deletions of children.
- */
-export const sequenceOf = ({ cversion, numChildren }: Stat): number => (cversion + numChildren) >>> 1
 
 /**
  * Whether the server has masked the password hashes in an ACL, which it does for clients without the ADMIN
@@ -158,7 +153,7 @@ export function savedOf(path: string, { data, acl, stat }: LiveZnode): SavedZnod
     path,
     data: data?.toString('base64') ?? null,
     acl: acl.map(({ perms, id }) => ({ perms, id: { scheme: id.scheme ?? '', id: id.id ?? '' } })),
-    sequence: sequenceOf(stat),
+    sequence: nextSequenceNumber(stat),
     modifiedMs: Number(stat.mtime),
   }
 }

@@ -16,7 +16,9 @@
  *   cannot have ended meanwhile, and a leaving member waits only for the znodes that existed when it began to
  *   leave.
  */
+
 import { errorCode, type Stat, ZooKeeperError } from '@vivarium/zookeeper-protocol'
+import { nextSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import type { Deadline } from '../abortable.ts'
 import { checkName, checkNumber } from '../arguments.ts'
 import { followZnode } from '../follow.ts'
@@ -175,12 +177,9 @@ class Entry {
   }
 }
 
-/**
- * Returns how many children of a znode have ever been deleted. `cversion` is creations plus deletions, and
- * `numChildren` is creations minus deletions.
- */
-function deletionsBelow({ cversion, numChildren }: Stat): number {
-  return (cversion - numChildren) / 2
+/** Returns how many children of a znode have ever been deleted. */
+function deletionsBelow(stat: Stat): number {
+  return nextSequenceNumber(stat) - stat.numChildren
 }
 
 /**

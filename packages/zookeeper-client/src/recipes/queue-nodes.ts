@@ -1,11 +1,13 @@
 // The wait queue that locks, leases and elections are built on. Each waiter creates an ephemeral sequential
 // znode, and the lowest sequence number is served first.
-import { errorCode } from '@vivarium/zookeeper-protocol'
+
+import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
+import { describeSequence, lastSequenceNumber, sequenceRemedy } from '@vivarium/zookeeper-protocol/internal'
 import { isCode, persist, recover } from '../persist.ts'
 import { OversizedRequestError } from '../request-size.ts'
 import { childPath } from '../subtrees.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { catchUp, namesBelow, uniqueId, untilChanged } from './znodes.ts'
+import { catchUp, namesBelow, removeOwn, uniqueId, untilChanged } from './znodes.ts'
 
 /** A client's node in a wait queue: an ephemeral sequential znode. */
 export interface QueueNode {
@@ -22,9 +24,8 @@ export interface QueueNode {
 }
 
 /**
- * Creates this client's znode in the wait queue under `parent`. The znode's name contains a unique id, so
- * that the client can find the znode if the reply to the create request is lost. A blind retry would create a
- * duplicate, which would wait forever behind the original.
+ * Creates this client's znode in the wait queue under `parent`. Rejects if the parent has run out of sequence
+ * numbers, because two waiters with the same number could each find that they are first.
  */
 export async function createQueueNode(
   zk: ZooKeeper,
@@ -32,6 +33,20 @@ export async function createQueueNode(
   kind: string,
   data: string,
 ): Promise<QueueNode> {
+  const node = await createOnce(zk, parent, kind, data)
+  const number = Number(node.name.slice(node.name.lastIndexOf(kind) + kind.length))
+  // Apache's servers give negative numbers to further creates that arrive together with the last one.
+  if (number >= 0 && number < lastSequenceNumber) return node
+  await removeOwn(zk, node.path)
+  const detail = `it ${describeSequence(lastSequenceNumber)}. Fix: ${sequenceRemedy}`
+  throw new ZooKeeperError(errorCode.BADARGUMENTS, parent, { detail })
+}
+
+/**
+ * The znode's name contains a unique id, so that the client can find the znode if the reply to the create
+ * request is lost. A blind retry would create a duplicate, which would wait forever behind the original.
+ */
+async function createOnce(zk: ZooKeeper, parent: string, kind: string, data: string): Promise<QueueNode> {
   const prefix = `_c_${uniqueId(zk)}-${kind}`
   const nodeOf = (path: string, stat: { czxid: bigint; ephemeralOwner: bigint }): QueueNode => ({
     parent,

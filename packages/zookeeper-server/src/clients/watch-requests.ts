@@ -8,6 +8,7 @@ import {
   eventType,
   watcherType,
 } from '@vivarium/zookeeper-protocol'
+import { lastSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import type { DataTree } from '../tree/data-tree.ts'
 import type { Watcher, Watches, WatchMode } from '../tree/watches.ts'
 
@@ -45,7 +46,8 @@ export function catchUp(
   for (const path of lists.childWatches) {
     const node = tree.named(path)
     if (node === undefined) watcher.notify(eventType.NodeDeleted, path, missed, null)
-    else if (node.pzxid > lists.relativeZxid)
+    // Once the counter of children has stopped, a create no longer changes pzxid, so one may have been missed.
+    else if (node.pzxid > lists.relativeZxid || node.cversion === lastSequenceNumber)
       watcher.notify(eventType.NodeChildrenChanged, path, missed, null)
     else watches.children.add(path, watcher, 'one-shot')
   }

@@ -1,6 +1,6 @@
 import { Span } from '@vivarium/bytes'
 import { assert, Fifo } from '@vivarium/platform'
-import { chargeWork, SerialWork, type Steps } from '@vivarium/platform/internal/base'
+import { chargeWork, keepNewest, SerialWork, type Steps } from '@vivarium/platform/internal/base'
 import {
   deleteContainerRequest,
   encode,
@@ -11,6 +11,7 @@ import {
   type ReconfigRequest,
   reconfigRequest,
 } from '@vivarium/zookeeper-protocol'
+import { describeSequence, lastSequenceNumber, sequenceRemedy } from '@vivarium/zookeeper-protocol/internal'
 import { mayReconfigure } from '../access/authentication.ts'
 import { ClientConnection } from '../clients/connection.ts'
 import type { PendingOperation } from '../clients/requests.ts'
@@ -26,6 +27,8 @@ import { type Announce, ownRequest, type RoleCommit, type RoleContext, Serving }
 import { expireSessions } from './session-expiry.ts'
 
 const quotaWarningEveryMs = 1000
+const sequenceWarningEveryMs = 3_600_000
+const maxSequenceWarnings = 1_000
 /** The CPU time for preparing the deletion of one ephemeral znode. */
 const preparationMs = 0.002
 
@@ -60,6 +63,8 @@ export class Ordering extends Serving {
   #onSettled: (() => void) | null = null
   /** The wall-clock time, cached for this event-loop tick. */
   #tickWallMs: number | null = null
+  /** The time of the last warning about each znode's sequence numbers. */
+  readonly #sequenceWarnedMs = new Map<string, number>()
   #quotaWarnedMs = Number.NEGATIVE_INFINITY
 
   constructor(name: 'leader' | 'standalone', context: RoleContext, quorum: Quorum, startZxid: bigint) {
@@ -85,6 +90,7 @@ export class Ordering extends Serving {
       reconfigure: values.reconfigEnabled ? (request, zxid) => quorum.reconfigure(request, zxid) : null,
       mayReconfigure: identities => mayReconfigure(identities, values),
       onQuotaExceeded: values.enforceQuota ? message => this.#warnOfQuota(message) : null,
+      onHighSequence: (path, next) => this.#warnOfSequence(path, next),
     })
     this.timers.push(
       clock.every(values['znode.container.checkIntervalMs'], () => this.#deleteExpired()),
@@ -110,6 +116,15 @@ export class Ordering extends Serving {
     if (nowMs - this.#quotaWarnedMs < quotaWarningEveryMs) return
     this.#quotaWarnedMs = nowMs
     this.log.warn(message)
+  }
+
+  #warnOfSequence(path: string, next: number): void {
+    const nowMs = this.context.clock.monotonicMs()
+    const key = `${path} ${next === lastSequenceNumber}`
+    if (nowMs - (this.#sequenceWarnedMs.get(key) ?? Number.NEGATIVE_INFINITY) < sequenceWarningEveryMs) return
+    this.#sequenceWarnedMs.set(key, nowMs)
+    keepNewest(this.#sequenceWarnedMs, maxSequenceWarnings)
+    this.log.warn(`The znode ${path} ${describeSequence(next)}. Fix: ${sequenceRemedy}`)
   }
 
   // ---- writes ---------------------------------------------------------------------------------------------

@@ -1,4 +1,5 @@
 import { type Acl, openAcl, parentOf, readAcl, type Stat, type TxnHeader } from '@vivarium/zookeeper-protocol'
+import { lastSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import { DigestSum, digestVersion, nodeDigest, type TreeDigest } from './digest.ts'
 import { containerOwner, type ExtendedTypes, ownerKind, ttlOwner } from './ephemeral-owner.ts'
 import { Quotas, quotaRoot } from './quotas.ts'
@@ -186,7 +187,9 @@ export class DataTree {
     if (parent === undefined) return { ...nothing, err: noNode, path }
     const cversion = txn.parentCVersion === unknownCVersion ? parent.cversion + 1 : txn.parentCVersion
     // During a replay over a fuzzy snapshot, the parent may already be newer than this transaction.
-    if (cversion > parent.cversion || header.zxid > parent.pzxid) {
+    const isNewer = cversion > parent.cversion || header.zxid > parent.pzxid
+    // Apache's servers take a counter that has wrapped for an older one, and leave the parent's pzxid too.
+    if (isNewer && parent.cversion !== lastSequenceNumber) {
       if (cversion > parent.cversion) parent.cversion = cversion
       if (header.zxid > parent.pzxid) parent.pzxid = header.zxid
       this.#digestChanged(parent)

@@ -112,5 +112,6 @@ export function checkPath(path: string): void {
 /** Returns the version after the change. An expected version of −1 matches any. */
 export function checkedVersion(current: number, expected: number): number {
   if (expected !== -1 && expected !== current) throw new Refusal(errorCode.BADVERSION)
-  return (current + 1) | 0
+  // A version that has wrapped skips −1, which no client could ask for (ZOOKEEPER-4743).
+  return current === -2 ? 0 : (current + 1) | 0
 }

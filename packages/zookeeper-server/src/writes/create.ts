@@ -6,6 +6,7 @@ import {
   opCode,
   permission,
 } from '@vivarium/zookeeper-protocol'
+import { highSequenceNumber, lastSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import { containerOwner, type ExtendedTypes, maxTtlMs, ownerKind, ttlOwner } from '../tree/ephemeral-owner.ts'
 import type { Txn } from '../tree/txn.ts'
 import { checkPath, type WriteContext } from './checks.ts'
@@ -18,7 +19,7 @@ export function create(
   code: number,
   { path: given, data, acl: givenAcl, flags }: CreateRequest,
   ttlMs: bigint,
-  { checks, pending, options: { extendedTypes } }: WriteContext,
+  { checks, pending, options: { extendedTypes, onHighSequence } }: WriteContext,
 ): Txn {
   checkMode(code, flags, ttlMs, extendedTypes)
   checks.session(request)
@@ -30,6 +31,8 @@ export function create(
   checks.access(parent.acl, permission.CREATE, request)
   const path = isSequential(flags) ? given + sequenceSuffix(parent.cversion) : given
   checkPath(path)
+  if (parent.cversion >= highSequenceNumber && isSequential(flags))
+    onHighSequence?.(parentPath, parent.cversion)
   if (pending.get(path) !== null) throw new Refusal(errorCode.NODEEXISTS)
   if (ownerKind(parent.ephemeralOwner, extendedTypes) === 'session')
     throw new Refusal(errorCode.NOCHILDRENFOREPHEMERALS)
@@ -40,9 +43,12 @@ export function create(
 
   const parentAfter = pending.copyOf(parent)
   const parentCVersion = (parent.cversion + 1) | 0
-  parentAfter.cversion = parentCVersion
   parentAfter.childCount++
-  parentAfter.pzxid = zxid
+  // The tree ignores a counter that has wrapped, and the digest must predict the tree.
+  if (parent.cversion !== lastSequenceNumber) {
+    parentAfter.cversion = parentCVersion
+    parentAfter.pzxid = zxid
+  }
   pending.set(parentPath, zxid, parent, parentAfter)
   const add = (owner: bigint) => {
     const made = pending.newZnode()
@@ -109,7 +115,6 @@ function isSequential(flags: number): boolean {
   )
 }
 
-/** Ten digits. After 2³¹−1, the counter continues at −2³¹, with the sign first. */
 function sequenceSuffix(cversion: number): string {
-  return cversion < 0 ? `-${String(-cversion).padStart(9, '0')}` : String(cversion).padStart(10, '0')
+  return String(cversion).padStart(10, '0')
 }

@@ -42,6 +42,8 @@ export interface WriteOptions {
    * are not checked.
    */
   onQuotaExceeded: ((message: string) => void) | null
+  /** Called for every sequential create below a znode that is running out of sequence numbers. */
+  onHighSequence?: (path: string, next: number) => void
   /** Size limit of a transaction that combines several operations of a client. */
   maxTxnBytes: number
 }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { styleText } from 'node:util'
+import type { ClientAccess } from '@vivarium/zookeeper-client'
 import type { CommandIo } from '../../io.ts'
 import { clusterOptions, connect, securityIn, zooKeeperOptions } from '../../kafka-tools/client-properties.ts'
 import { TlsNeededError } from '../../kafka-tools/cluster.ts'
@@ -23,6 +24,7 @@ import { examineZooKeeperTickets } from './kerberos.ts'
 import { examineSchemas } from './missing-schemas.ts'
 import { examineRemoteReads } from './remote-reads.ts'
 import { askRemotePartitions, askRemoteRequests, examineRemoteStorage } from './remote-storage.ts'
+import { examineSequences } from './sequences.ts'
 import { examineZnodes } from './session.ts'
 import { examineNextRecords } from './unreadable-records.ts'
 
@@ -107,11 +109,7 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
       examineLeaving(cluster, zk),
     )
   }
-  if (servers === null)
-    return [
-      ...examineEnsemble(await askEnsemble(connectText!, access)),
-      ...(await examineZooKeeperTickets('ensemble', connectText!, access)),
-    ]
+  if (servers === null) return examineEnsembleAlone(connectText!, access)
   try {
     await using cluster = await connect(servers, login, io, 5_000)
     const facts = await askBrokers(cluster)
@@ -150,9 +148,19 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
   findings.push(...ensemble)
   if (ensemble.some(({ severity }) => severity === 'ok'))
     findings.push(
-      ...(await examineZnodes(connectText, { subject: 'ensemble', access }, async zk =>
-        examineClocks(await askRegistrations(zk)),
-      )),
+      ...(await examineZnodes(connectText, { subject: 'ensemble', access }, async zk => [
+        ...examineClocks(await askRegistrations(zk)),
+        ...(await examineSequences(zk)),
+      ])),
     )
   return findings
+}
+
+async function examineEnsembleAlone(connectText: string, access: ClientAccess): Promise<Finding[]> {
+  const ensemble = examineEnsemble(await askEnsemble(connectText, access))
+  const findings = [...ensemble, ...(await examineZooKeeperTickets('ensemble', connectText, access))]
+  if (!ensemble.some(({ severity }) => severity === 'ok')) return findings
+  // The other checks need no credentials, so an ensemble that refuses this client a session is still healthy.
+  const ofZnodes = await examineZnodes(connectText, { subject: 'ensemble', access }, examineSequences)
+  return [...findings, ...ofZnodes.filter(({ subject }) => subject !== 'ensemble')]
 }
